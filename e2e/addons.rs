@@ -6,6 +6,7 @@
 
 mod bed;
 mod bounds;
+mod capabilities;
 mod deaths;
 mod demo;
 mod late;
@@ -24,6 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
         demo::chart_generated_by_helm_create_is_placed,
         demo::envelope_gains_no_trust_by_imitating_an_addon,
         demo::value_changes_roll_out_within_max_unavailable after [chart_generated_by_helm_create_is_placed],
+        capabilities::chart_sees_the_api_versions_that_helm_install_would,
         late::addon_reports_a_timeout_and_still_becomes_ready,
         bounds::addon_can_use_a_placement_created_by_the_user,
         bounds::two_addons_share_a_namespace,

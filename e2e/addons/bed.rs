@@ -37,6 +37,7 @@ impl Bed {
         super::versions::publish(&bed, "2.0.0", "next");
         super::demo::publish(&bed);
         super::trouble::publish(&bed);
+        super::capabilities::publish(&bed);
         super::late::publish(&bed);
         super::bounds::publish(&bed);
         bed.helm.index("charts");

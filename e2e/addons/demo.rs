@@ -114,7 +114,7 @@ pub fn chart_generated_by_helm_create_is_placed(bed: &Bed) {
     );
     assert_eq!(bed.status("demo", "version"), "0.1.0");
     assert_eq!(bed.status("demo", "assumedKinds"), "");
-    assert_eq!(bed.status("demo", "helmVersion"), "v3.22.1");
+    assert!(bed.status("demo", "helmVersion").starts_with("v4."));
     assert!(bed.status("demo", "objects").contains(r#""Deployment":1"#));
     bed.says("demo", "Available", "available on all 2 clusters");
     is_legible(bed);

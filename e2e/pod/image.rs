@@ -30,7 +30,7 @@ fn podman_runs_the_image() {
     let start = "run --rm --pull never --read-only --network host --ulimit nofile=1024:1024 --ulimit nproc=1024:1024";
     assert!(podman(&format!("{start} {name} demo --once")).contains("(ImagePullBackOff)"));
     assert!(
-        podman(&format!("{start} --entrypoint helm {name} version --short")).starts_with("v3.")
+        podman(&format!("{start} --entrypoint helm {name} version --short")).starts_with("v4.")
     );
 
     let config =
@@ -55,7 +55,7 @@ fn podman_runs_the_image() {
     for expected in [
         "windlass",
         "rustls",
-        "helm.sh/helm/v3",
+        "helm.sh/helm/v4",
         "stdlib",
         "ca-certificates",
     ] {

@@ -45,7 +45,7 @@ const LISTED: usize = 50;
 /// The inputs of a release.
 pub struct ReleaseRenderRequest<'a> {
     pub renderer: &'a Renderer,
-    /// The version of Helm that the render's digest includes.
+    /// The version of Helm that all runs must have.
     pub helm: &'a str,
     pub addon: &'a str,
     pub request: &'a RenderRequest,

@@ -5,17 +5,21 @@
 //! ```
 //!
 //! Helm runs in a private directory with a cleared environment. So it ignores the user's settings, plugins,
-//! repositories and credentials, and reaches only [`lookup`]. Its time, memory and output are limited, and at most two Helm
-//! processes run at once.
+//! repositories and credentials, and reaches only [`server`]. Its time, memory and output are limited, and at most two
+//! Helm processes run at once.
 
+mod capabilities;
 mod child;
 mod errors;
 mod kinds;
 mod lookup;
+mod output;
 mod scratch;
+mod server;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -26,9 +30,12 @@ use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
 use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 
+use self::capabilities::ChartCapabilities;
 use self::child::ChildAbort;
-use self::lookup::LookupServer;
+pub(crate) use self::lookup::LookupRecord;
+use self::lookup::LookupStore;
 use self::scratch::ScratchDir;
+use self::server::RenderServer;
 use crate::manifests::{self, Content, RenderedObjectKey, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
@@ -132,11 +139,7 @@ impl RenderRequest {
         if !self.values.is_null() && !self.values.is_object() {
             return refuse("values must be an object".to_owned());
         }
-        // Helm would split the value at the comma.
-        match self.api_versions.iter().find(|api| api.contains(',')) {
-            Some(api) => refuse(format!("{api:?} is not a valid API version")),
-            None => Ok(()),
-        }
+        ChartCapabilities::of(self).map(drop)
     }
 }
 
@@ -171,17 +174,13 @@ pub(crate) struct HelmRunOptions<'a> {
     pub checks_schema: bool,
     /// The objects that `lookup` may find.
     pub existing: &'a [Value],
+    /// Those among them that it finds although their kind seldom holds generated values.
+    pub also_found: &'a [RenderedObjectKey],
 }
 
 pub(crate) struct HelmRunOutput {
     pub rendered: Rendered,
-    /// The objects that `lookup` has found.
-    pub looked_up: BTreeSet<RenderedObjectKey>,
-}
-
-/// Whether a version of Helm can answer `lookup` without checking the release against the same server.
-pub(crate) fn supports_lookup(helm_version: &str) -> bool {
-    helm_version.starts_with("v3.")
+    pub lookups: LookupRecord,
 }
 
 /// Renders charts with Helm, within resource and concurrency limits.
@@ -253,7 +252,7 @@ impl Renderer {
         scratch::remove_stale_dirs(&self.scratch);
     }
 
-    /// Returns Helm's version, such as `v3.22.0`. The result is cached until the binary is replaced.
+    /// Returns Helm's version, such as `v4.3.0`. The result is cached until the binary is replaced.
     ///
     /// # Errors
     /// If there is no usable Helm, or it can't be run.
@@ -289,43 +288,41 @@ impl Renderer {
         // Get the permit before writing files, because disk space may be scarce. The semaphore is never closed.
         let permit = self.permits.acquire().await;
         let scratch = ScratchDir::new(&self.scratch).map_err(|error| scratch_dir_error(&error))?;
-        let existing = if supports_lookup(&helm.version) {
-            run.existing
-        } else {
-            &[]
-        };
-        let lookups = LookupServer::serve(existing, request)
-            .await
-            .map_err(|error| {
-                let what = format!("can't answer the chart's lookups on 127.0.0.1: {error}");
-                RenderError::new(RenderFault::HelmFailed, what)
-            })?;
-        let arguments = prepare_helm_arguments(request, archive, run, &lookups, &scratch)
+        let lookups = LookupStore::of(run, request);
+        let server = RenderServer::start(ChartCapabilities::of(request)?, lookups).await;
+        let server = server.map_err(|error| {
+            let what = format!("can't answer Helm's requests on 127.0.0.1: {error}");
+            RenderError::new(RenderFault::HelmFailed, what)
+        })?;
+        let arguments = helm
+            .prepare_arguments(request, archive, run, &server, &scratch)
             .map_err(|error| scratch_dir_error(&error))?;
         let ended = child::run(&helm.path, &arguments, scratch.path(), &self.limits).await;
         let mut ended = ended.map_err(|why| self.aborted_run_error(&helm.path, &why))?;
         if !ended.status.success() {
-            ended.stderr = lookups.redact(ended.stderr);
+            ended.stderr = server.lookups().redact(ended.stderr);
             return Err(errors::classify_failed_run(
                 &ended,
                 scratch.path(),
                 self.limits.memory,
             ));
         }
-        drop(scratch);
-        drop(permit);
-        let stdout = ended.stdout;
+        let (stdout, most) = (ended.stdout, self.limits.output);
         // Parsing the output of a large chart takes too long for an async thread.
-        let read = clock::spawn_blocking("read a render", move || manifests::documents(&stdout));
+        let read = clock::spawn_blocking("read a render", move || {
+            let text = output::join_documents(&stdout, scratch.path(), most);
+            manifests::documents(text.map_err(|it| output_error(&it, most))?.as_bytes())
+        });
         let documents = read.await.map_err(|_| {
             RenderError::new(RenderFault::HelmFailed, "reading the rendered chart failed")
         })?;
+        drop(permit);
         Ok(HelmRunOutput {
             rendered: Rendered {
                 content: Content::with_hooks(documents?, &request.namespace, scope_of, run.hooks)?,
                 helm_version: helm.version,
             },
-            looked_up: lookups.looked_up_keys(),
+            lookups: server.lookups().record(),
         })
     }
 
@@ -408,71 +405,81 @@ impl Renderer {
                     self.limits.time.as_secs_f64()
                 ),
             ),
-            ChildAbort::Output => RenderError::new(
-                RenderFault::OutputTooLarge,
-                format!(
-                    "the rendered chart is larger than the limit of {} KiB",
-                    self.limits.output / 1024
-                ),
-            ),
+            ChildAbort::Output => output_error(&ErrorKind::FileTooLarge.into(), self.limits.output),
         }
     }
 }
 
-fn scratch_dir_error(error: &std::io::Error) -> RenderError {
+/// `most` is the limit of the output, in bytes.
+fn output_error(error: &io::Error, most: usize) -> RenderError {
+    match error.kind() {
+        ErrorKind::FileTooLarge => RenderError::new(
+            RenderFault::OutputTooLarge,
+            format!(
+                "the rendered chart is larger than the limit of {} KiB",
+                most / 1024
+            ),
+        ),
+        ErrorKind::InvalidData => RenderError::new(
+            RenderFault::ObjectRejected,
+            "the rendered chart is not UTF-8 text",
+        ),
+        ErrorKind::InvalidFilename => RenderError::new(
+            RenderFault::ChartRejected,
+            "the name of the chart or of one of its files is not a plain file name",
+        ),
+        _ => RenderError::new(
+            RenderFault::HelmFailed,
+            format!("can't read the rendered chart: {error}"),
+        ),
+    }
+}
+
+fn scratch_dir_error(error: &io::Error) -> RenderError {
     let what = format!("can't create a private directory for Helm: {error}");
     RenderError::new(RenderFault::HelmFailed, what)
 }
 
-fn prepare_helm_arguments(
-    request: &RenderRequest,
-    archive: &[u8],
-    run: HelmRunOptions<'_>,
-    lookups: &LookupServer,
-    scratch: &ScratchDir,
-) -> std::io::Result<Vec<OsString>> {
-    let chart = scratch.write("chart.tgz", archive)?;
-    // JSON is valid YAML.
-    let values = match &request.values {
-        Value::Null => "{}".to_owned(),
-        values => values.to_string(),
-    };
-    let values = scratch.write("values.json", values.as_bytes())?;
-    let flag = |name: &str, value: &str| OsString::from(format!("--{name}={value}"));
-    let mut arguments = vec!["template".into()];
-    arguments.extend((run.crds == CrdPolicy::Place).then(|| "--include-crds".into()));
-    arguments.extend((!run.checks_schema).then(|| "--skip-schema-validation".into()));
-    if let Some(kubeconfig) = lookups.kubeconfig() {
-        let path = scratch.write("kubeconfig", kubeconfig.to_string().as_bytes())?;
-        arguments.extend([
+impl HelmBinary {
+    fn prepare_arguments(
+        &self,
+        request: &RenderRequest,
+        archive: &[u8],
+        run: HelmRunOptions<'_>,
+        server: &RenderServer,
+        scratch: &ScratchDir,
+    ) -> io::Result<Vec<OsString>> {
+        let flag = |name: &str, value: &str| OsString::from(format!("--{name}={value}"));
+        // JSON is valid YAML.
+        let write = |name: &str, content: &Value| {
+            let path = scratch.write(name, content.to_string().as_bytes());
+            path.map(PathBuf::into_os_string)
+        };
+        let mut arguments = vec![
+            "template".into(),
             flag("dry-run", "server"),
+            "--disable-openapi-validation".into(),
+            flag("output-dir", output::FOLDER),
+            flag("namespace", &request.namespace),
             "--kubeconfig".into(),
-            path.into(),
+            write("kubeconfig", &server.kubeconfig())?,
+        ];
+        // Without this flag, Helm 3 uses the server only for `lookup`. Helm 4 rejects it beside `--dry-run`.
+        arguments.extend(self.version.starts_with("v3.").then(|| "--validate".into()));
+        arguments.extend((run.crds == CrdPolicy::Place).then(|| "--include-crds".into()));
+        arguments.extend((!run.checks_schema).then(|| "--skip-schema-validation".into()));
+        let own = Some(&request.values).filter(|it| !it.is_null());
+        for (number, values) in own.into_iter().chain(run.values).enumerate() {
+            let path = write(&format!("values-{number}.json"), values)?;
+            arguments.extend(["--values".into(), path]);
+        }
+        arguments.extend([
+            "--".into(),
+            OsString::from(&request.release),
+            scratch.write("chart.tgz", archive)?.into_os_string(),
         ]);
+        Ok(arguments)
     }
-    arguments.push(flag("namespace", &request.namespace));
-    arguments.extend(["--values".into(), values.into_os_string()]);
-    for (number, values) in run.values.iter().enumerate() {
-        let path = scratch.write(
-            &format!("values-{number}.json"),
-            values.to_string().as_bytes(),
-        )?;
-        arguments.extend(["--values".into(), path.into()]);
-    }
-    // Always pass a version. Helm's default is the version that it was built for, which `kinds` may not cover.
-    let version = request.kubernetes_version.as_deref();
-    let version = version.unwrap_or(kinds::NEWEST);
-    arguments.push(flag("kube-version", version));
-    let built_in = kinds::built_in_kinds(version);
-    let built_in = built_in.iter().map(String::as_str);
-    let apis = built_in.chain(sorted_unique(&request.api_versions));
-    arguments.extend(apis.map(|api| flag("api-versions", api)));
-    arguments.extend([
-        "--".into(),
-        OsString::from(&request.release),
-        chart.into_os_string(),
-    ]);
-    Ok(arguments)
 }
 
 fn sorted_unique(names: &[String]) -> Vec<&str> {

@@ -1,11 +1,9 @@
 //! Small charts with the features of common add-ons, rendered by the real Helm.
 
 pub(crate) mod bed;
-mod bed;
 mod crds;
 mod generated;
-mod generated;
-mod installs;
+mod helms;
 mod installs;
 mod namespaces;
 mod removals;
@@ -49,7 +47,18 @@ pub(crate) fn tests() -> Vec<Group> {
     let kubefleet = scenarios! { Bed::up_in_kubefleets_form;
         installs::addon_waits_for_the_first_status_of_a_custom_resource,
     };
-    vec![scenarios.build(), large.build(), kubefleet.build()]
+    let helms = scenarios! { helms::bed;
+        helms::value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated,
+        helms::render_that_cannot_keep_a_value_is_refused,
+        helms::another_helm_applies_only_at_the_next_change,
+        helms::values_stay_in_any_kind_with_either_helm,
+    };
+    vec![
+        scenarios.build(),
+        helms.build(),
+        large.build(),
+        kubefleet.build(),
+    ]
 }
 
 pub(crate) fn tests_of_namespaces_and_removals() -> Vec<Group> {

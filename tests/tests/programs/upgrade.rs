@@ -1,6 +1,7 @@
 //! The hub and the agent of an earlier release set up a fleet, and this hub takes over. `hack/earlier-binary` names
 //! that release. Each scenario has its own fleet, in which member-2 keeps the earlier agent.
 
+mod addons;
 mod agent;
 mod app;
 mod baseline;
@@ -22,6 +23,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::failovers_continue_after_an_upgrade_during_the_outage,
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         marks::tracking_marks_leave_with_the_next_version,
+        addons::addon_gets_the_new_helm_and_api_versions_with_its_next_change,
         agent::earlier_agent_places_changes_repairs_and_removes,
         agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,
         agent::value_that_needs_a_restart_waits_for_the_upgrade_of_the_agent,
@@ -72,13 +74,17 @@ fn earlier_fleet(name: &str) -> Fleet {
 
 /// Replaces the hub, and checks that this alone changes nothing. The members in `stopped` don't answer.
 fn upgrade(fleet: &mut Fleet, stopped: &[&str]) {
+    upgrade_with(fleet, stopped, &[]);
+}
+
+fn upgrade_with(fleet: &mut Fleet, stopped: &[&str], flags: &[&str]) {
     let answering = Vec::from_iter(MEMBERS.into_iter().filter(|it| !stopped.contains(it)));
     rest(fleet);
     let before = Baseline::of(fleet, &answering);
     fleet.kill_hub();
     fleet.use_binary(windlass_tests::binary());
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
+    fleet.start_hub_with(flags);
     // The hub has queued everything that it found before it sees this app.
     let probe = App::new(fleet, baseline::PROBE).place(
         "",

@@ -29,7 +29,6 @@ pub(super) struct PreparedChart {
     pub checked: Option<Vec<u8>>,
     /// What is not checked, for the status.
     pub unchecked: Option<String>,
-    pub mentions_lookup: bool,
     /// A template generates or looks up values depending on whether Helm installs. For the hub, it always does.
     pub generates_on_install: bool,
 }
@@ -38,7 +37,6 @@ pub(super) struct PreparedChart {
 struct ArchiveScan {
     bytes: u64,
     has_schema: bool,
-    mentions_lookup: bool,
     generates_on_install: bool,
     ignored: BTreeSet<String>,
 }
@@ -56,7 +54,6 @@ impl PreparedChart {
     fn of(archive: &[u8], policy: SchemaPolicy) -> Self {
         let mut scan = ArchiveScan::default();
         let copy = scan.rewrite_archive(archive, 0);
-        let mentions_lookup = scan.mentions_lookup || copy.is_err();
         let (checked, unchecked) = match copy {
             _ if policy == SchemaPolicy::Skip => (None, None),
             // Helm reports it if the archive is broken.
@@ -74,7 +71,6 @@ impl PreparedChart {
         Self {
             checked,
             unchecked: unchecked.map(|it| text::shortened(&it, 500)),
-            mentions_lookup,
             generates_on_install: scan.generates_on_install,
         }
     }
@@ -142,7 +138,6 @@ impl ArchiveScan {
                         .as_ref()
                         .is_some_and(|text| any.iter().any(|it| text.contains(it)))
                 };
-                self.mentions_lookup |= mentions(&["lookup "]);
                 self.generates_on_install |= mentions(&["Release.IsInstall", "Release.IsUpgrade"])
                     && mentions(&["lookup ", "randA", "genCA"]);
                 Ok(content)

@@ -8,6 +8,7 @@
 //! | turns into the other run's value if the kept values inside it are exchanged | a copy |
 //! | of an object that the chart looks up, and that keeps its value then | kept |
 //! | of a hook that only an install creates | kept |
+//! | kept in the last release, and of an object that the chart doesn't look up any more | kept, until it is rotated |
 //! | elsewhere, and equal in two runs that look up the same | derived |
 //! | a certificate or a password hash, which differs each time even for the same input | derived |
 //! | any other in a Secret or ConfigMap, if a kept value differs in each run, which hides what depends on it | derived |
@@ -179,15 +180,30 @@ impl VariantRuns<'_> {
         }
     }
 
+    /// The marks of an object in the last release, unless it gets new values.
+    fn inherited_marks(&self, object: &Value) -> GeneratedFields {
+        let previous = self.previous_object(object);
+        let previous = previous.filter(|it| !self.rotations.is_due(it));
+        previous.and_then(GeneratedFields::of).unwrap_or_default()
+    }
+
     fn add_lineage(&self, object: &Value, mark: &mut GeneratedFields) {
+        let inherited = self.inherited_marks(object);
+        // A render without `lookup` has recorded another digest for the same text. That must not look like a change.
+        let previous = self.previous_object(object).unwrap_or(&Value::Null);
+        for (pointer, digest) in inherited.derived {
+            if mark.derived.contains_key(&pointer)
+                && previous.pointer(&pointer) == object.pointer(&pointer)
+            {
+                mark.derived.insert(pointer, digest);
+            }
+        }
         if !mark.kept.is_empty() {
             mark.record_value_digests(object);
-            let previous = self
-                .previous_object(object)
-                .filter(|it| !self.rotations.is_due(it));
-            let inherited = previous.and_then(GeneratedFields::of).map(|it| it.lineage);
-            let inherited = inherited.filter(|it| !it.is_empty());
-            mark.lineage = inherited.unwrap_or_else(|| short_digest(&json!(mark.digests)));
+            mark.lineage = match inherited.lineage.is_empty() {
+                true => short_digest(&json!(mark.digests)),
+                false => inherited.lineage,
+            };
         }
     }
 
@@ -248,10 +264,9 @@ impl VariantRuns<'_> {
                 is_install_only(object) || self.has_unanswered_lookups && fields::is_secret(object);
             let [object, other, first] =
                 [object, other, first.get(&key).unwrap_or(other)].map(normalize_string_data);
-            // A checksum follows the hub's values, which change only in a rotation.
-            let counts =
-                |it: &String| !it.starts_with("/metadata/") && !fields::is_pod_annotation(it);
-            for pointer in leaves(&object).into_keys().filter(counts) {
+            let is_looked_up = self.looked_up.contains(&key);
+            let kept_before = self.inherited_marks(&object).kept;
+            for pointer in leaves(&object).into_keys().filter(|it| can_be_kept(it)) {
                 let (Some(text), Some(other)) = (
                     fields::decoded_text(&object, &pointer),
                     fields::decoded_text(&other, &pointer),
@@ -259,8 +274,9 @@ impl VariantRuns<'_> {
                     continue;
                 };
                 let is_stable = object.pointer(&pointer) == first.pointer(&pointer);
-                let is_source =
-                    is_made_once && !is_bcrypt(&text) || is_stable && self.looked_up.contains(&key);
+                let is_source = is_made_once && !is_bcrypt(&text)
+                    || is_stable && is_looked_up
+                    || !is_stable && !is_looked_up && kept_before.contains(&pointer);
                 if text != other {
                     all.push(RandomField {
                         at,
@@ -354,6 +370,12 @@ fn classify_random_fields(
         }
     }
     marks
+}
+
+/// Whether a cluster can keep its own value in a field. A checksum follows the hub's values, which change only in a
+/// rotation.
+pub(super) fn can_be_kept(pointer: &str) -> bool {
+    !pointer.starts_with("/metadata/") && !fields::is_pod_annotation(pointer)
 }
 
 /// Helm creates such a hook once. A placement applies it in every event.

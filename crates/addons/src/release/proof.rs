@@ -24,8 +24,8 @@ use crate::placed::{Outcome, Why};
 /// A field of an object.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RenderedField {
-    object: RenderedObjectKey,
-    pointer: String,
+    pub object: RenderedObjectKey,
+    pub pointer: String,
 }
 
 pub(super) struct PlaceholderVerifier<'a> {

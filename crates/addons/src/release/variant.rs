@@ -1,19 +1,21 @@
-//! Renders one variant, in at most five runs of Helm.
+//! Renders one variant, in at most seven runs of Helm.
 //!
 //! | run | `lookup` sees | shows |
 //! |---|---|---|
 //! | first | the last release | |
 //! | second | the first run, and what the last release had besides | the result, and which fields are random |
+//! | both again, if the chart has asked for an object of another kind that has random fields | also that object | whether the chart keeps those |
 //! | blind, if a `lookup` has found something | nothing | which fields come from a `lookup` |
 //! | samples, with the values of real clusters | the result | whether the chart only passes variables on |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
+use windlass_render::fields::leaves;
 use windlass_render::hooks;
 use windlass_render::manifest::Manifest;
 use windlass_render::variants::may_have_placeholder;
@@ -22,10 +24,11 @@ use super::ReleaseRenderRequest;
 use super::chart::PreparedChart;
 use super::fleet::{SampleCluster, VariantGroup};
 use super::generated::{self, Rotations, VariantRuns};
-use super::proof::{self, PlaceholderVerifier};
+use super::proof::{self, PlaceholderVerifier, RenderedField};
 use crate::manifests::{Content, RenderedObjectKey};
 use crate::placed::{Outcome, Why};
-use crate::render::{HelmRunOptions, HelmRunOutput, RenderError, RenderFault, supports_lookup};
+use crate::render::{HelmRunOptions, HelmRunOutput, LookupRecord, RenderError, RenderFault};
+use crate::render_error::LONGEST;
 
 pub(super) struct RenderedVariant {
     pub content: Content,
@@ -37,6 +40,41 @@ pub(super) struct RenderedVariant {
 struct VariantRenderer<'a> {
     release_request: &'a ReleaseRenderRequest<'a>,
     chart: &'a PreparedChart,
+}
+
+/// The first and the second run.
+struct RunPair {
+    first: Vec<Value>,
+    /// What the second run could look up.
+    existing: Vec<Value>,
+    second: Content,
+    lookups: LookupRecord,
+    also_found: Vec<RenderedObjectKey>,
+}
+
+impl RunPair {
+    /// The fields of these objects that differ between the runs.
+    fn unstable_fields<'k>(
+        &self,
+        keys: impl IntoIterator<Item = &'k RenderedObjectKey>,
+    ) -> BTreeSet<RenderedField> {
+        let [first, second] =
+            [&self.first, &self.second.objects].map(|it| RenderedObjectKey::index_objects(it));
+        let mut fields = BTreeSet::new();
+        for key in keys {
+            let Some((first, second)) = first.get(key).zip(second.get(key)) else {
+                continue;
+            };
+            let differing = leaves(second)
+                .into_iter()
+                .filter(|(at, it)| first.pointer(at) != Some(it));
+            fields.extend(differing.map(|(pointer, _)| RenderedField {
+                object: key.clone(),
+                pointer,
+            }));
+        }
+        fields
+    }
 }
 
 impl VariantRenderer<'_> {
@@ -60,12 +98,70 @@ impl VariantRenderer<'_> {
                 run,
             )
             .await?;
-        // The result must not be stored under the digest for another version.
+        // Runs of different versions can't be compared.
         if output.rendered.helm_version != release_request.helm {
             let what = "Helm was replaced while the hub rendered the chart; the hub will retry";
             return Err(RenderError::new(RenderFault::HelmFailed, what));
         }
         Ok(output)
+    }
+
+    async fn run_twice(&self, first: HelmRunOptions<'_>) -> Result<RunPair, RenderError> {
+        let objects = self.run(first).await?.rendered.content.objects;
+        let keys = RenderedObjectKey::index_objects(&objects);
+        let besides = first
+            .existing
+            .iter()
+            .filter(|it| !keys.contains_key(&RenderedObjectKey::of(it)));
+        let existing = Vec::from_iter(objects.iter().chain(besides).cloned());
+        let second = HelmRunOptions {
+            existing: &existing,
+            checks_schema: false,
+            ..first
+        };
+        let second = self.run(second).await?;
+        Ok(RunPair {
+            first: objects,
+            existing,
+            second: second.rendered.content,
+            lookups: second.lookups,
+            also_found: first.also_found.to_vec(),
+        })
+    }
+
+    /// Lets the chart find an object of any kind, but only if that keeps a random field.
+    async fn run_keeping_values(&self, first: HelmRunOptions<'_>) -> Result<RunPair, Outcome> {
+        let plain = self.run_twice(first).await?;
+        let random = plain.unstable_fields(&plain.lookups.withheld);
+        let mut also_found = Vec::from_iter(random.iter().map(|it| it.object.clone()));
+        also_found.dedup();
+        if also_found.is_empty() {
+            return Ok(plain);
+        }
+        let finding = HelmRunOptions {
+            also_found: &also_found,
+            ..first
+        };
+        let error = match self.run_twice(finding).await {
+            Ok(runs) if random.is_subset(&runs.unstable_fields(&also_found)) => return Ok(plain),
+            Ok(runs) => return Ok(runs),
+            Err(error) if error.fault == RenderFault::ChartRejected => error,
+            Err(error) => return Err(error.into()),
+        };
+        let Some(RenderedField { object, pointer }) =
+            random.iter().find(|it| generated::can_be_kept(&it.pointer))
+        else {
+            return Ok(plain);
+        };
+        let message = format!(
+            "The hub can't keep the generated value in {pointer} of {} {}: the chart looks that object up, and fails \
+             without the fields that a cluster adds to it; set the value in spec.values. {error}",
+            object.kind, object.name
+        );
+        Err(refused_outcome(
+            reasons::GENERATED_VALUES_CONFLICT,
+            text::shortened(&message, LONGEST),
+        ))
     }
 
     /// Compares each sample. Returns the values that the chart rejects, unless it rejects all.
@@ -130,23 +226,17 @@ pub(super) async fn render(
         checks_schema: group.variables.is_empty(),
         ..base
     };
-    let first = helm.run(first).await?.rendered.content.objects;
-    let keys = RenderedObjectKey::index_objects(&first);
-    let besides = seen
-        .iter()
-        .filter(|it| !keys.contains_key(&RenderedObjectKey::of(it)));
-    let existing = Vec::from_iter(first.iter().chain(besides).cloned());
-    let second = helm
-        .run(HelmRunOptions {
-            existing: &existing,
-            ..base
-        })
-        .await?;
-    let blind = match second.looked_up.is_empty() {
+    let RunPair {
+        first,
+        existing,
+        second: mut content,
+        lookups,
+        also_found,
+    } = helm.run_keeping_values(first).await?;
+    let blind = match lookups.found.is_empty() {
         true => None,
         false => Some(helm.run(base).await?.rendered.content.objects),
     };
-    let mut content = second.rendered.content;
     let is_reproducible = blind.as_ref().unwrap_or(&first) == &content.objects;
     if content
         .namespace
@@ -167,6 +257,7 @@ pub(super) async fn render(
             samples,
             HelmRunOptions {
                 existing: &existing,
+                also_found: &also_found,
                 ..base
             },
             &mut proof,
@@ -184,9 +275,8 @@ pub(super) async fn render(
         first: &first,
         existing: &existing,
         blind: blind.as_deref(),
-        looked_up: &second.looked_up,
-        has_unanswered_lookups: chart.generates_on_install
-            || chart.mentions_lookup && !supports_lookup(release_request.helm),
+        looked_up: &lookups.found,
+        has_unanswered_lookups: chart.generates_on_install,
         rotations: &rotations,
     };
     generated::mark_generated_values(&evidence, &mut content.objects)

@@ -5,7 +5,7 @@
 //! | time | killing the process group | from the start |
 //! | memory | `GOMEMLIMIT`, which makes Go collect garbage more often; and RLIMIT_DATA, which makes allocations fail and Go exit | `GOMEMLIMIT` from the start; RLIMIT_DATA shortly after, to all later allocations |
 //! | CPU time | RLIMIT_CPU, set to four times the time limit | shortly after the start. It ends a child that outlives the hub |
-//! | output | closing the pipe and killing the process group | always |
+//! | output | closing the pipe and killing the process group | always. The caller limits what it reads from files |
 
 use std::ffi::OsString;
 use std::io;

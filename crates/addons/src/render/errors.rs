@@ -13,6 +13,13 @@ const NO_MEMORY: [&str; 4] = [
     "failed to create new OS thread",
     "errno=12",
 ];
+/// Helm can't write its output, or gets no answer from our server.
+const NOT_THE_CHART: [&str; 4] = [
+    "no space left on device",
+    "ubernetes cluster unreachable",
+    "could not get server version from Kubernetes",
+    "could not get apiVersions from Kubernetes",
+];
 
 /// Converts a failed run into an error. `dir` is removed from the message. `memory` is the limit in bytes.
 pub(super) fn classify_failed_run(ended: &ChildExit, dir: &Path, memory: u64) -> RenderError {
@@ -36,6 +43,10 @@ pub(super) fn classify_failed_run(ended: &ChildExit, dir: &Path, memory: u64) ->
 }
 
 fn classify_helm_message(helm_message: &str) -> RenderError {
+    if NOT_THE_CHART.iter().any(|it| helm_message.contains(it)) {
+        let what = format!("Helm can't run: {helm_message}");
+        return RenderError::new(RenderFault::HelmFailed, what);
+    }
     // Helm 3 and Helm 4 print the same text for missing dependencies.
     if helm_message.contains("missing in charts/") {
         return RenderError::new(

@@ -1,18 +1,19 @@
-//! The built-in kinds of each Kubernetes version. Helm's default capabilities list only group versions, but many charts
-//! check for a kind, such as `policy/v1/PodDisruptionBudget`.
+//! The kinds that an API server of each Kubernetes version lists by default, including those of subresources.
 
 /// A group version, the minor version of Kubernetes that added the kinds, the one that removed them, and the kinds. The
 /// source is the Kubernetes API deprecation guide.
-type BuiltInKinds = (&'static str, u32, u32, &'static [&'static str]);
+type BuiltInKinds = (&'static str, u64, u64, &'static [&'static str]);
 
-const ALWAYS: u32 = 0;
-const STILL: u32 = u32::MAX;
+const ALWAYS: u64 = 0;
+const STILL: u64 = u64::MAX;
 
 #[rustfmt::skip]
 const KINDS: &[BuiltInKinds] = &[
     ("v1", ALWAYS, STILL, &["Binding", "ConfigMap", "Endpoints", "Event", "LimitRange", "Namespace", "Node",
         "PersistentVolume", "PersistentVolumeClaim", "Pod", "PodTemplate", "ReplicationController", "ResourceQuota",
         "Secret", "Service", "ServiceAccount"]),
+    ("v1", ALWAYS, STILL, &["ComponentStatus", "Eviction", "NodeProxyOptions", "PodAttachOptions", "PodExecOptions",
+        "PodPortForwardOptions", "PodProxyOptions", "Scale", "ServiceProxyOptions", "TokenRequest"]),
     ("admissionregistration.k8s.io/v1", 16, STILL, &["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]),
     ("admissionregistration.k8s.io/v1", 30, STILL, &["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"]),
     ("admissionregistration.k8s.io/v1", 36, STILL, &["MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"]),
@@ -22,9 +23,13 @@ const KINDS: &[BuiltInKinds] = &[
     ("apiextensions.k8s.io/v1beta1", ALWAYS, 22, &["CustomResourceDefinition"]),
     ("apiregistration.k8s.io/v1", ALWAYS, STILL, &["APIService"]),
     ("apiregistration.k8s.io/v1beta1", ALWAYS, 22, &["APIService"]),
-    ("apps/v1", ALWAYS, STILL, &["ControllerRevision", "DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"]),
+    ("apps/v1", ALWAYS, STILL, &["ControllerRevision", "DaemonSet", "Deployment", "ReplicaSet", "Scale",
+        "StatefulSet"]),
     ("authentication.k8s.io/v1", ALWAYS, STILL, &["TokenReview"]),
     ("authentication.k8s.io/v1", 28, STILL, &["SelfSubjectReview"]),
+    ("authentication.k8s.io/v1beta1", ALWAYS, 22, &["TokenReview"]),
+    ("authorization.k8s.io/v1beta1", ALWAYS, 22, &["LocalSubjectAccessReview", "SelfSubjectAccessReview",
+        "SelfSubjectRulesReview", "SubjectAccessReview"]),
     ("authorization.k8s.io/v1", ALWAYS, STILL, &["LocalSubjectAccessReview", "SelfSubjectAccessReview",
         "SelfSubjectRulesReview", "SubjectAccessReview"]),
     ("autoscaling/v1", ALWAYS, STILL, &["HorizontalPodAutoscaler"]),
@@ -65,6 +70,7 @@ const KINDS: &[BuiltInKinds] = &[
     ("storage.k8s.io/v1", ALWAYS, STILL, &["CSIDriver", "CSINode", "StorageClass", "VolumeAttachment"]),
     ("storage.k8s.io/v1", 24, STILL, &["CSIStorageCapacity"]),
     ("storage.k8s.io/v1", 34, STILL, &["VolumeAttributesClass"]),
+    ("storage.k8s.io/v1beta1", ALWAYS, 22, &["CSIDriver", "CSINode", "StorageClass", "VolumeAttachment"]),
     ("storage.k8s.io/v1beta1", 21, 27, &["CSIStorageCapacity"]),
     ("storagemigration.k8s.io/v1", 37, STILL, &["StorageVersionMigration"]),
 ];
@@ -72,20 +78,13 @@ const KINDS: &[BuiltInKinds] = &[
 /// The newest Kubernetes version that the table covers. Charts are rendered for it unless the Addon sets another.
 pub const NEWEST: &str = "1.37";
 
-/// Returns the built-in kinds of a Kubernetes version, as `group/version/Kind`.
-pub fn built_in_kinds(version: &str) -> Vec<String> {
-    let minor = minor_version(version).unwrap_or(STILL - 1);
+/// Returns the built-in kinds of a minor version of Kubernetes, as `group/version/Kind`.
+pub fn built_in_kinds(minor: u64) -> Vec<String> {
     let rows = KINDS
         .iter()
         .filter(|(_, from, until, _)| (*from..*until).contains(&minor));
     rows.flat_map(|(api, _, _, kinds)| kinds.iter().map(move |kind| format!("{api}/{kind}")))
         .collect()
-}
-
-fn minor_version(version: &str) -> Option<u32> {
-    let minor = version.split('.').nth(1)?;
-    let end = minor.find(|c: char| !c.is_ascii_digit());
-    minor[..end.unwrap_or(minor.len())].parse().ok()
 }
 
 #[cfg(test)]
@@ -95,23 +94,23 @@ mod tests {
     #[test]
     fn built_in_kinds_depend_on_the_kubernetes_version() {
         for (version, kind, expected) in [
-            (NEWEST, "policy/v1/PodDisruptionBudget", true),
-            (NEWEST, "policy/v1beta1/PodDisruptionBudget", false),
-            (NEWEST, "v1/Pod", true),
-            (NEWEST, "certificates.k8s.io/v1/ClusterTrustBundle", true),
-            (NEWEST, "certificates.k8s.io/v1/PodCertificateRequest", true),
-            (NEWEST, "resource.k8s.io/v1/DeviceTaintRule", true),
+            (37, "policy/v1/PodDisruptionBudget", true),
+            (37, "policy/v1beta1/PodDisruptionBudget", false),
+            (37, "v1/Pod", true),
+            (37, "certificates.k8s.io/v1/ClusterTrustBundle", true),
+            (37, "certificates.k8s.io/v1/PodCertificateRequest", true),
+            (37, "resource.k8s.io/v1/DeviceTaintRule", true),
             (
-                NEWEST,
+                37,
                 "storagemigration.k8s.io/v1/StorageVersionMigration",
                 true,
             ),
-            ("1.36", "resource.k8s.io/v1/DeviceTaintRule", false),
-            ("1.20", "policy/v1/PodDisruptionBudget", false),
-            ("v1.24.3", "policy/v1beta1/PodDisruptionBudget", true),
-            ("v1.25+k3s1", "policy/v1beta1/PodDisruptionBudget", false),
-            ("v1.34.1+k3s1", "resource.k8s.io/v1/ResourceClaim", true),
-            ("1.33", "resource.k8s.io/v1/ResourceClaim", false),
+            (36, "resource.k8s.io/v1/DeviceTaintRule", false),
+            (20, "policy/v1/PodDisruptionBudget", false),
+            (24, "policy/v1beta1/PodDisruptionBudget", true),
+            (25, "policy/v1beta1/PodDisruptionBudget", false),
+            (34, "resource.k8s.io/v1/ResourceClaim", true),
+            (33, "resource.k8s.io/v1/ResourceClaim", false),
         ] {
             let has = built_in_kinds(version).iter().any(|known| known == kind);
             assert_eq!(has, expected, "{version} {kind}");

@@ -1,123 +1,128 @@
 //! Answers a chart's `lookup` calls with objects of an earlier render, for one run of Helm.
-//!
-//! It is no proxy: a chart sees nothing of any cluster. The server listens on 127.0.0.1, under a secret path that only
-//! Helm's private directory has.
 
-use std::collections::BTreeSet;
-use std::io;
-use std::net::Ipv4Addr;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 
-use axum::extract::State;
-use axum::http::{StatusCode, Uri};
-use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 use windlass_api::registry::keys;
-use windlass_cluster::clock;
 use windlass_render::fields::{self, annotate, unannotate};
 use windlass_render::generated::SHORTEST_COPIED;
-use windlass_status::Digest;
+use windlass_render::{ObjectId, is_cluster_scoped};
 
-use super::RenderRequest;
+use super::{HelmRunOptions, RenderRequest};
 use crate::manifests::RenderedObjectKey;
 
-/// The kinds that hold generated values, as API version and kind. Charts look up others to learn about a cluster.
-const KINDS: [(&str, &str); 5] = [
-    ("v1", "Secret"),
-    ("v1", "ConfigMap"),
+/// The groups and kinds that a chart always finds. It mostly looks up others to learn what a cluster has added to them,
+/// or to leave out what somebody else has installed. A render can tell neither.
+const ALWAYS_FOUND: [(&str, &str); 5] = [
+    ("", "Secret"),
+    ("", "ConfigMap"),
     (
-        "admissionregistration.k8s.io/v1",
+        "admissionregistration.k8s.io",
         "MutatingWebhookConfiguration",
     ),
     (
-        "admissionregistration.k8s.io/v1",
+        "admissionregistration.k8s.io",
         "ValidatingWebhookConfiguration",
     ),
-    ("apiregistration.k8s.io/v1", "APIService"),
+    ("apiregistration.k8s.io", "APIService"),
 ];
 
-#[derive(Default)]
-struct LookupStore {
-    prefix: String,
+/// The existing objects that a chart has asked for.
+#[derive(Clone, Default)]
+pub(crate) struct LookupRecord {
+    pub found: BTreeSet<RenderedObjectKey>,
+    /// Those of other kinds. See [`HelmRunOptions::also_found`].
+    pub withheld: BTreeSet<RenderedObjectKey>,
+}
+
+pub(super) struct LookupStore {
     objects: Vec<Value>,
-    found: Mutex<BTreeSet<RenderedObjectKey>>,
+    /// The objects that the chart doesn't find, with only their identity.
+    withheld: Vec<Value>,
+    record: Mutex<LookupRecord>,
 }
 
-/// The server. It stops on drop.
-#[derive(Default)]
-pub(super) struct LookupServer {
-    store: Arc<LookupStore>,
-    server: Option<LookupServerTask>,
-}
-
-struct LookupServerTask {
-    url: String,
-    task: JoinHandle<io::Result<()>>,
-}
-
-impl Drop for LookupServerTask {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
-}
-
-impl LookupServer {
-    /// Starts no server if there is nothing to find.
-    pub async fn serve(existing: &[Value], request: &RenderRequest) -> io::Result<Self> {
-        let is_served = |it: &&Value| {
-            KINDS
-                .iter()
-                .any(|(api, kind)| it["apiVersion"] == *api && it["kind"] == *kind)
-        };
-        let objects = Vec::from_iter(
-            existing
-                .iter()
-                .filter(is_served)
-                .map(|it| as_installed(it, request)),
-        );
-        if objects.is_empty() {
-            return Ok(Self::default());
-        }
-        let secret =
-            clock::secret().ok_or_else(|| io::Error::other("the system has no random numbers"))?;
-        let store = Arc::new(LookupStore {
-            prefix: format!("/{}/", Digest::of_bytes(&secret)),
-            objects,
-            found: Mutex::default(),
+impl LookupStore {
+    pub fn of(run: HelmRunOptions<'_>, request: &RenderRequest) -> Self {
+        let (found, withheld): (Vec<_>, Vec<_>) = run.existing.iter().partition(|it| {
+            let id = ObjectId::of(it);
+            ALWAYS_FOUND.contains(&(id.group, id.kind))
+                || run.also_found.contains(&RenderedObjectKey::of(it))
         });
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let url = format!("http://{}{}", listener.local_addr()?, store.prefix);
-        let router = Router::new()
-            .fallback(handle_request)
-            .with_state(Arc::clone(&store));
-        let task = clock::spawn(
-            "answer lookups",
-            axum::serve(listener, router).into_future(),
-        );
-        Ok(Self {
-            store,
-            server: Some(LookupServerTask { url, task }),
+        let identity = |it: &Value| {
+            let id = ObjectId::of(it);
+            json!({"apiVersion": it["apiVersion"], "kind": id.kind, "metadata": {"name": id.name, "namespace": id.namespace}})
+        };
+        Self {
+            objects: Vec::from_iter(found.into_iter().map(|it| as_installed(it, request))),
+            withheld: Vec::from_iter(withheld.into_iter().map(identity)),
+            record: Mutex::default(),
+        }
+    }
+
+    pub fn record(&self) -> LookupRecord {
+        self.record.lock().clone()
+    }
+
+    /// The answer to a request for this path.
+    pub fn read(&self, path: &str) -> Option<Value> {
+        let words = Vec::from_iter(path.split('/'));
+        let (group, api, rest) = match words.as_slice() {
+            // For a kind that is not served, Helm asks for `api/NAME`.
+            ["api", "v1", rest @ ..] => ("", "v1".to_owned(), rest),
+            ["apis", group, version, rest @ ..] => (*group, format!("{group}/{version}"), rest),
+            _ => return None,
+        };
+        let (namespace, resource, name) = match *rest {
+            // Helm fails if a group is missing, but finds nothing if a kind is.
+            [] => return Some(self.resource_list(group, &api)),
+            ["namespaces", namespace, resource] => (Some(namespace), resource, None),
+            ["namespaces", namespace, resource, name] => (Some(namespace), resource, Some(name)),
+            [resource] => (None, resource, None),
+            [resource, name] => (None, resource, Some(name)),
+            _ => return None,
+        };
+        let is_asked = |object: &&Value| {
+            let id = ObjectId::of(object);
+            // The hub may have assumed that a custom kind is namespaced.
+            let is_anywhere = name.is_none() || is_cluster_scoped(id.group, id.kind).is_none();
+            id.group == group
+                && plural(id.kind) == resource
+                && name.is_none_or(|it| it == id.name)
+                && (namespace == id.namespace || namespace.is_none() && is_anywhere)
+        };
+        let items = Vec::from_iter(self.objects.iter().filter(is_asked));
+        let withheld = self.withheld.iter().filter(is_asked);
+        let mut record = self.record.lock();
+        record.withheld.extend(withheld.map(RenderedObjectKey::of));
+        let found = items.iter().map(|it| RenderedObjectKey::of(it));
+        record.found.extend(found);
+        let first = items.first()?;
+        Some(match name {
+            Some(_) => (*first).clone(),
+            None => {
+                json!({"apiVersion": api, "kind": RenderedObjectKey::of(first).kind + "List", "items": items})
+            }
         })
     }
 
-    pub fn kubeconfig(&self) -> Option<Value> {
-        Some(json!({
-            "apiVersion": "v1", "kind": "Config", "current-context": "render",
-            "clusters": [{"name": "render", "cluster": {"server": self.server.as_ref()?.url}}],
-            "contexts": [{"name": "render", "context": {"cluster": "render"}}],
-        }))
-    }
-
-    pub fn looked_up_keys(&self) -> BTreeSet<RenderedObjectKey> {
-        self.store.found.lock().clone()
+    fn resource_list(&self, group: &str, api: &str) -> Value {
+        let mut kinds = BTreeMap::new();
+        for id in self.objects.iter().chain(&self.withheld).map(ObjectId::of) {
+            if id.group == group {
+                kinds.insert(id.kind, id.namespace.is_some());
+            }
+        }
+        let resources = kinds.into_iter().map(|(kind, namespaced)| {
+            json!({"name": plural(kind), "kind": kind, "namespaced": namespaced, "verbs": ["get", "list"]})
+        });
+        json!({"apiVersion": "v1", "kind": "APIResourceList", "groupVersion": api, "resources": Vec::from_iter(resources)})
     }
 
     /// Removes the data of Secrets from Helm's error, which becomes a condition.
     pub fn redact(&self, mut error: String) -> String {
-        let secrets = self.store.objects.iter().filter(|it| fields::is_secret(it));
+        let secrets = self.objects.iter().filter(|it| fields::is_secret(it));
         let data = secrets
             .filter_map(|it| it["data"].as_object())
             .flat_map(|it| it.values());
@@ -151,62 +156,6 @@ fn as_installed(object: &Value, request: &RenderRequest) -> Value {
     object
 }
 
-async fn handle_request(
-    State(store): State<Arc<LookupStore>>,
-    uri: Uri,
-) -> Result<Json<Value>, StatusCode> {
-    let path = uri.path().strip_prefix(&store.prefix);
-    path.and_then(|it| store.read(it))
-        .map(Json)
-        .ok_or(StatusCode::NOT_FOUND)
-}
-
 fn plural(kind: &str) -> String {
     kind.to_lowercase() + "s"
-}
-
-impl LookupStore {
-    fn read(&self, path: &str) -> Option<Value> {
-        let words = Vec::from_iter(path.split('/'));
-        let (api, rest) = match words.as_slice() {
-            // For a kind that is not served, Helm asks for `api/NAME`.
-            ["api", "v1", rest @ ..] => ("v1".to_owned(), rest),
-            ["apis", group, version, rest @ ..] => (format!("{group}/{version}"), rest),
-            _ => return None,
-        };
-        let (namespace, resource, name) = match *rest {
-            // Helm fails if a group is missing, but finds nothing if a kind is.
-            [] => return Some(discovery_document(&api)),
-            ["namespaces", namespace, resource] => (Some(namespace), resource, None),
-            ["namespaces", namespace, resource, name] => (Some(namespace), resource, Some(name)),
-            [resource] => (None, resource, None),
-            [resource, name] => (None, resource, Some(name)),
-            _ => return None,
-        };
-        let is_asked = |object: &&Value| {
-            let key = RenderedObjectKey::of(object);
-            object["apiVersion"] == api
-                && plural(&key.kind) == resource
-                && name.is_none_or(|it| it == key.name)
-                && (namespace == key.namespace.as_deref() || namespace.or(name).is_none())
-        };
-        let items = Vec::from_iter(self.objects.iter().filter(is_asked));
-        let first = items.first()?;
-        self.found
-            .lock()
-            .extend(items.iter().map(|it| RenderedObjectKey::of(it)));
-        Some(match name {
-            Some(_) => (*first).clone(),
-            None => {
-                json!({"apiVersion": api, "kind": RenderedObjectKey::of(first).kind + "List", "items": items})
-            }
-        })
-    }
-}
-
-fn discovery_document(api: &str) -> Value {
-    let resources = KINDS.iter().filter(|(of, _)| *of == api).map(|(_, kind)| {
-        json!({"name": plural(kind), "kind": kind, "namespaced": api == "v1", "verbs": ["get", "list"]})
-    });
-    json!({"apiVersion": "v1", "kind": "APIResourceList", "groupVersion": api, "resources": Vec::from_iter(resources)})
 }

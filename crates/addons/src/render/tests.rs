@@ -47,7 +47,9 @@ fn invalid_render_requests_are_rejected() {
         ..RenderRequest::default()
     };
     assert_eq!(good.validate(), Ok(()));
-    let changes: [fn(&mut RenderRequest); 8] = [
+    let changes: [fn(&mut RenderRequest); 10] = [
+        |r| r.kubernetes_version = Some("latest".to_owned()),
+        |r| r.api_versions = vec!["../v1/Kind".to_owned()],
         |r| r.release.clear(),
         |r| r.release = "--post-renderer".to_owned(),
         |r| r.release = "A".to_owned(),

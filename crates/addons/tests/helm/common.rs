@@ -20,23 +20,22 @@ use windlass_addons::render::{Limits, RenderError, RenderRequest, Rendered, Rend
 /// The timeout of [`until`].
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Returns the Helm binary: `WINDLASS_TEST_HELM` if it is set, or else the one from `hack/fleet tools`.
+/// Returns the Helm binary: `WINDLASS_TEST_HELM` if it is set, or else the one of the image.
 pub fn helm() -> PathBuf {
     static HELM: OnceLock<PathBuf> = OnceLock::new();
-    let find = || {
-        if let Some(helm) = std::env::var_os("WINDLASS_TEST_HELM") {
-            return helm.into();
-        }
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../hack/fleet");
-        let out = Command::new(script)
-            .arg("tools")
-            .output()
-            .expect("hack/fleet runs");
-        let said = String::from_utf8_lossy(&out.stderr);
-        assert!(out.status.success(), "hack/fleet tools: {said}");
-        Path::new(String::from_utf8(out.stdout).unwrap().trim()).join("helm")
-    };
+    let find = || std::env::var_os("WINDLASS_TEST_HELM").map_or_else(|| built("helm"), Into::into);
     HELM.get_or_init(find).clone()
+}
+
+fn built(name: &str) -> PathBuf {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../hack/fleet");
+    let out = Command::new(script)
+        .args(["program", name])
+        .output()
+        .expect("hack/fleet runs");
+    let said = String::from_utf8_lossy(&out.stderr);
+    assert!(out.status.success(), "hack/fleet program {name}: {said}");
+    String::from_utf8(out.stdout).unwrap().trim().into()
 }
 
 pub fn archive() -> Vec<u8> {
@@ -99,6 +98,10 @@ impl Bed {
     /// Uses real Helm and the default limits.
     pub fn new() -> Self {
         Self::with(Some(helm()), |_| {})
+    }
+
+    pub fn of_both_majors() -> [Self; 2] {
+        [built("helm3"), helm()].map(|it| Self::with(Some(it), |_| {}))
     }
 
     pub fn with(helm: Option<PathBuf>, change: impl FnOnce(&mut Limits)) -> Self {

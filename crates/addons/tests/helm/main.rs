@@ -7,6 +7,7 @@
 )]
 
 mod common;
+mod majors;
 
 use std::time::Duration;
 
@@ -71,10 +72,9 @@ async fn sample_chart_renders_to_the_expected_objects() {
     let hooks = ["Job/web-migrate (pre-install, pre-upgrade)"];
     assert_eq!(content.skipped_hooks, hooks);
     assert_eq!(content.objects.len(), 7, "{:?}", content.counts());
-    assert!(
-        rendered.helm_version.starts_with("v3."),
-        "{}",
-        rendered.helm_version
+    assert_eq!(
+        Ok(&rendered.helm_version),
+        bed.renderer.version().await.as_ref()
     );
     assert_eq!(content.namespace, None);
 
@@ -123,27 +123,6 @@ async fn release_namespace_is_excluded_from_the_rendered_objects() {
 }
 
 #[tokio::test]
-async fn chart_sees_the_requested_kubernetes_and_api_versions() {
-    let bed = Bed::new();
-    let plain = render(&bed, Value::Null).await.unwrap();
-    let custom = RenderRequest {
-        kubernetes_version: Some("1.31".to_owned()),
-        api_versions: vec!["elsewhere.io/v1".to_owned(), "x.io/v1".to_owned()],
-        ..request(Value::Null)
-    };
-    let custom = bed.render(&custom, &archive()).await.unwrap();
-    let of = |rendered: &Rendered, key: &str| {
-        find(rendered, "ConfigMap", "web-config")["data"][key].clone()
-    };
-    assert_eq!(of(&custom, "kubernetes"), "v1.31");
-    assert_ne!(of(&plain, "kubernetes"), "v1.31");
-    assert_eq!(
-        (of(&plain, "gadgets"), of(&custom, "gadgets")),
-        (json!("false"), json!("true"))
-    );
-}
-
-#[tokio::test]
 async fn unknown_kinds_get_their_scope_from_the_caller() {
     let bed = Bed::new();
     let scope = |group: &str, _: &str| (group == "elsewhere.io").then_some(KindScope::Cluster);
@@ -171,7 +150,7 @@ async fn random_chart_values_change_the_output_digest() {
 
 #[tokio::test]
 async fn invalid_chart_or_values_error_names_the_cause() {
-    let bed = Bed::new();
+    let beds = Bed::of_both_majors();
     let chart = "apiVersion: v2\nname: c\nversion: 1.0.0\n";
     let needs = format!("{chart}dependencies: [{{name: other, version: 1.0.0, repository: ''}}]\n");
     let library = format!("{chart}type: library\n");
@@ -227,12 +206,17 @@ async fn invalid_chart_or_values_error_names_the_cause() {
             "chart",
         ),
     ] {
-        let error = bed.render(&request(values), &archive).await.unwrap_err();
-        assert_eq!(error.fault, fault, "{error}");
-        assert!(error.message.contains(expected), "{error}");
-        assert!(error.fault.is_terminal() && error.message.len() <= 1024);
-        assert!(!error.message.contains("windlass-render-"), "{error}");
-        bed.assert_empty();
+        for bed in &beds {
+            let error = bed
+                .render(&request(values.clone()), &archive)
+                .await
+                .unwrap_err();
+            assert_eq!(error.fault, fault, "{error}");
+            assert!(error.message.contains(expected), "{error}");
+            assert!(error.fault.is_terminal() && error.message.len() <= 1024);
+            assert!(!error.message.contains("windlass-render-"), "{error}");
+            bed.assert_empty();
+        }
     }
 }
 

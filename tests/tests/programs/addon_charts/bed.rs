@@ -1,6 +1,7 @@
 //! A hub, a member in push mode, a member with our agent, and a repository.
 
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
 use serde_json::{Value, json};
 use windlass_tests::charts::{Chart, Helm, Web};
@@ -83,17 +84,9 @@ impl Bed {
             helm.pack("charts", &chart);
         }
         helm.index("charts");
-        let (counter, runs) = (helm.path("counter"), helm.path("runs"));
         let real = std::env::var_os("WINDLASS_TEST_HELM").map_or_else(Helm::binary, Into::into);
-        let script = format!(
-            "#!/bin/sh\necho $1 >>{}\nexec {} \"$@\"\n",
-            runs.display(),
-            real.display()
-        );
-        std::fs::write(&counter, script).unwrap();
-        std::fs::set_permissions(&counter, PermissionsExt::from_mode(0o755)).unwrap();
-        let binary = format!("--helm-binary={}", counter.display());
-        fleet.start_hub_with(&[&[binary.as_str()], flags].concat());
+        write_counter(&helm, &real);
+        fleet.start_hub_with(&[&[counter_flag(&helm).as_str()], flags].concat());
         fleet.join(MEMBERS[0]);
         let repository = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "AddonRepository",
             "metadata": {"name": "charts"}, "spec": {"url": format!("{}/charts", web.url())}});
@@ -101,12 +94,6 @@ impl Bed {
         let bed = Self { fleet, web, helm };
         bed.healthy(MEMBERS[0]);
         bed
-    }
-
-    pub fn restart_hub(&mut self) {
-        self.fleet.kill_hub();
-        let binary = format!("--helm-binary={}", self.helm.path("counter").display());
-        self.fleet.start_hub_with(&[&binary]);
     }
 
     fn healthy(&self, member: &str) {
@@ -124,6 +111,16 @@ impl Bed {
         }
     }
 
+    /// Replaces the Helm of the running hub.
+    pub fn use_helm(&self, real: &Path) {
+        write_counter(&self.helm, real);
+    }
+
+    pub fn restart_hub(&mut self) {
+        self.fleet.kill_hub();
+        self.fleet.start_hub_with(&[&counter_flag(&self.helm)]);
+    }
+
     /// How often Helm has rendered.
     pub fn helm_runs(&self) -> usize {
         std::fs::read_to_string(self.helm.path("runs"))
@@ -131,6 +128,23 @@ impl Bed {
             .matches("template")
             .count()
     }
+}
+
+/// Writes the hub's Helm: a script that counts its runs.
+fn write_counter(helm: &Helm, real: &Path) {
+    let (draft, runs) = (helm.path("draft"), helm.path("runs"));
+    let script = format!(
+        "#!/bin/sh\necho $1 >>{}\nexec {} \"$@\"\n",
+        runs.display(),
+        real.display()
+    );
+    std::fs::write(&draft, script).unwrap();
+    std::fs::set_permissions(&draft, PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::rename(draft, helm.path("counter")).unwrap();
+}
+
+fn counter_flag(helm: &Helm) -> String {
+    format!("--helm-binary={}", helm.path("counter").display())
 }
 
 impl Addon<'_> {

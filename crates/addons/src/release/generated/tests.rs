@@ -114,6 +114,36 @@ fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<V
     mark_generated_values(&evidence, &mut objects).map(|()| objects)
 }
 
+#[test]
+fn values_of_a_render_without_lookup_survive_one_with_it() {
+    let runs = [render("password-1", 1), render("password-2", 2)];
+    let previous = blindly(&[], 0, runs).unwrap();
+    let rotations = Rotations::of(&AddonSpecExtension::default(), &previous);
+    let blind = render("password-5", 5);
+    let secret = BTreeSet::from([RenderedObjectKey::of(&previous[0])]);
+    let hash =
+        |objects: &[Value]| GeneratedFields::of(&objects[1]).unwrap().derived["/data/hash"].clone();
+    for (looked_up, passwords) in [
+        (secret, ["password-2", "password-2"]),
+        (BTreeSet::new(), ["password-3", "password-4"]),
+    ] {
+        let (first, mut objects) = (render(passwords[0], 3), render(passwords[1], 4));
+        let evidence = VariantRuns {
+            previous: &previous,
+            blind: Some(&blind),
+            ..evidence(&first, &looked_up, &rotations)
+        };
+        mark_generated_values(&evidence, &mut objects).unwrap();
+        assert_eq!(password_of(&objects), "password-2");
+        assert_eq!(
+            GeneratedFields::of(&objects[0]),
+            GeneratedFields::of(&previous[0])
+        );
+        // Another digest would hold a cluster that has its own password.
+        assert_eq!(hash(&objects), hash(&previous));
+    }
+}
+
 fn password_of(objects: &[Value]) -> String {
     fields::decoded_text(&normalize_string_data(&objects[0]), "/data/password").unwrap()
 }
