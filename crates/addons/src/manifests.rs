@@ -24,7 +24,6 @@
 //! As in Helm, a namespaced object without a namespace gets the release's, and a cluster-scoped object's namespace is
 //! dropped.
 
-#[allow(dead_code)]
 pub(crate) mod crds_folder;
 #[doc(hidden)]
 pub mod hooks;
@@ -253,7 +252,6 @@ fn chart_crd_scopes(documents: &[Document]) -> HashMap<(String, String), KindSco
 }
 
 /// The scope of a kind according to an earlier render. Only objects without a namespace prove it.
-#[allow(dead_code)]
 pub(crate) fn scope_in_render(objects: &[Value], group: &str, kind: &str) -> Option<KindScope> {
     let mut ids = objects.iter().map(ObjectId::of);
     ids.any(|id| id.group == group && id.kind == kind && id.namespace.is_none())

@@ -36,6 +36,7 @@ pub(crate) use self::lookup::LookupRecord;
 use self::lookup::LookupStore;
 use self::scratch::ScratchDir;
 use self::server::RenderServer;
+use crate::manifests::crds_folder::CrdsFolder;
 use crate::manifests::{self, Content, RenderedObjectKey, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
@@ -170,6 +171,8 @@ pub(crate) struct HelmRunOptions<'a> {
     pub values: &'a [Value],
     pub hooks: HookPolicy,
     pub crds: CrdPolicy,
+    /// Marks the objects that come from it.
+    pub crds_folder: Option<&'a CrdsFolder>,
     /// Helm fetches any URL or file that a schema refers to, so the archive must have no such reference.
     pub checks_schema: bool,
     /// The objects that `lookup` may find.
@@ -313,13 +316,16 @@ impl Renderer {
             let text = output::join_documents(&stdout, scratch.path(), most);
             manifests::documents(text.map_err(|it| output_error(&it, most))?.as_bytes())
         });
-        let documents = read.await.map_err(|_| {
+        let mut documents = read.await.map_err(|_| {
             RenderError::new(RenderFault::HelmFailed, "reading the rendered chart failed")
-        })?;
+        })??;
         drop(permit);
+        if let Some(folder) = run.crds_folder {
+            folder.mark(&mut documents);
+        }
         Ok(HelmRunOutput {
             rendered: Rendered {
-                content: Content::with_hooks(documents?, &request.namespace, scope_of, run.hooks)?,
+                content: Content::with_hooks(documents, &request.namespace, scope_of, run.hooks)?,
                 helm_version: helm.version,
             },
             lookups: server.lookups().record(),

@@ -16,6 +16,7 @@ use windlass_api::addon::extended::{AddonSpecExtension, SchemaPolicy};
 use windlass_api::text;
 use windlass_cluster::clock;
 
+use crate::manifests::crds_folder::CrdsFolder;
 use crate::render::{RenderError, RenderFault};
 
 /// Helm's own limit for an unpacked chart, in bytes.
@@ -31,6 +32,7 @@ pub(super) struct PreparedChart {
     pub unchecked: Option<String>,
     /// A template generates or looks up values depending on whether Helm installs. For the hub, it always does.
     pub generates_on_install: bool,
+    pub crds_folder: CrdsFolder,
 }
 
 #[derive(Default)]
@@ -39,6 +41,7 @@ struct ArchiveScan {
     has_schema: bool,
     generates_on_install: bool,
     ignored: BTreeSet<String>,
+    crds_folder: CrdsFolder,
 }
 
 impl PreparedChart {
@@ -72,6 +75,7 @@ impl PreparedChart {
             checked,
             unchecked: unchecked.map(|it| text::shortened(&it, 500)),
             generates_on_install: scan.generates_on_install,
+            crds_folder: scan.crds_folder,
         }
     }
 }
@@ -130,6 +134,7 @@ impl ArchiveScan {
                 Ok(schema.to_string().into_bytes())
             }
             _ => {
+                self.crds_folder.read_file(path, &content, depth);
                 let template = words
                     .contains(&"templates")
                     .then(|| String::from_utf8_lossy(&content));

@@ -13,6 +13,7 @@ use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::addon::extended::CrdPolicy;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::fields::leaves;
@@ -25,7 +26,7 @@ use super::chart::PreparedChart;
 use super::fleet::{SampleCluster, VariantGroup};
 use super::generated::{self, Rotations, VariantRuns};
 use super::proof::{self, PlaceholderVerifier, RenderedField};
-use crate::manifests::{Content, RenderedObjectKey};
+use crate::manifests::{self, Content, RenderedObjectKey};
 use crate::placed::{Outcome, Why};
 use crate::render::{HelmRunOptions, HelmRunOutput, LookupRecord, RenderError, RenderFault};
 use crate::render_error::LONGEST;
@@ -82,21 +83,23 @@ impl VariantRenderer<'_> {
     async fn run(&self, run: HelmRunOptions<'_>) -> Result<HelmRunOutput, RenderError> {
         let release_request = self.release_request;
         let checked = self.chart.checked.as_deref().filter(|_| run.checks_schema);
+        let crds = release_request.options.crds.unwrap_or_default();
         let run = HelmRunOptions {
             hooks: release_request.options.hooks.unwrap_or_default(),
-            crds: release_request.options.crds.unwrap_or_default(),
+            crds,
+            crds_folder: (crds == CrdPolicy::Place).then_some(&self.chart.crds_folder),
             checks_schema: checked.is_some(),
             ..run
         };
         let archive = checked.unwrap_or(release_request.archive);
+        // A kind stays cluster-scoped when the chart drops its CRD.
+        let scope_of = |group: &str, kind: &str| {
+            (release_request.scope_of)(group, kind)
+                .or_else(|| manifests::scope_in_render(release_request.previous, group, kind))
+        };
         let output = release_request
             .renderer
-            .run(
-                release_request.request,
-                archive,
-                release_request.scope_of,
-                run,
-            )
+            .run(release_request.request, archive, &scope_of, run)
             .await?;
         // Runs of different versions can't be compared.
         if output.rendered.helm_version != release_request.helm {
