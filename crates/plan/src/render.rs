@@ -269,7 +269,7 @@ pub(crate) fn apply_overrides(
         return Ok(Arc::clone(manifests));
     }
     // What a tenant may have patched must stay in its namespace, even if its kind turns out to be cluster-scoped.
-    let has_tenants = overrides.iter().any(|it| it.is_confined);
+    let has_tenants = overrides.iter().any(Override::is_confined);
     let put = |(manifest, part): (&Arc<Manifest>, Rendered)| match part {
         Rendered::Same => Some(Arc::clone(manifest)),
         Rendered::LeftOut => None,

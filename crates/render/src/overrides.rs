@@ -216,6 +216,13 @@ impl<'a> Override<'a> {
         self.is_confined &= !is_vouched;
         self
     }
+
+    /// Whether its author may have rights in only one namespace.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_confined(&self) -> bool {
+        self.is_confined
+    }
 }
 
 fn is_namespace(term: &ResourceSelectorTerm) -> bool {

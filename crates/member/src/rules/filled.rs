@@ -16,7 +16,7 @@ use std::borrow::Cow;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::quantity;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::manifest::Manifest;
 use windlass_render::replicas::copy;
 use windlass_status::managed_fields::lookup;
 

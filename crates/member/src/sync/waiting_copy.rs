@@ -65,6 +65,7 @@ pub(crate) async fn observe_copy(
         id,
         live: live.as_ref(),
         follows_status: true,
+        kept: None,
     }));
     let retry = match watches.watch_objects(work, digest, &reads).await {
         WatchCoverage::Complete => None,
