@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
+use windlass_render::chart_crds::is_minimum;
 use windlass_render::deletion::is_crd;
 use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
 use windlass_render::manifest::ManifestId;
@@ -159,7 +160,8 @@ impl WaveApplier<'_> {
             );
             let mut object = prepared(&manifest, work).ok_or_else(malformed_metadata_error)?;
             record_applied_values(item.effective_manifest(), &mut object);
-            object.metadata.resource_version = basis.is_presumed.then(|| UNUSED_VERSION.to_owned());
+            let must_be_new = basis.is_presumed || self.must_not_meet_other(item);
+            object.metadata.resource_version = must_be_new.then(|| UNUSED_VERSION.to_owned());
             let application = Application {
                 kind,
                 id,
@@ -168,7 +170,9 @@ impl WaveApplier<'_> {
                 migration: basis.migration.as_ref(),
                 force,
             };
-            return Ok(overwrite(self.connection, item, &application).await?);
+            return Ok(retry_if_modified(
+                overwrite(self.connection, item, &application).await,
+            )?);
         };
         let mut update = PendingUpdate::new(&self.connection.writer, kind, item, work, live);
         (update.migration, update.is_disowned) = (basis.migration.as_ref(), basis.disowned);
@@ -185,10 +189,7 @@ impl WaveApplier<'_> {
             Ok(()) => overwrite(self.connection, item, application).await,
             Err(error) => Err(error.into()),
         };
-        match answer {
-            Err(Refusal::Answer(ApiError::Conflict(why))) if why.contains(MODIFIED) => {
-                Err(Refusal::Raced.into())
-            }
+        match retry_if_modified(answer) {
             Err(Refusal::Answer(ApiError::Rejected(why))) => {
                 let rejected = RejectedUpdate {
                     connection: self.connection,
@@ -201,6 +202,14 @@ impl WaveApplier<'_> {
             }
             answer => Ok(answer?),
         }
+    }
+
+    /// Whether an apply must fail if somebody has created the object since it was read. Two Addons often bring different
+    /// forms of a CRD to a new cluster at once. A retry is unconditional, in case the server refuses [`UNUSED_VERSION`].
+    fn must_not_meet_other(&self, item: &SyncItem<'_>) -> bool {
+        let (work, attempt) = (self.facts.work_name(), self.facts.attempt_digest());
+        is_minimum(&item.manifest.object)
+            && self.watchers.memory.failure_count(work, item.id(), attempt) == 0
     }
 
     /// Removes the record of earlier Pods from each DaemonSet that matches nodes again. A failure is retried.
@@ -229,6 +238,15 @@ impl WaveApplier<'_> {
 
 /// How API servers report that an object no longer has the resourceVersion in a write.
 pub(crate) const MODIFIED: &str = "the object has been modified";
+
+fn retry_if_modified(answer: Result<DynamicObject, Refusal>) -> Result<DynamicObject, Refusal> {
+    match answer {
+        Err(Refusal::Answer(ApiError::Conflict(why))) if why.contains(MODIFIED) => {
+            Err(Refusal::Raced)
+        }
+        answer => answer,
+    }
+}
 
 /// Whether the server no longer knows a kind that it knew before.
 fn is_unknown_kind(error: &ApiError) -> bool {

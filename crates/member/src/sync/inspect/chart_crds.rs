@@ -115,7 +115,9 @@ impl Inspector<'_> {
         let entry = self.facts.inventory.get(item.id());
         let noted = entry.and_then(|it| it.uid.as_deref());
         let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
-        let is_created = if is_ours(live, &self.facts.work_uid, noted, is_work) {
+        let is_created = if is_ours(live, &self.facts.work_uid, noted, is_work)
+            || self.facts.owns(item.id(), live)
+        {
             entry.is_none_or(|it| it.origin != Some(Origin::Adopted))
         } else {
             // The placement has left it on the cluster.
