@@ -44,6 +44,7 @@ mod moving;
 mod namespaced;
 mod notifications;
 mod observe;
+mod operators;
 mod override_admission;
 mod overrides;
 mod own_agent;
@@ -113,6 +114,7 @@ fn main() -> std::process::ExitCode {
         namespaced::tests(),
         notifications::tests(),
         observe::tests(),
+        operators::tests(),
         override_admission::tests(),
         overrides::tests(),
         own_agent::tests(),

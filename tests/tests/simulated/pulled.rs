@@ -31,6 +31,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::matching::tests(), &[]),
         pulled(crate::member::tests(), &[]),
         pulled(crate::namespaced::tests(), &[]),
+        pulled(crate::operators::tests(), &[]),
         pulled(crate::overrides::tests(), &[]),
         pulled(crate::place::tests(), &[]),
         pulled(crate::pods::tests(), &[]),

@@ -182,6 +182,8 @@ pub enum Feature {
     SlowOperator,
     /// That operator reports `Ready: False` for 20 s after a change.
     DoubtingOperator,
+    /// An operator makes the Namespace the only owner of its Deployment, ConfigMap and Secret.
+    ReplacedOwners,
     /// It already runs on the first cluster, without a placement.
     Running,
     /// Jobs run before and after each change. KubeFleet's agent gets no such app.

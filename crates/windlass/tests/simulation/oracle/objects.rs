@@ -324,7 +324,7 @@ impl Objects {
                 };
                 let uid = text(&object, "/metadata/uid").to_owned();
                 let old = self.seen.get(&(*cluster, part)).filter(|it| it.uid == uid);
-                let is_owned = object["metadata"]["ownerReferences"].is_array();
+                let is_owned = view::is_placed(&object);
                 let bound = old.and_then(|it| it.bound).unwrap_or_else(clock::monotonic);
                 let is_forgotten = asked.is_forgotten(cluster);
                 let seen = Seen {

@@ -385,7 +385,7 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
             scene.wish.name,
             "app",
         );
-        let is_placed = copy.is_some_and(|it| it["metadata"]["ownerReferences"].is_array());
+        let is_placed = copy.is_some_and(|it| view::is_placed(&it));
         let entry = items(&placement["status"]["placementStatuses"])
             .find(|it| it["clusterName"] == cluster);
         let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());

@@ -34,6 +34,18 @@ pub fn is_deleted(object: &Value) -> bool {
     object["metadata"]["deletionTimestamp"].is_string()
 }
 
+pub fn has_applied_work(object: &Value) -> bool {
+    items(&object["metadata"]["ownerReferences"]).any(|it| it["kind"] == "AppliedWork")
+}
+
+/// Whether an object belongs to a placement. If an operator has replaced its owners, only the label shows that.
+pub fn is_placed(object: &Value) -> bool {
+    let metadata = &object["metadata"];
+    has_applied_work(object)
+        || metadata["ownerReferences"].is_array()
+            && metadata["labels"]["windlass.dev/placed"] == "true"
+}
+
 pub fn name_of(object: &Value) -> &str {
     text(object, "/metadata/name")
 }

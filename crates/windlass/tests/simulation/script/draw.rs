@@ -95,6 +95,8 @@ pub fn script(seed: u64, focus: Focus) -> Script {
             .extend(seed.is_multiple_of(3).then_some(Feature::Hooks));
         web.with
             .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
+        web.with
+            .extend(seed.is_multiple_of(8).then_some(Feature::ReplacedOwners));
         web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
         web.with
             .extend((seed % 16 == 12).then_some(Feature::Folder));

@@ -1,5 +1,5 @@
 //! What happens each second without a step: users approve stages, claims get volumes, an operator reports on its
-//! custom resource, and the oracle sees Pods that have become available.
+//! custom resource, another one replaces owners, and the oracle sees Pods that have become available.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use windlass_sim::{Server, text};
 
 use super::Stage;
 use crate::apps::path;
-use crate::fleet::{HUB, merge};
+use crate::fleet::{Delivery, HUB, merge};
 use crate::oracle::Sight;
 use crate::oracle::history::Event;
 use crate::oracle::rules::STAGES;
@@ -61,6 +61,12 @@ impl Clerk {
             for member in fleet.members() {
                 if wish.has(Feature::Claim) {
                     bind(fleet.server(member), wish.name);
+                }
+                // KubeFleet's agent refuses an object that has lost its owner reference.
+                if wish.has(Feature::ReplacedOwners)
+                    && fleet.delivery(member) != Delivery::KubeFleet
+                {
+                    replace_owners(fleet.server(member), wish.name);
                 }
                 if wish.app.has_gadget() {
                     self.operate(fleet.server(member), &wish);
@@ -129,6 +135,24 @@ impl Clerk {
                 server,
                 &(path(&gadget) + "/status"),
                 &json!({ "status": status }),
+            );
+        }
+    }
+}
+
+fn replace_owners(server: &Server, app: &str) {
+    let mut namespaces = server.objects("namespaces").into_iter();
+    let Some(namespace) = namespaces.find(|it| view::name_of(it) == app) else {
+        return;
+    };
+    let owners = json!([{ "apiVersion": "v1", "kind": "Namespace", "name": app, "uid": namespace["metadata"]["uid"] }]);
+    for resource in ["deployments.apps", "configmaps", "secrets"] {
+        let object = view::object(server, resource, app, "app");
+        if let Some(object) = object.filter(|it| view::has_applied_work(it)) {
+            merge(
+                server,
+                &path(&object),
+                &json!({ "metadata": { "ownerReferences": owners } }),
             );
         }
     }
