@@ -179,6 +179,8 @@ pub(crate) struct HelmRunOptions<'a> {
     pub existing: &'a [Value],
     /// Those among them that it finds although their kind seldom holds generated values.
     pub also_found: &'a [RenderedObjectKey],
+    /// Whether it also finds stand-ins for the Namespaces that each cluster has. Such a render must not be placed.
+    pub is_probe: bool,
 }
 
 pub(crate) struct HelmRunOutput {

@@ -49,6 +49,8 @@ pub(crate) fn tests() -> Vec<Group> {
     };
     let helms = scenarios! { helms::bed;
         helms::value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated,
+        helms::value_that_a_namespace_or_a_skipped_hook_would_keep_stays,
+        helms::chart_whose_crds_the_hub_cannot_read_is_refused,
         helms::render_that_cannot_keep_a_value_is_refused,
         helms::another_helm_applies_only_at_the_next_change,
         helms::values_stay_in_any_kind_with_either_helm,

@@ -33,6 +33,8 @@ pub(super) struct PreparedChart {
     /// A template generates or looks up values depending on whether Helm installs. For the hub, it always does.
     pub generates_on_install: bool,
     pub crds_folder: CrdsFolder,
+    /// Why the hub has not read all files, so that [`Self::crds_folder`] may lack some.
+    pub unread: Option<String>,
 }
 
 #[derive(Default)]
@@ -57,6 +59,7 @@ impl PreparedChart {
     fn of(archive: &[u8], policy: SchemaPolicy) -> Self {
         let mut scan = ArchiveScan::default();
         let copy = scan.rewrite_archive(archive, 0);
+        let unread = copy.as_ref().err().map(ToString::to_string);
         let (checked, unchecked) = match copy {
             _ if policy == SchemaPolicy::Skip => (None, None),
             // Helm reports it if the archive is broken.
@@ -76,6 +79,7 @@ impl PreparedChart {
             unchecked: unchecked.map(|it| text::shortened(&it, 500)),
             generates_on_install: scan.generates_on_install,
             crds_folder: scan.crds_folder,
+            unread,
         }
     }
 }

@@ -8,6 +8,7 @@
 //! | turns into the other run's value if the kept values inside it are exchanged | a copy |
 //! | of an object that the chart looks up, and that keeps its value then | kept |
 //! | of a hook that only an install creates | kept |
+//! | that `helm install` would keep, with an object that no render has | kept |
 //! | kept in the last release, and of an object that the chart doesn't look up any more | kept, until it is rotated |
 //! | elsewhere, and equal in two runs that look up the same | derived |
 //! | a certificate or a password hash, which differs each time even for the same input | derived |
@@ -28,6 +29,7 @@ use windlass_render::generated::{
 use windlass_render::hooks::{Hook, split_annotation_list};
 use windlass_render::manifest::Manifest;
 
+use super::proof::RenderedField;
 use crate::manifests::RenderedObjectKey;
 
 /// `spec.rotations`, and those that the last release has made.
@@ -83,6 +85,8 @@ pub(super) struct VariantRuns<'a> {
     pub looked_up: &'a BTreeSet<RenderedObjectKey>,
     /// The chart may keep values in a way that these runs don't show.
     pub has_unanswered_lookups: bool,
+    /// The random fields that the chart would keep on a cluster.
+    pub kept_on_clusters: &'a [RenderedField],
     pub rotations: &'a Rotations,
 }
 
@@ -274,7 +278,9 @@ impl VariantRuns<'_> {
                     continue;
                 };
                 let is_stable = object.pointer(&pointer) == first.pointer(&pointer);
+                let is_listed = |it: &RenderedField| it.object == key && it.pointer == pointer;
                 let is_source = is_made_once && !is_bcrypt(&text)
+                    || self.kept_on_clusters.iter().any(is_listed)
                     || is_stable && is_looked_up
                     || !is_stable && !is_looked_up && kept_before.contains(&pointer);
                 if text != other {
@@ -388,7 +394,7 @@ fn is_install_only(object: &Value) -> bool {
         && !split_annotation_list(events).any(|it| it.ends_with("-upgrade"))
 }
 
-fn normalize_string_data(object: &Value) -> Value {
+pub(super) fn normalize_string_data(object: &Value) -> Value {
     let mut object = object.clone();
     fields::move_string_data_to_data(&mut object);
     object

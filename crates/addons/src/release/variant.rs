@@ -1,10 +1,11 @@
-//! Renders one variant, in at most seven runs of Helm.
+//! Renders one variant, in at most nine runs of Helm.
 //!
 //! | run | `lookup` sees | shows |
 //! |---|---|---|
 //! | first | the last release | |
 //! | second | the first run, and what the last release had besides | the result, and which fields are random |
 //! | both again, if the chart has asked for an object of another kind that has random fields | also that object | whether the chart keeps those |
+//! | two probes, if fields are still random, and the chart has skipped hooks or has asked for a Namespace | also those | which fields `helm install` would keep |
 //! | blind, if a `lookup` has found something | nothing | which fields come from a `lookup` |
 //! | samples, with the values of real clusters | the result | whether the chart only passes variables on |
 
@@ -13,7 +14,7 @@ use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::addon::extended::CrdPolicy;
+use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::fields::leaves;
@@ -66,7 +67,8 @@ impl RunPair {
             let Some((first, second)) = first.get(key).zip(second.get(key)) else {
                 continue;
             };
-            let differing = leaves(second)
+            let [first, second] = [*first, *second].map(generated::normalize_string_data);
+            let differing = leaves(&second)
                 .into_iter()
                 .filter(|(at, it)| first.pointer(at) != Some(it));
             fields.extend(differing.map(|(pointer, _)| RenderedField {
@@ -85,7 +87,10 @@ impl VariantRenderer<'_> {
         let checked = self.chart.checked.as_deref().filter(|_| run.checks_schema);
         let crds = release_request.options.crds.unwrap_or_default();
         let run = HelmRunOptions {
-            hooks: release_request.options.hooks.unwrap_or_default(),
+            hooks: match run.is_probe {
+                true => HookPolicy::Run,
+                false => release_request.options.hooks.unwrap_or_default(),
+            },
             crds,
             crds_folder: (crds == CrdPolicy::Place).then_some(&self.chart.crds_folder),
             checks_schema: checked.is_some(),
@@ -167,6 +172,55 @@ impl VariantRenderer<'_> {
         ))
     }
 
+    /// The random fields that follow from what only a cluster has: a skipped hook, or a Namespace and its UID.
+    async fn fields_kept_on_clusters(
+        &self,
+        first: HelmRunOptions<'_>,
+        runs: &RunPair,
+    ) -> Result<Vec<RenderedField>, RenderError> {
+        if runs.second.skipped_hooks.is_empty() && !runs.lookups.misses_a_namespace() {
+            return Ok(Vec::new());
+        }
+        let keys = RenderedObjectKey::index_objects(&runs.second.objects);
+        let mut random = runs.unstable_fields(keys.keys());
+        random.retain(|it| generated::can_be_kept(&it.pointer));
+        if random.is_empty() {
+            return Ok(Vec::new());
+        }
+        let probe = HelmRunOptions {
+            also_found: &runs.also_found,
+            checks_schema: false,
+            is_probe: true,
+            ..first
+        };
+        let probe = match self.run_twice(probe).await {
+            Ok(probe) => probe,
+            // The chart needs more of a cluster than a probe has, which says nothing about these fields.
+            Err(error) if error.fault.is_terminal() => return Ok(Vec::new()),
+            Err(error) => return Err(error),
+        };
+        let rendered = RenderedObjectKey::index_objects(&probe.second.objects);
+        let unstable = probe.unstable_fields(keys.keys());
+        random.retain(|it| rendered.contains_key(&it.object) && !unstable.contains(it));
+        Ok(Vec::from_iter(random))
+    }
+
+    /// A CRD from `crds/` that has no mark would overwrite somebody else's.
+    fn check_crds_are_known(&self, objects: &[Value]) -> Result<(), RenderError> {
+        let is_placed = self.release_request.options.crds.unwrap_or_default() == CrdPolicy::Place;
+        let has_crds = objects
+            .iter()
+            .any(|it| it["kind"] == "CustomResourceDefinition");
+        let Some(why) = self.chart.unread.as_ref().filter(|_| is_placed && has_crds) else {
+            return Ok(());
+        };
+        let message = format!(
+            "The hub can't tell which CRDs are from the folder crds/, because it can't read the archive: {why}; publish \
+             the chart again with `helm package`, or set spec.crds to Skip"
+        );
+        Err(RenderError::new(RenderFault::ChartRejected, message))
+    }
+
     /// Compares each sample. Returns the values that the chart rejects, unless it rejects all.
     async fn verify_samples(
         &self,
@@ -229,13 +283,16 @@ pub(super) async fn render(
         checks_schema: group.variables.is_empty(),
         ..base
     };
+    let runs = helm.run_keeping_values(first).await?;
+    let kept_on_clusters = helm.fields_kept_on_clusters(first, &runs).await?;
     let RunPair {
         first,
         existing,
         second: mut content,
         lookups,
         also_found,
-    } = helm.run_keeping_values(first).await?;
+    } = runs;
+    helm.check_crds_are_known(&content.objects)?;
     let blind = match lookups.found.is_empty() {
         true => None,
         false => Some(helm.run(base).await?.rendered.content.objects),
@@ -280,6 +337,7 @@ pub(super) async fn render(
         blind: blind.as_deref(),
         looked_up: &lookups.found,
         has_unanswered_lookups: chart.generates_on_install,
+        kept_on_clusters: &kept_on_clusters,
         rotations: &rotations,
     };
     generated::mark_generated_values(&evidence, &mut content.objects)

@@ -28,12 +28,21 @@ const ALWAYS_FOUND: [(&str, &str); 5] = [
     ("apiregistration.k8s.io", "APIService"),
 ];
 
+const STAND_IN_UID: &str = "00000000-0000-4000-8000-000000000000";
+
 /// The existing objects that a chart has asked for.
 #[derive(Clone, Default)]
 pub(crate) struct LookupRecord {
     pub found: BTreeSet<RenderedObjectKey>,
     /// Those of other kinds. See [`HelmRunOptions::also_found`].
     pub withheld: BTreeSet<RenderedObjectKey>,
+}
+
+impl LookupRecord {
+    /// Whether the chart would find more with [`HelmRunOptions::is_probe`].
+    pub fn misses_a_namespace(&self) -> bool {
+        self.withheld.iter().any(|it| it.kind == "Namespace")
+    }
 }
 
 pub(super) struct LookupStore {
@@ -54,11 +63,21 @@ impl LookupStore {
             let id = ObjectId::of(it);
             json!({"apiVersion": it["apiVersion"], "kind": id.kind, "metadata": {"name": id.name, "namespace": id.namespace}})
         };
-        Self {
+        let mut store = Self {
             objects: Vec::from_iter(found.into_iter().map(|it| as_installed(it, request))),
             withheld: Vec::from_iter(withheld.into_iter().map(identity)),
             record: Mutex::default(),
+        };
+        let namespaces = ["kube-system", "default", &request.namespace].map(|name| {
+            let metadata =
+                json!({"name": name, "uid": STAND_IN_UID, "labels": {}, "annotations": {}});
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
+        });
+        match run.is_probe {
+            true => store.objects.extend(namespaces),
+            false => store.withheld.extend(namespaces),
         }
+        store
     }
 
     pub fn record(&self) -> LookupRecord {

@@ -55,6 +55,18 @@ const KINDS: &str = r#"
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: unless-installed, labels: {round: {{ quote .Values.round }}}}}
 {{- end }}
 "#;
+const FROM_CLUSTER: &str = r#"
+{{- $id := dig "metadata" "uid" uuidv4 (lookup "v1" "Namespace" "" "kube-system") }}
+{{- $token := dig "data" "token" (randAlpha 16) (lookup "v1" "ConfigMap" .Release.Namespace "hooked") }}
+{{- $optional := lookup "v1" "Secret" .Release.Namespace "optional" }}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: hooked, annotations: {helm.sh/hook: pre-install}}, data: {token: {{ $token }}}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: ident}, data: {id: "{{ $id }}", round: "{{ .Values.round }}"}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: app}, stringData: {token: {{ $token }}}}
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: app, labels: {roll: {{ randAlpha 16 }}}}}
+"#;
 const NEEDS_STATUS: &str = r#"
 {{- $name := .Values.name | default (randAlpha 16 | lower) }}
 {{- with lookup "v1" "Service" .Release.Namespace "web" }}
@@ -73,6 +85,11 @@ fn charts() -> Vec<Chart> {
         chart("ident", "1.0.0", IDENT),
         chart("ident", "2.0.0", FORGETFUL),
         chart("kinds", "1.0.0", KINDS).file("crds/gadgets.yaml", GADGETS),
+        chart("from-cluster", "1.0.0", FROM_CLUSTER),
+        // The hub stops reading at a path with a backslash.
+        chart("odd", "1.0.0", FORGETFUL)
+            .file("crds/gadgets.yaml", GADGETS)
+            .file("a\\b", ""),
         chart("needs-status", "1.0.0", NEEDS_STATUS),
     ]
 }
@@ -169,6 +186,30 @@ pub fn value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated(bed: &B
     });
     assert_eq!([&upgraded, &changed], [&installed; 2]);
     assert!(!installed.contains(&rotated[0]) && rotated[0] == rotated[1]);
+}
+
+pub fn value_that_a_namespace_or_a_skipped_hook_would_keep_stays(bed: &Bed) {
+    let addon = bed.addon("from-cluster", "from-cluster");
+    let [first, second] = [1, 2].map(|round| {
+        addon.install("1.0.0", &json!({"values": {"round": round}}));
+        [
+            ident(addon, "id"),
+            addon.on_members("secret app", "{.data.token}"),
+            addon.on_members("serviceaccount app", "{.metadata.labels.roll}"),
+        ]
+    });
+    assert_eq!(
+        [0, 1, 2].map(|it| first[it] == second[it]),
+        [true, true, false]
+    );
+    assert!(first[0][0].len() == 36 && !first[0][0].starts_with("00000000-"));
+}
+
+pub fn chart_whose_crds_the_hub_cannot_read_is_refused(bed: &Bed) {
+    let addon = bed.addon("odd", "odd");
+    addon.apply("1.0.0", &json!({}));
+    addon.says("ChartRejected", "set spec.crds to Skip");
+    addon.install("1.0.0", &json!({"crds": "Skip"}));
 }
 
 pub fn render_that_cannot_keep_a_value_is_refused(bed: &Bed) {

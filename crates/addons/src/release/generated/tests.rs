@@ -32,6 +32,7 @@ fn evidence<'a>(
         blind: None,
         looked_up,
         has_unanswered_lookups: false,
+        kept_on_clusters: &[],
         rotations,
     }
 }
