@@ -24,6 +24,7 @@ pub(crate) fn tests() -> Vec<Group> {
         completed::changed_value_of_the_manifest_arrives,
         completed::certificates_of_an_api_service_and_a_conversion_stay,
         completed::switching_a_webhook_off_is_drift,
+        completed::selector_from_before_a_takeover_stays,
         fights::fight_has_one_steady_condition_until_its_advice_is_taken,
         fights::fight_ends_after_its_writer_and_spoils_no_version,
         fights::advice_ends_every_kind_of_fight,
@@ -87,19 +88,25 @@ impl App {
         };
         let mut strategy = self.strategy.clone();
         strategy["rollingUpdate"] = json!({"unavailablePeriodSeconds": 1});
-        let objects = [
-            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
-            json!({"apiVersion": API, "kind": "ResourceEnvelope", "metadata": {"name": name, "namespace": name},
-                "data": contents(true)}),
-            json!({"apiVersion": API, "kind": "ClusterResourceEnvelope", "metadata": {"name": name},
-                "data": contents(false)}),
-            json!({"apiVersion": API, "kind": "ClusterResourcePlacement", "metadata": {"name": name}, "spec": {
-                "resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": name},
-                    {"group": "placement.kubernetes-fleet.io", "version": "v1beta1",
-                     "kind": "ClusterResourceEnvelope", "name": name}],
-                "strategy": strategy}}),
-        ];
-        fleet.apply("hub", &objects.map(|it| it.to_string()).join("\n---\n"));
+        let mut objects =
+            vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})];
+        let mut selectors =
+            vec![json!({"group": "", "version": "v1", "kind": "Namespace", "name": name})];
+        if contents(true) != json!({}) {
+            objects.push(json!({"apiVersion": API, "kind": "ResourceEnvelope",
+                "metadata": {"name": name, "namespace": name}, "data": contents(true)}));
+        }
+        if contents(false) != json!({}) {
+            let kind = "ClusterResourceEnvelope";
+            objects.push(json!({"apiVersion": API, "kind": kind, "metadata": {"name": name}, "data": contents(false)}));
+            selectors.push(json!({"group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": kind, "name": name}));
+        }
+        objects.push(json!({"apiVersion": API, "kind": "ClusterResourcePlacement", "metadata": {"name": name},
+            "spec": {"resourceSelectors": selectors, "strategy": strategy}}));
+        fleet.apply(
+            "hub",
+            &Vec::from_iter(objects.iter().map(Value::to_string)).join("\n---\n"),
+        );
     }
 
     fn status(&self, fleet: &Fleet, path: &str) -> String {

@@ -21,6 +21,7 @@ use windlass_render::parent::{Parent, Rival, whose};
 use windlass_render::revision::{set_version, text_of};
 
 use crate::client::writer::MemberWriter;
+use crate::rules::inventory::HANDED_OVER;
 use crate::rules::marks::{
     has_lost_its_work, has_watch_label, lacks_work, owner_reference, state_of_meta,
 };
@@ -149,22 +150,23 @@ impl AppliedWorkStore {
     }
 
     /// An object with the owners that decide whose it is. If somebody has removed or replaced those of a placed object,
-    /// the result has only its UID, and the AppliedWork that lists it, if one does. A renamed placement and its
-    /// predecessor both do, so the newer one counts.
+    /// the result has only its UID, and the AppliedWork that lists it, if one does. During a hand-over, two do:
+    /// then the one that receives it counts, or else the newer one.
     pub fn with_rightful_owners<'a>(&self, live: &'a DynamicObject) -> Cow<'a, DynamicObject> {
         let may_be_listed = lacks_work(live) && has_watch_label(live);
         let Some(all) = may_be_listed.then(|| self.all_cached()).flatten() else {
             return Cow::Borrowed(live);
         };
-        let listing = all.iter().filter(|work| {
-            let mut entries = work
-                .status
-                .iter()
-                .flat_map(|it| it.applied_resources.iter().flatten());
-            !work.annotations().contains_key(keys::LEFT_BY)
-                && entries.any(|it| it.uid == live.metadata.uid)
+        let listing = all.iter().filter_map(|work| {
+            let mut entries = work.status.as_ref()?.applied_resources.iter().flatten();
+            let entry = entries.find(|it| it.uid == live.metadata.uid)?;
+            let rank = (
+                entry.ordinal == HANDED_OVER,
+                work.creation_timestamp().map(|it| it.0),
+            );
+            (!work.annotations().contains_key(keys::LEFT_BY)).then_some((rank, work))
         });
-        let placer = listing.max_by_key(|work| work.creation_timestamp().map(|it| it.0));
+        let placer = listing.max_by_key(|it| it.0).map(|it| it.1);
         if placer.is_none() && !has_lost_its_work(&live.metadata) {
             return Cow::Borrowed(live);
         }

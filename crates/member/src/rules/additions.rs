@@ -8,7 +8,7 @@
 //! | an earlier manifest had it | obsolete, even if authors own it, too |
 //! | an item that an author has put in the place of one of the manifest's items | obsolete |
 //! | the `aggregationRule` of a ClusterRole whose manifest has rules | obsolete, because it would overwrite them |
-//! | one that has switched a webhook off since the hub's last apply | obsolete |
+//! | a new one that switches a webhook off | obsolete |
 //! | a label, an annotation, or a key of a ConfigMap or Secret | stays |
 //! | anything else | stays, unless the cluster rejects the manifest because of it |
 //!
@@ -24,7 +24,8 @@ use windlass_api::collections::CollectMap;
 use windlass_render::manifest::Manifest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
-use crate::rules::admission::{has_webhooks, off_switches};
+use crate::rules::admission::has_webhooks;
+use crate::rules::completed::new_off_switches;
 use crate::rules::field_path::item_position;
 use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, is_subresource, is_uncompared};
 use crate::rules::ownership::owned_fields;
@@ -126,7 +127,7 @@ impl<'a> AddedFields<'a> {
             additions.obsolete.push(aggregation);
         }
         if has_webhooks(&manifest.id) {
-            let mut switches = off_switches(&wanted, live, |it| is_new_edit(it, live, ignored));
+            let mut switches = new_off_switches(&wanted, live, ignored);
             switches.retain(|it| !additions.obsolete.contains(it));
             additions.obsolete.extend(switches);
         }
@@ -272,22 +273,6 @@ fn is_hub_entry(entry: &ManagedFieldsEntry) -> bool {
     entry.manager.as_deref() == Some(FIELD_MANAGER)
         && entry.operation.as_deref() == Some("Apply")
         && !is_subresource(entry)
-}
-
-/// Whether a manager that is not ignored has written since the hub's last apply. What an object had before a takeover
-/// stays: without its selector, a webhook might block the whole cluster.
-fn is_new_edit(
-    entry: &ManagedFieldsEntry,
-    live: &DynamicObject,
-    ignored: &BTreeSet<String>,
-) -> bool {
-    let time = |entry: &ManagedFieldsEntry| entry.time.as_ref().map(|it| it.0);
-    let mut entries = live.metadata.managed_fields.iter().flatten();
-    entries.any(|hub| is_hub_entry(hub) && time(entry) >= time(hub))
-        && !entry
-            .manager
-            .as_ref()
-            .is_some_and(|it| ignored.contains(it))
 }
 
 fn is_author_entry(entry: &ManagedFieldsEntry, manifest: &Value) -> bool {

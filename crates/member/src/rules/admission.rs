@@ -50,7 +50,7 @@ pub(crate) fn owners_of<'a>(
 /// | addition | written by |
 /// |---|---|
 /// | `failurePolicy: Ignore`, where the default is `Fail` | anybody |
-/// | a match condition that is always false | anybody |
+/// | a match condition that is always false, or a selector that no Namespace matches | anybody |
 /// | any other match condition | a person's tool |
 /// | a selector that leaves out everything without some label | a person's tool |
 pub(crate) fn off_switches(
@@ -74,8 +74,9 @@ pub(crate) fn off_switches(
             check(&["f:failurePolicy".to_owned()], true);
         }
         for name in SELECTORS {
-            if wanted[name].is_null() && requires_a_label(&found[name]) {
-                check(&[format!("f:{name}")], false);
+            let is_certain = name == SELECTORS[0] && excludes_all_namespaces(&found[name]);
+            if wanted[name].is_null() && (is_certain || requires_a_label(&found[name])) {
+                check(&[format!("f:{name}")], is_certain);
             }
         }
         for condition in items(&found["matchConditions"]) {
@@ -87,6 +88,11 @@ pub(crate) fn off_switches(
         }
     }
     switches
+}
+
+fn excludes_all_namespaces(selector: &Value) -> bool {
+    items(&selector["matchExpressions"])
+        .any(|it| it["key"] == "kubernetes.io/metadata.name" && it["operator"] == "DoesNotExist")
 }
 
 fn requires_a_label(selector: &Value) -> bool {

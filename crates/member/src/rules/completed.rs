@@ -3,15 +3,17 @@
 //! | field of the manifest | the cluster's value stays |
 //! |---|---|
 //! | missing or empty | unless it [switches the webhook off](super::admission::off_switches) |
-//! | a `caBundle` | if it is not empty |
+//! | a `caBundle` | unless it is empty, or an author's tool has replaced a real certificate |
 //! | `failurePolicy: Ignore` | if it is `Fail` |
-//! | `rules` | if they [cover those of the manifest](super::admission::covers_rules) |
+//! | `rules` | if a controller has written them, and they [cover those of the manifest](super::admission::covers_rules) |
 //!
 //! The hub doesn't send such a field, so it never owns it. A value of the last three rows stays only if somebody else
 //! has written it, and only until the manifest changes that very field. The annotation `windlass.dev/applied-values`
-//! shows that. It is written only together with other changes.
+//! shows that. It is written only together with other changes. It also lists the switches that the object had before
+//! its first record. These stay: without its selector, a webhook might block the whole cluster.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::{DynamicObject, ResourceExt};
@@ -103,10 +105,45 @@ impl ManifestPart {
     /// The entry for the annotation. Of a selector, it only matters that the manifest has one.
     fn digest(&self, value: &Value) -> String {
         let value = Some(value).filter(|_| !self.is_selector());
-        let mut digest = Digest::of_json(&json!([self.managed, value])).to_string();
-        digest.truncate(8);
-        digest
+        short_digest(&json!([self.managed, value]))
     }
+}
+
+fn short_digest(value: &Value) -> String {
+    let mut digest = Digest::of_json(value).to_string();
+    digest.truncate(8);
+    digest
+}
+
+/// The entry for a switch that stays.
+fn switch_digest(path: &[String], live: &DynamicObject) -> String {
+    let value = path
+        .iter()
+        .try_fold(&live.data, |it, name| lookup(name, it));
+    short_digest(&json!(["switch", path, value]))
+}
+
+/// Whether an object's record has an entry; none if it has no record.
+fn is_recorded(digest: &str, live: &DynamicObject) -> Option<bool> {
+    let record = annotation(live, keys::APPLIED_VALUES)?;
+    Some(record.split(',').any(|it| it == digest))
+}
+
+/// The switches that an apply must remove, as paths in managed fields. Those of `ignored` managers stay.
+pub(crate) fn new_off_switches(
+    sent: &Value,
+    live: &DynamicObject,
+    ignored: &BTreeSet<String>,
+) -> Vec<Vec<String>> {
+    let counts = |entry: &ManagedFieldsEntry| {
+        !entry
+            .manager
+            .as_ref()
+            .is_some_and(|it| ignored.contains(it))
+    };
+    let mut switches = off_switches(sent, live, counts);
+    switches.retain(|it| is_recorded(&switch_digest(it, live), live) == Some(false));
+    switches
 }
 
 fn is_api_service(id: &ManifestId) -> bool {
@@ -160,7 +197,11 @@ pub(crate) fn needs_managed_fields(manifest: &Manifest) -> bool {
 }
 
 /// Gives the object that is sent for a manifest its annotation.
-pub(crate) fn record_applied_values(manifest: &Manifest, sent: &mut DynamicObject) {
+pub(crate) fn record_applied_values(
+    manifest: &Manifest,
+    sent: &mut DynamicObject,
+    live: Option<&DynamicObject>,
+) {
     let fields = recorded_fields(manifest);
     if fields.is_empty() {
         return;
@@ -168,7 +209,12 @@ pub(crate) fn record_applied_values(manifest: &Manifest, sent: &mut DynamicObjec
     let set = fields
         .iter()
         .filter(|it| !it.is_left_empty(it.wanted(manifest)));
-    let digests: Vec<String> = set.map(|it| it.digest(it.wanted(manifest))).collect();
+    let mut digests: Vec<String> = set.map(|it| it.digest(it.wanted(manifest))).collect();
+    if let Some(live) = live {
+        let switches = off_switches(&sent.data, live, |_| true).into_iter();
+        let all = switches.map(|it| switch_digest(&it, live));
+        digests.extend(all.filter(|it| is_recorded(it, live).unwrap_or(true)));
+    }
     sent.annotations_mut()
         .insert(keys::APPLIED_VALUES.to_owned(), digests.join(","));
 }
@@ -239,13 +285,6 @@ fn copy_missing_fields(
     }
 }
 
-/// Whether the last apply had this value in a field; none if the object has no record.
-fn was_applied(field: &ManifestPart, value: &Value, live: &DynamicObject) -> Option<bool> {
-    let record = annotation(live, keys::APPLIED_VALUES)?;
-    let digest = field.digest(value);
-    Some(record.split(',').any(|it| it == digest))
-}
-
 /// Whether somebody else has replaced a value of the manifest with one that stays.
 fn is_replaced(field: &ManifestPart, manifest: &Manifest, live: &DynamicObject) -> bool {
     let (wanted, found) = (field.wanted(manifest), field.found(live));
@@ -260,14 +299,13 @@ fn is_replaced(field: &ManifestPart, manifest: &Manifest, live: &DynamicObject) 
     if !may_stay || owners.is_empty() || owners.iter().any(|it| it == FIELD_MANAGER) {
         return false;
     }
-    // An earlier release and a takeover have no record. A takeover replaces the certificate that Helm has installed,
-    // because it also replaces its key.
-    let is_from_author = || {
-        let is_authored = field.name() == "rules" || is_certificate(wanted);
-        is_authored && owners.iter().all(|it| is_user_tool(it))
+    // A tool that installs a certificate also installs its key, which the hub reverts. A Job that injects one patches.
+    let is_author = |manager: &String| match field.name() {
+        "rules" => is_user_tool(manager),
+        _ => is_certificate(wanted) && is_user_tool(manager) && manager != "kubectl-patch",
     };
-    has_hash_of(live, manifest)
-        || was_applied(field, wanted, live).unwrap_or_else(|| !is_from_author())
+    !owners.iter().all(is_author)
+        && (has_hash_of(live, manifest) || is_recorded(&field.digest(wanted), live).unwrap_or(true))
 }
 
 fn is_certificate(value: &Value) -> bool {
@@ -280,7 +318,7 @@ fn is_dropped(selector: &ManifestPart, manifest: &Manifest, live: &DynamicObject
     let wanted = selector.wanted(manifest);
     selector.is_left_empty(wanted)
         && is_outdated(live, manifest)
-        && was_applied(selector, wanted, live).unwrap_or(wanted.is_object())
+        && is_recorded(&selector.digest(wanted), live).unwrap_or(wanted.is_object())
 }
 
 #[cfg(test)]

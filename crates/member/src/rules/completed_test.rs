@@ -6,6 +6,7 @@ use crate::rules::filled::omit_cluster_filled_fields;
 
 const CONTROLLER: &str = "operator";
 const PERSON: &str = "kubectl-edit";
+const JOB: &str = "kubectl-patch";
 
 /// A configuration whose only webhook has one field.
 fn configuration(field: &str, value: &Value) -> Value {
@@ -79,7 +80,7 @@ impl Edit {
             History::EarlierRelease => "other".to_owned(),
             History::Earlier(value) => {
                 let earlier = Manifest::of_snapshot(configuration(self.field, value));
-                record_applied_values(&earlier, &mut live);
+                record_applied_values(&earlier, &mut live, None);
                 "other".to_owned()
             }
         };
@@ -190,7 +191,10 @@ fn replaced_value_stays_until_the_manifest_changes_that_field() {
         ("rules", wide, exact.clone(), exact),
     ] {
         let edit = || Edit::new(field, wanted.clone(), found.clone());
-        for writer in [CONTROLLER, PERSON] {
+        for writer in [CONTROLLER]
+            .into_iter()
+            .chain((field != "rules").then_some(JOB))
+        {
             edit().by(writer).stays();
             edit()
                 .by(writer)
@@ -209,15 +213,43 @@ fn replaced_value_stays_until_the_manifest_changes_that_field() {
 }
 
 #[test]
-fn takeover_replaces_the_certificate_of_an_author_but_keeps_a_strict_policy() {
-    let taken = |field, wanted, found| {
-        Edit::new(field, wanted, found)
-            .by("helm")
-            .after(History::Takeover)
+fn rules_and_real_certificates_of_an_author_are_overwritten() {
+    let rules = |version| json!([rule(&["a"], version, &["CREATE"], &["x"])]);
+    for history in [History::SameManifest, History::Takeover] {
+        let edit = |field, wanted, found| {
+            Edit::new(field, wanted, found)
+                .by("helm")
+                .after(history.clone())
+        };
+        edit("caBundle", certificate("2"), certificate("1")).is_overwritten();
+        edit("rules", rules("*"), rules("v0")).is_overwritten();
+        edit("caBundle", json!("dGJk"), certificate("1")).stays();
+        edit("failurePolicy", json!("Ignore"), json!("Fail")).stays();
+    }
+}
+
+#[test]
+fn switch_from_before_the_first_record_stays_until_somebody_changes_it() {
+    let edit = |value: &str| {
+        let selector = json!({"matchLabels": {"guarded": value}});
+        Edit::new("namespaceSelector", json!(null), selector).by(PERSON)
     };
-    taken("caBundle", certificate("2"), certificate("1")).is_overwritten();
-    taken("caBundle", json!("dGJk"), certificate("1")).stays();
-    taken("failurePolicy", json!("Ignore"), json!("Fail")).stays();
+    let (manifest, mut live) = (edit("yes").manifest(), edit("yes").live());
+    let count =
+        |live: &DynamicObject| new_off_switches(&manifest.object, live, &BTreeSet::new()).len();
+    let apply = |live: &mut DynamicObject| {
+        let mut sent: DynamicObject = serde_json::from_value(manifest.object.clone()).unwrap();
+        record_applied_values(&manifest, &mut sent, Some(live));
+        live.metadata.annotations = sent.metadata.annotations;
+    };
+    for _ in 0..3 {
+        assert_eq!(count(&live), 0);
+        apply(&mut live);
+    }
+    live.data = edit("never").live().data;
+    assert_eq!(count(&live), 1);
+    apply(&mut live);
+    assert_eq!(count(&live), 1);
 }
 
 #[test]
@@ -257,6 +289,11 @@ fn addition_that_switches_a_webhook_off_is_found() {
             "namespaceSelector",
             json!({"matchLabels": {"a": "b"}}),
             [false, true],
+        ),
+        (
+            "namespaceSelector",
+            json!({"matchExpressions": [exclusion("kubernetes.io/metadata.name")]}),
+            [true, true],
         ),
         ("objectSelector", requires("Exists"), [false, true]),
         ("objectSelector", requires("DoesNotExist"), [false, false]),

@@ -9,6 +9,7 @@ use windlass_api::{labels, text};
 use windlass_render::differences::FieldDiffs;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
+use windlass_status::managed_fields::is_user_tool;
 
 use crate::rules::field_path::item_position;
 use crate::rules::marks::{FIELD_MANAGER, as_json, has_hash_of, has_watch_label};
@@ -83,6 +84,11 @@ impl Dispute {
             }
             _ => false,
         }
+    }
+
+    /// Whether the writer is known, and is no person.
+    pub fn is_with_controller(&self) -> bool {
+        matches!(self, Self::Fields(it) if it.writers.iter().any(|name| !is_user_tool(name)))
     }
 
     pub fn message(&self, id: &ManifestId) -> String {

@@ -121,7 +121,8 @@ pub(crate) fn precondition_op(live: &DynamicObject) -> Value {
     json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version})
 }
 
-/// The patch that makes one AppliedWork the owner of an object in place of another.
+/// The patch that makes one AppliedWork the owner of an object in place of another. If somebody has replaced the
+/// owners, it only checks that the object is unchanged.
 pub(crate) fn replace_owner_patch(
     live: &DynamicObject,
     from: &AppliedWork,
@@ -129,6 +130,10 @@ pub(crate) fn replace_owner_patch(
     version: OwnerVersion,
 ) -> Option<json_patch::Patch> {
     let ends = [from.metadata.uid.as_ref()?, to.metadata.uid.as_ref()?];
+    let has_source = live.owner_references().iter().any(|it| it.uid == *ends[0]);
+    if !has_source && has_replaced_owners(live) {
+        return serde_json::from_value(json!([precondition_op(live)])).ok();
+    }
     let owners = live.metadata.owner_references.iter().flatten();
     let others = owners.filter(|owner| !ends.contains(&&owner.uid));
     let next: Vec<Value> = others
@@ -298,6 +303,12 @@ pub fn is_ours(
 /// Whether no AppliedWork is among the owners of an object.
 pub(crate) fn lacks_work(live: &DynamicObject) -> bool {
     owning_works(live).next().is_none()
+}
+
+/// Whether a placed object has other owners in place of its AppliedWork. It must not get the reference back: beside
+/// that, they would keep it from being deleted.
+pub(crate) fn has_replaced_owners(live: &DynamicObject) -> bool {
+    lacks_work(live) && !live.owner_references().is_empty()
 }
 
 /// Whether an AppliedWork owns an object, or did until somebody removed or replaced the owners. `entry` is from its

@@ -159,7 +159,7 @@ impl WaveApplier<'_> {
                 FieldSelection::InManifest,
             );
             let mut object = prepared(&manifest, work).ok_or_else(malformed_metadata_error)?;
-            record_applied_values(item.effective_manifest(), &mut object);
+            record_applied_values(item.effective_manifest(), &mut object, None);
             let must_be_new = basis.is_presumed || self.must_not_meet_other(item);
             object.metadata.resource_version = must_be_new.then(|| UNUSED_VERSION.to_owned());
             let application = Application {

@@ -47,11 +47,10 @@ pub(crate) fn schedule_apply(
         Some(_) => Interference::Edit,
         None => Interference::Deletion,
     };
-    let now = clock::monotonic();
-    let turn = reverts.take_turn(item.id(), what, now);
-    if turn.is_fight {
-        item.fight = reverts.report(item.id(), describe(item, facts), now);
-    }
+    let turn = reverts.take_turn(item.id(), what, clock::monotonic(), || {
+        describe(item, facts)
+    });
+    item.fight = turn.fight;
     match (turn.pause, what) {
         (None, _) => item.todo = ItemAction::Apply(basis),
         (pause, Interference::Edit) => (item.todo, item.retry) = (ItemAction::Nothing, pause),

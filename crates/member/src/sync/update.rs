@@ -24,7 +24,8 @@ use crate::client::writer::MemberWriter;
 use crate::rules::additions::{AddedFields, ManagedFieldPath};
 use crate::rules::completed::record_applied_values;
 use crate::rules::marks::{
-    FIELD_MANAGER, annotation, dry_run_name, is_outdated, keep_owner_versions, lacks_work, prepared,
+    FIELD_MANAGER, annotation, dry_run_name, has_replaced_owners, is_outdated, keep_owner_versions,
+    prepared,
 };
 use crate::rules::ownership::disown_field_patch;
 use crate::rules::released::ReleaseRecord;
@@ -115,11 +116,10 @@ impl<'a> PendingUpdate<'a> {
         let manifest = self.item.manifest_with_live_values(&self.live);
         let mut sent = prepared(&manifest, self.work).ok_or_else(malformed_metadata_error)?;
         keep_owner_versions(&mut sent, &self.live);
-        // Beside our reference, the owners that have replaced it would keep the object from being deleted.
-        if self.is_disowned && lacks_work(&self.live) && !self.live.owner_references().is_empty() {
+        if self.is_disowned && has_replaced_owners(&self.live) {
             sent.metadata.owner_references = None;
         }
-        record_applied_values(self.item.effective_manifest(), &mut sent);
+        record_applied_values(self.item.effective_manifest(), &mut sent, Some(&self.live));
         // Charts render a count that is not set as null, which would reset it.
         if let Some(Value::Object(spec)) = sent.data.get_mut("spec") {
             spec.retain(|name, value| name != "replicas" || !value.is_null());

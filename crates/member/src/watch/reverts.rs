@@ -6,6 +6,8 @@
 //! | during that pause | reverted at its end |
 //! | during the pause after the third revert, or after the sixth revert in a row | a fight |
 //! | during the pause after a deletion, and is another one | a fight |
+//! | from a controller, after six reverts with up to half an hour between them | a fight |
+//! | within half an hour after a fight about the same thing | a fight |
 //!
 //! A fight lasts until the other side has let a revert stand for a while. So its report doesn't come and go with the
 //! rounds.
@@ -24,13 +26,15 @@ use crate::rules::disputes::Dispute;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
-/// The count starts again if no change arrives for this long after a pause.
+/// The pauses start again if no change arrives for this long after a pause.
 const RESET: Duration = Duration::from_secs(120);
+/// How long a series of reverts is remembered after its last pause.
+const MEMORY: Duration = Duration::from_mins(30);
 /// After this many reverts in a row, a change that must wait is a fight.
 const PATIENT_FOR: u32 = 3;
 /// After this many, a writer that is slower than the pauses is one, too.
 const PATIENT_WITH_SLOW_WRITER: u32 = 6;
-/// How long a revert must stand to end a fight, unless the other side has been slower than half of that.
+/// How long a revert must stand to end a fight, at least.
 const QUIET: Duration = Duration::from_secs(30);
 
 /// What is reported about a fight. It stays the same from round to round.
@@ -56,7 +60,7 @@ pub(crate) struct OngoingFight {
 pub(crate) struct RevertTurn {
     /// How long the revert must wait.
     pub pause: Option<Duration>,
-    pub is_fight: bool,
+    pub fight: Option<OngoingFight>,
 }
 
 /// What somebody has done to an object.
@@ -67,15 +71,18 @@ pub(crate) enum Interference {
 }
 
 struct RevertSeries {
+    /// The reverts since the pauses have started again, and all of them.
     count: u32,
+    total: u32,
     last: Instant,
     /// What the last revert has undone, and what has happened since.
     reverted: Option<Interference>,
     pending: Option<Interference>,
     /// The longest time for which a revert has stood, except the first: that may have been about something else.
     slowest_answer: Duration,
-    /// From when on the object is as desired.
-    calm_from: Instant,
+    /// When the fight ends if nothing changes.
+    fight_end: Instant,
+    /// The latest fight, which may have ended.
     fight: Option<Arc<Fight>>,
 }
 
@@ -83,11 +90,12 @@ impl RevertSeries {
     const fn new(now: Instant) -> Self {
         Self {
             count: 0,
+            total: 0,
             last: now,
             reverted: None,
             pending: None,
             slowest_answer: Duration::ZERO,
-            calm_from: now,
+            fight_end: now,
             fight: None,
         }
     }
@@ -102,14 +110,49 @@ impl RevertSeries {
     }
 
     fn ongoing(&self, now: Instant) -> Option<OngoingFight> {
-        let end = self.calm_from + QUIET.max(2 * self.slowest_answer);
-        let fight = self.fight.clone().filter(|_| end > now)?;
-        let ends_in = end - now;
+        let fight = self.fight.clone().filter(|_| self.fight_end > now)?;
+        let ends_in = self.fight_end - now;
         Some(OngoingFight { fight, ends_in })
     }
 
+    /// Lets the fight end if the object is as desired from `calm` on.
+    fn end_fight_after(&mut self, calm: Instant) {
+        self.fight_end = calm + QUIET.max(self.slowest_answer + self.slowest_answer.min(RESET));
+    }
+
+    fn record_apply(&mut self, now: Instant) {
+        if self.ongoing(now).is_some() {
+            self.end_fight_after(now);
+        }
+    }
+
+    /// Whether a change may be a fight, although it need not wait.
+    const fn is_tense(&self) -> bool {
+        self.total >= PATIENT_FOR || self.fight.is_some()
+    }
+
+    /// Applies the module's table. An earlier report stays while it is true.
+    fn judge(
+        &self,
+        what: Interference,
+        now: Instant,
+        describe: impl FnOnce() -> Fight,
+    ) -> Option<Arc<Fight>> {
+        let is_deleted_again = what == Interference::Deletion && self.reverted == Some(what);
+        let is_certain = self.ongoing(now).is_some()
+            || self.pause(now).is_some() && (self.count >= PATIENT_FOR || is_deleted_again)
+            || self.count >= PATIENT_WITH_SLOW_WRITER;
+        let next = (is_certain || self.is_tense()).then(describe)?;
+        let earlier = self.fight.clone().filter(|it| {
+            it.work == next.work && it.rules == next.rules && it.dispute.explains(&next.dispute)
+        });
+        let is_persistent =
+            self.total >= PATIENT_WITH_SLOW_WRITER && next.dispute.is_with_controller();
+        earlier.or_else(|| (is_certain || is_persistent).then(|| Arc::new(next)))
+    }
+
     fn is_over(&self, now: Instant) -> bool {
-        now > self.pause_end() + RESET && self.ongoing(now).is_none()
+        now > self.pause_end() + MEMORY && self.ongoing(now).is_none()
     }
 }
 
@@ -149,6 +192,8 @@ impl Reverts {
             .or_insert(RevertSeries::new(now));
         if series.is_over(now) {
             *series = RevertSeries::new(now);
+        } else if series.count > 0 && now > series.pause_end() + RESET {
+            (series.count, series.slowest_answer) = (0, Duration::ZERO);
         }
         visit(series)
     }
@@ -156,18 +201,15 @@ impl Reverts {
     /// Records an apply that has undone somebody's change.
     pub fn record_revert(&self, id: &ManifestId, now: Instant) {
         self.with_new_or_known_series(id, now, |series| {
-            (series.count, series.last, series.calm_from) = (series.count + 1, now, now);
+            (series.count, series.total, series.last) = (series.count + 1, series.total + 1, now);
+            series.record_apply(now);
             series.reverted = series.pending.take();
         });
     }
 
     /// Records any other apply.
     pub fn record_apply(&self, id: &ManifestId, now: Instant) {
-        self.with_series(id, now, |series| {
-            if series.ongoing(now).is_some() {
-                series.calm_from = now;
-            }
-        });
+        self.with_series(id, now, |series| series.record_apply(now));
     }
 
     /// The rest of the pause, and the number of reverts in a row; none if there is no pause.
@@ -177,40 +219,32 @@ impl Reverts {
 
     /// Whether the next change of an object may be a fight.
     pub fn is_tense(&self, id: &ManifestId, now: Instant) -> bool {
-        let is_tense = |it: &mut RevertSeries| it.count >= PATIENT_FOR || it.fight.is_some();
-        self.with_series(id, now, is_tense).unwrap_or_default()
+        self.with_series(id, now, |it| it.is_tense())
+            .unwrap_or_default()
     }
 
-    /// Records that an object needs a revert, and applies the module's table.
-    pub fn take_turn(&self, id: &ManifestId, what: Interference, now: Instant) -> RevertTurn {
+    /// Records that an object needs a revert. Calls `describe` only if that may be a fight.
+    pub fn take_turn(
+        &self,
+        id: &ManifestId,
+        what: Interference,
+        now: Instant,
+        describe: impl FnOnce() -> Fight,
+    ) -> RevertTurn {
         self.with_new_or_known_series(id, now, |series| {
-            let (pause, is_ongoing) = (series.pause(now), series.ongoing(now).is_some());
-            if series.pending.replace(what).is_none() && series.count > 1 {
+            let fight = series.judge(what, now, describe);
+            if series.pending.replace(what).is_none() && (series.count > 1 || fight.is_some()) {
                 series.slowest_answer = series.slowest_answer.max(now - series.last);
             }
-            series.fight.take_if(|_| !is_ongoing);
-            series.calm_from = series.pause_end().max(now);
-            let is_deleted_again = what == Interference::Deletion && series.reverted == Some(what);
-            let is_fight = is_ongoing
-                || pause.is_some() && (series.count >= PATIENT_FOR || is_deleted_again)
-                || series.count >= PATIENT_WITH_SLOW_WRITER;
-            RevertTurn { pause, is_fight }
-        })
-    }
-
-    /// Sets what is reported, after [`Self::take_turn`] has found a fight. An earlier report stays while it is true.
-    pub fn report(&self, id: &ManifestId, fight: Fight, now: Instant) -> Option<OngoingFight> {
-        self.with_series(id, now, |series| {
-            let stays = |it: &Arc<Fight>| {
-                it.work == fight.work
-                    && it.rules == fight.rules
-                    && it.dispute.explains(&fight.dispute)
-            };
-            if !series.fight.as_ref().is_some_and(stays) {
-                series.fight = Some(Arc::new(fight));
+            if fight.is_some() {
+                series.fight = fight;
+                series.end_fight_after(series.pause_end().max(now));
             }
-            series.ongoing(now)
-        })?
+            RevertTurn {
+                pause: series.pause(now),
+                fight: series.ongoing(now),
+            }
+        })
     }
 
     pub fn ongoing(&self, id: &ManifestId, now: Instant) -> Option<OngoingFight> {

@@ -1,74 +1,100 @@
+use serde_json::json;
 use windlass_cluster::clock;
+use windlass_render::manifest::Manifest;
 
 use super::*;
 use crate::testing::id_for;
 
 const SECOND: Duration = Duration::from_secs(1);
+const CONTROLLER: Option<&str> = Some("tuner");
+const PERSON: Option<&str> = Some("kubectl-edit");
+/// The object is deleted.
+const SWEEPER: Option<&str> = None;
 
-fn fight() -> Fight {
+fn fight(writer: Option<&str>) -> Fight {
+    let dispute = writer.map_or(Dispute::Deletion, |manager| {
+        let entry = json!({"manager": manager, "fieldsV1": {"f:size": {}}});
+        let live = json!({"metadata": {"managedFields": [entry]}, "size": 2});
+        let live = Arc::new(serde_json::from_value(live).unwrap());
+        Dispute::of(&Manifest::of_snapshot(json!({"size": 1})), &live, None)
+    });
     let digest = Digest::of_bytes(b"");
     Fight {
         work: "w".into(),
-        dispute: Dispute::Deletion,
+        dispute,
         content: digest,
         rules: digest,
         generation: 1,
     }
 }
 
-/// For each second of half an hour, whether a fight is reported. For the first `active` seconds, somebody checks the
-/// object every `period` seconds, and undoes a revert.
-fn reports(what: Interference, period: u32, active: u32) -> Vec<bool> {
+/// The seconds of three hours in which a report begins or ends. `acts` says when the writer undoes a revert.
+fn transitions(writer: Option<&str>, acts: impl Fn(u32) -> bool) -> Vec<u32> {
     let (reverts, id, start) = (
         Reverts::default(),
         id_for("v1", "ConfigMap"),
         clock::monotonic(),
     );
-    let mut is_changed = false;
-    let play = |second: u32| {
-        let now = start + SECOND * second;
-        // A writer that watches answers within the same second.
-        for _ in 0..2 {
-            is_changed |= second < active && second.is_multiple_of(period);
-            let turn = is_changed.then(|| reverts.take_turn(&id, what, now));
-            if turn.as_ref().is_some_and(|it| it.is_fight) {
-                reverts.report(&id, fight(), now);
-            }
-            if turn.is_some_and(|it| it.pause.is_none()) {
-                reverts.record_revert(&id, now);
-                is_changed = false;
-            }
-            if period > 1 {
-                break;
-            }
+    let what = writer.map_or(Interference::Deletion, |_| Interference::Edit);
+    let (mut is_changed, mut is_reported) = (false, false);
+    let flips = |second: &u32| {
+        let now = start + SECOND * *second;
+        is_changed |= acts(*second);
+        if is_changed
+            && reverts
+                .take_turn(&id, what, now, || fight(writer))
+                .pause
+                .is_none()
+        {
+            reverts.record_revert(&id, now);
+            is_changed = false;
         }
-        reverts.ongoing(&id, now).is_some()
+        let was_reported = std::mem::replace(&mut is_reported, reverts.ongoing(&id, now).is_some());
+        was_reported != is_reported
     };
-    (0..1800).map(play).collect()
+    (0..10_800).filter(flips).collect()
+}
+
+fn every(period: u32, until: u32) -> impl Fn(u32) -> bool {
+    move |second| second < until && second.is_multiple_of(period)
 }
 
 #[test]
 fn fight_is_reported_once_and_ends_after_its_writer() {
-    use Interference::{Deletion, Edit};
-    // Columns: what the writer does, its period, and the seconds by which the report has begun and has ended.
-    for (what, period, begun, ended) in [
-        (Edit, 1, 3, 990),
-        (Deletion, 1, 0, 990),
-        (Edit, 10, 50, 990),
-        (Edit, 45, 270, 1050),
-        (Edit, 100, 600, 1100),
+    // Columns: the writer, its period during two hours, when the report begins, and when it has ended.
+    for (writer, period, begins, ended) in [
+        (CONTROLLER, 1, 4, 7290),
+        (PERSON, 1, 4, 7290),
+        (SWEEPER, 1, 2, 7290),
+        (CONTROLLER, 10, 50, 7290),
+        (CONTROLLER, 45, 270, 7350),
+        (PERSON, 100, 600, 7300),
+        (CONTROLLER, 600, 3600, 7320),
     ] {
-        let reported = reports(what, period, 900);
-        let changes = reported.windows(2).filter(|it| it[0] != it[1]).count();
-        assert_eq!(changes + usize::from(reported[0]), 2, "every {period} s");
-        assert!(reported[begun] && !reported[ended], "every {period} s");
+        let found = transitions(writer, every(period, 7200));
+        assert!(
+            matches!(found[..], [first, last] if first == begins && (7200..=ended).contains(&last)),
+            "{writer:?} every {period} s: {found:?}"
+        );
     }
 }
 
 #[test]
-fn few_or_rare_changes_are_no_fight() {
-    for (period, active) in [(2, 5), (60, 300), (200, 1800)] {
-        let reported = reports(Interference::Edit, period, active);
-        assert!(!reported.contains(&true), "every {period} s for {active} s");
+fn few_changes_and_rare_ones_of_a_person_are_no_fight() {
+    for (writer, period, until) in [
+        (CONTROLLER, 2, 5),
+        (CONTROLLER, 60, 300),
+        (PERSON, 200, 7200),
+    ] {
+        let found = transitions(writer, every(period, until));
+        assert!(found.is_empty(), "{writer:?} every {period} s: {found:?}");
     }
+}
+
+#[test]
+fn fight_resumes_at_once_and_then_outlasts_the_writers_pause() {
+    let found = transitions(CONTROLLER, |second| {
+        second < 5 || second >= 50 && every(50, 1000)(second)
+    });
+    assert!(matches!(found[..], [4, 37, 50, 1000..1120]), "{found:?}");
 }

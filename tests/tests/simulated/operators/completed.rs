@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, MUTATING, VALIDATING, edit, get, rest, restart, rule, webhooks};
+use super::{App, MEMBER, MUTATING, VALIDATING, edit, get, rest, restart, rule, webhooks};
 
 const CA: &str = "/webhooks/0/clientConfig/caBundle";
 const POLICY: &str = "/webhooks/0/failurePolicy";
@@ -202,4 +202,24 @@ pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
         });
         app.remove(fleet);
     }
+}
+
+pub fn selector_from_before_a_takeover_stays(fleet: &Fleet) {
+    let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
+    fleet.apply(
+        MEMBER,
+        &webhooks(VALIDATING, "taken", &selector).to_string(),
+    );
+    let object = webhooks(VALIDATING, "taken", &json!({}));
+    let mut app = App::new("taken", [object.clone()]);
+    app.place(fleet);
+    let before = contents(fleet, &app);
+    assert!(before[0].contains("guarded"), "{before:?}");
+    edit(fleet, &object, "kubectl", &json!({POLICY: "Ignore"}));
+    eventually("only the new switch is reverted", || {
+        contents(fleet, &app) == before
+    });
+    app.place(fleet);
+    assert_eq!(contents(fleet, &app), before);
+    app.remove(fleet);
 }

@@ -97,7 +97,6 @@ pub fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
     first.remove(fleet);
     second.place(fleet);
     assert_eq!(get(fleet, &object, "{.metadata.uid}"), uid);
-    give_to_operator(fleet, &object);
     second.remove(fleet);
     assert!(!exists(fleet, &object));
 }
