@@ -5,8 +5,6 @@ mod crds;
 mod generated;
 mod helms;
 mod installs;
-mod namespaces;
-mod removals;
 mod scopes;
 mod variants;
 
@@ -61,32 +59,6 @@ pub(crate) fn tests() -> Vec<Group> {
         large.build(),
         kubefleet.build(),
     ]
-}
-
-pub(crate) fn tests_of_namespaces_and_removals() -> Vec<Group> {
-    let namespaces = scenarios! { namespaces::up;
-        namespaces::chart_in_kube_system_brings_a_second_namespace,
-        namespaces::reserved_namespaces_are_named_in_one_step,
-        namespaces::addon_in_a_namespace_of_the_hub_is_created_again,
-        namespaces::value_adds_and_removes_a_namespace_of_somebody_else,
-        namespaces::missing_namespace_is_named_and_not_created,
-        namespaces::namespace_of_another_placement_stays_apart,
-        namespaces::rendered_namespace_with_objects_of_others_stays,
-        namespaces::variant_has_its_own_namespaces,
-        namespaces::plan_shows_the_objects_of_another_namespace,
-        namespaces::users_placement_selects_only_namespaces_that_the_chart_lacks,
-        namespaces::addon_is_created_again_for_a_placement_with_its_name,
-    };
-    let removals = scenarios! { removals::up;
-        removals::hook_that_is_turned_on_during_the_removal_finishes_it,
-        removals::hook_runs_once_and_what_it_leaves_needs_a_decision,
-        removals::removal_ends_without_the_hook_once_the_resources_are_deleted,
-        removals::hook_runs_although_its_version_has_not_reached_the_clusters,
-        removals::late_hook_has_each_clusters_values,
-        removals::removal_waits_for_a_hook_that_can_not_be_rendered,
-        removals::late_hook_does_not_run_against_the_workloads_of_others,
-    };
-    vec![namespaces.build(), removals.build()]
 }
 
 pub(crate) fn tests_of_crds_and_scopes() -> Vec<Group> {

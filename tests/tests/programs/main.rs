@@ -8,6 +8,8 @@
 
 mod addon_charts;
 mod addon_gates;
+mod addon_namespaces;
+mod addon_removals;
 mod addon_repositories;
 mod chart;
 mod checks_prometheus;
@@ -23,9 +25,10 @@ mod upgrade;
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         addon_charts::tests(),
-        addon_charts::tests_of_namespaces_and_removals(),
         addon_charts::tests_of_crds_and_scopes(),
         addon_gates::tests(),
+        addon_namespaces::tests(),
+        addon_removals::tests(),
         addon_repositories::tests(),
         chart::tests(),
         checks_prometheus::tests(),

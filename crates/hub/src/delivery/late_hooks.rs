@@ -11,7 +11,7 @@ use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
 use windlass_plan::render::Refusal;
 use windlass_render::hooks::late::{LateHookChoice, LateHooks, required_objects};
-use windlass_render::hooks::objects_created_on_delete;
+use windlass_render::hooks::{Hook, objects_created_on_delete};
 use windlass_render::manifest::Manifest;
 
 use super::{Delivery, placement_key_of};
@@ -34,11 +34,15 @@ impl Delivery {
         if !is_chosen && skipped.is_empty() {
             return Ok(None);
         }
-        Ok(match self.running_manifests(binding).await? {
-            Some(running) if objects_created_on_delete(&running).next().is_some() => None,
-            running if is_chosen => self.chosen_hooks(binding, &addon, running.as_deref()),
-            running => running.map(|it| LateHooks {
-                required: required_objects(&it),
+        let running = self.running_manifests(binding).await?;
+        let running = running.as_deref();
+        if running.is_some_and(|it| objects_created_on_delete(it).next().is_some()) {
+            return Ok(None);
+        }
+        Ok(match is_chosen {
+            true => self.chosen_hooks(binding, &addon, running, !skipped.is_empty()),
+            false => Some(LateHooks {
+                required: running.map(required_objects).unwrap_or_default(),
                 choice: LateHookChoice::Skipped(skipped),
             }),
         })
@@ -63,11 +67,14 @@ impl Delivery {
         }))
     }
 
+    /// `is_new_choice`: the Addon's last version has skipped the hooks. Otherwise that version has them, and a gate may
+    /// have kept it from this cluster. Its hooks then run only if they are all that the cluster lacks.
     fn chosen_hooks(
         &self,
         binding: &Binding,
         addon: &ExtendedAddon,
         running: Option<&[Arc<Manifest>]>,
+        is_new_choice: bool,
     ) -> Option<LateHooks> {
         let mut required = running.map(required_objects);
         let choice = match self.world.addons.last_renders.get(addon) {
@@ -76,13 +83,14 @@ impl Delivery {
             Some(Ok(content)) => {
                 objects_created_on_delete(&content.manifests).next()?;
                 match self.apply_overrides(binding, &content).manifests {
-                    Ok(rendered) => {
+                    Ok(rendered) if is_new_choice || differs_only_in_hooks(&rendered, running?) => {
                         required.get_or_insert_with(|| required_objects(&rendered));
                         LateHookChoice::of(&rendered, running.unwrap_or_default())?
                     }
-                    Err(Refusal::Override(why) | Refusal::Content(why)) => {
+                    Err(Refusal::Override(why) | Refusal::Content(why)) if is_new_choice => {
                         LateHookChoice::Failed(why)
                     }
+                    _ => return None,
                 }
             }
         };
@@ -91,4 +99,13 @@ impl Delivery {
             choice,
         })
     }
+}
+
+/// Whether a cluster runs the ordinary objects of a render, and no others. A render lacks the release's Namespace.
+fn differs_only_in_hooks(rendered: &[Arc<Manifest>], running: &[Arc<Manifest>]) -> bool {
+    let is_ordinary = |it: &&Arc<Manifest>| Hook::from_manifest(it).is_none();
+    let mut new = rendered.iter().filter(is_ordinary);
+    let mut old = running.iter().filter(is_ordinary);
+    new.all(|new| running.iter().any(|old| old.object == new.object))
+        && old.all(|old| old.envelope.is_none() || rendered.iter().any(|new| new.id == old.id))
 }

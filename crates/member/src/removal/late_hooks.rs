@@ -3,11 +3,13 @@
 
 use windlass_api::text;
 use windlass_api::work::{ExtendedAppliedWork, Origin};
+use windlass_render::hooks::HookEvent;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
 
 use crate::removal::demand::Demand;
-use crate::rules::inventory::Inventory;
+use crate::removal::order::is_built_in_workload;
+use crate::rules::inventory::{Inventory, id_of};
 
 /// What the Addon says about such hooks; none if they can't run on a cluster that has this inventory.
 pub(crate) fn late_hook_choice<'a>(
@@ -25,13 +27,27 @@ pub(crate) fn late_hook_choice<'a>(
         .then_some(&late.choice)
 }
 
-/// Names the skipped hooks before all else that a blocked removal waits for, because long messages are cut.
-pub(super) fn advise_skipped_hooks(choice: Option<&LateHookChoice>, waits: &mut [String]) {
-    if let (Some(LateHookChoice::Skipped(names)), Some(first)) = (choice, waits.first_mut()) {
-        *first = format!(
-            "objects that the chart's skipped pre-delete hook {} may remove (to run it, and let it delete data, set \
-             spec.hooks: RunWithDelete on the Addon): {first}",
+/// Ends what a blocked removal waits for with a sentence about the skipped hooks, if turning them on would run them.
+pub(super) fn advise_skipped_hooks(
+    work: &ExtendedAppliedWork,
+    inventory: &Inventory,
+    references: &dyn Demand,
+    waits: &mut Vec<String>,
+) {
+    let Some(LateHookChoice::Skipped(names)) = late_hook_choice(work, inventory, references) else {
+        return;
+    };
+    // The removal records this event once it knows that all workloads go.
+    let do_workloads_go = HookRecord::of(work).is_some_and(|it| it.event == HookEvent::Delete);
+    // Without a workload, a removal has deleted the accounts and rights before anything can block it.
+    let mut ids = inventory.entries().iter().map(id_of);
+    if do_workloads_go && ids.any(|it| is_built_in_workload(&it)) {
+        // Long messages are cut.
+        *waits = vec![format!(
+            "{}. The chart's pre-delete hook {} is skipped; to run it, and let it delete data, set spec.hooks: \
+             RunWithDelete on the Addon",
+            text::some_of(&*waits, 3),
             text::some_of(names, 3)
-        );
+        )];
     }
 }

@@ -16,7 +16,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
-use crate::removal::late_hooks::{advise_skipped_hooks, late_hook_choice};
+use crate::removal::late_hooks::advise_skipped_hooks;
 use crate::removal::leave::leave_for_successor;
 use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::{
@@ -161,8 +161,7 @@ impl WorkRemover<'_> {
                 dropped: removed.retention_report(true),
             });
             if removed.progress == Progress::Blocked {
-                let choice = late_hook_choice(&work, &left, references);
-                advise_skipped_hooks(choice, &mut removed.waits);
+                advise_skipped_hooks(&work, &left, references, &mut removed.waits);
             }
             if !removed.gone.is_empty() {
                 // What is left, such as retained data, is no complete version.

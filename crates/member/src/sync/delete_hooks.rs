@@ -70,6 +70,10 @@ impl DeleteHooks<'_> {
                 let why = format!("The hub can't render them: {why}");
                 return Ok(Break(wait_for_hooks(&why, None, Progress::Blocked)));
             }
+            // The record will show whether the hooks would run.
+            Some(LateHookChoice::Skipped(_)) if stored.is_none() => {
+                (record_with_hooks(None, &[]), [].as_slice())
+            }
             Some(LateHookChoice::Skipped(_)) | None => match stored {
                 Some(stored) => (stored, [].as_slice()),
                 None => return Ok(Continue(work)),

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 use windlass_tests::charts::Chart;
 use windlass_tests::place::{App, crd, deployment};
-use windlass_tests::{QUIET, eventually, unchanged_for};
+use windlass_tests::{Group, QUIET, eventually, scenarios, unchanged_for};
 
-use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
+use crate::addon_charts::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
 
 /// The Job is suspended, so that a test can play it.
 const UNINSTALL: &str = r#"
@@ -33,15 +33,36 @@ spec:
       restartPolicy: Never
       containers: [{name: c, image: "app:{{ .Values.tag | default .Chart.Version }}"}]
 "#;
-const ADVICE: &str = "skipped pre-delete hook Job/uninstall may remove (to run it, and let it delete data, set \
-                      spec.hooks: RunWithDelete on the Addon)";
+const ADVICE: &str = "The chart's pre-delete hook Job/uninstall is skipped; to run it, and let it delete data, set \
+                      spec.hooks: RunWithDelete on the Addon";
 
-pub fn up() -> Bed {
+pub(crate) fn tests() -> Vec<Group> {
+    let scenarios = scenarios! { up;
+        hook_that_is_turned_on_during_the_removal_finishes_it,
+        hook_runs_once_and_what_it_leaves_needs_a_decision,
+        removal_ends_without_the_hook_once_the_resources_are_deleted,
+        hook_runs_although_its_version_has_not_reached_the_clusters,
+        late_hook_has_each_clusters_values,
+        removal_waits_for_a_hook_that_can_not_be_rendered,
+        late_hook_does_not_run_against_the_workloads_of_others,
+        hook_of_a_chart_version_that_waits_at_a_gate_does_not_run,
+        hook_is_neither_named_nor_run_where_a_workload_is_kept,
+        hook_can_be_turned_on_in_a_foreground_deletion,
+    };
+    vec![scenarios.build()]
+}
+
+fn up() -> Bed {
     Bed::with_charts("addon-removals", |_| {
         let definition = crd("Volume", "{{ .Release.Name }}.example.com", &["v1"]);
-        let chart = Chart::new("storage", "1.0.0").file("templates/a.yaml", DEPLOYMENT);
-        let chart = chart.file("templates/crd.yaml", &format!("# Volumes\n{definition}"));
-        vec![chart.file("templates/uninstall.yaml", UNINSTALL)]
+        let chart = |version| {
+            let chart = Chart::new("storage", version).file("templates/a.yaml", DEPLOYMENT);
+            chart.file("templates/crd.yaml", &format!("# Volumes\n{definition}"))
+        };
+        vec![
+            chart("0.9.0"),
+            chart("1.0.0").file("templates/uninstall.yaml", UNINSTALL),
+        ]
     })
 }
 
@@ -89,14 +110,35 @@ impl<'a> Storage<'a> {
         self.app.fleet.kubectl("hub", &command);
     }
 
-    /// Deletes it, and waits until each member has the advice.
     fn delete_until_it_waits(self) {
         self.begin_deletion();
-        for member in MEMBERS {
-            let words =
-                format!("{member} (removing; waiting for objects that the chart's {ADVICE}");
-            self.addon.says("Deleting", &words);
-        }
+        self.waits_with_advice(2);
+    }
+
+    /// Waits until both members wait for the volume, and this many name the hook.
+    fn waits_with_advice(self, members: usize) {
+        eventually(
+            &format!("both members wait, and {members} name the hook"),
+            || {
+                let message = self
+                    .addon
+                    .get(r#"{.status.conditions[?(@.type=="Ready")].message}"#);
+                [
+                    message.matches("which holds Volume").count(),
+                    message.matches(ADVICE).count(),
+                ] == [2, members]
+            },
+        );
+    }
+
+    /// New versions then wait for an update run.
+    fn hold_rollouts(self) {
+        let external = json!({"type": "External", "rollingUpdate": null});
+        self.set(&json!({"placement": {"inline": {"strategy": external}}}));
+        let placement = format!("crp addon-{}", self.app.name);
+        eventually("the placement waits for runs", || {
+            self.app.on("hub", &placement, "{.spec.strategy.type}") == "External"
+        });
     }
 
     fn set(self, spec: &Value) {
@@ -145,7 +187,7 @@ impl<'a> Storage<'a> {
     }
 }
 
-pub fn hook_that_is_turned_on_during_the_removal_finishes_it(bed: &Bed) {
+fn hook_that_is_turned_on_during_the_removal_finishes_it(bed: &Bed) {
     for (name, hooks) in [("from-run", "Run"), ("from-skip", "Skip")] {
         let storage = Storage::install(bed, name, &json!({"hooks": hooks}));
         storage.delete_until_it_waits();
@@ -165,7 +207,7 @@ pub fn hook_that_is_turned_on_during_the_removal_finishes_it(bed: &Bed) {
     }
 }
 
-pub fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
+fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
     let storage = Storage::install(bed, "once", &json!({"hooks": "Run"}));
     storage.delete_until_it_waits();
     storage.set(&json!({"hooks": "RunWithDelete"}));
@@ -175,10 +217,7 @@ pub fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
     let uids = || storage.addon.on_members("job uninstall", "{.metadata.uid}");
     let first = uids();
     storage.finish_hook();
-    for member in MEMBERS {
-        let words = format!("{member} (removing; waiting for CustomResourceDefinition");
-        storage.addon.says("Deleting", &words);
-    }
+    storage.waits_with_advice(0);
     storage.addon.says(
         "Deleting",
         "annotate it with windlass.dev/allow-cascade=true",
@@ -190,7 +229,7 @@ pub fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
     storage.is_removed();
 }
 
-pub fn removal_ends_without_the_hook_once_the_resources_are_deleted(bed: &Bed) {
+fn removal_ends_without_the_hook_once_the_resources_are_deleted(bed: &Bed) {
     let storage = Storage::install(bed, "by-hand", &json!({}));
     storage.delete_until_it_waits();
     storage
@@ -200,16 +239,9 @@ pub fn removal_ends_without_the_hook_once_the_resources_are_deleted(bed: &Bed) {
     storage.is_removed();
 }
 
-pub fn hook_runs_although_its_version_has_not_reached_the_clusters(bed: &Bed) {
+fn hook_runs_although_its_version_has_not_reached_the_clusters(bed: &Bed) {
     let storage = Storage::install(bed, "held", &json!({}));
-    let external = json!({"type": "External", "rollingUpdate": null});
-    storage.set(&json!({"placement": {"inline": {"strategy": external}}}));
-    eventually("the placement waits for runs", || {
-        storage
-            .app
-            .on("hub", "crp addon-held", "{.spec.strategy.type}")
-            == "External"
-    });
+    storage.hold_rollouts();
     storage.set(&json!({"hooks": "RunWithDelete"}));
     eventually("it is rendered", || {
         storage.addon.get("{.status.skippedHooks}").is_empty()
@@ -221,7 +253,7 @@ pub fn hook_runs_although_its_version_has_not_reached_the_clusters(bed: &Bed) {
     storage.is_removed();
 }
 
-pub fn late_hook_has_each_clusters_values(bed: &Bed) {
+fn late_hook_has_each_clusters_values(bed: &Bed) {
     let rule = json!({"name": "all", "values": {"tag": "${MEMBER-CLUSTER-NAME}"}});
     let storage = Storage::install(bed, "varied", &json!({"clusterValues": [rule]}));
     storage.delete_until_it_waits();
@@ -238,7 +270,7 @@ pub fn late_hook_has_each_clusters_values(bed: &Bed) {
     storage.is_removed();
 }
 
-pub fn removal_waits_for_a_hook_that_can_not_be_rendered(bed: &Bed) {
+fn removal_waits_for_a_hook_that_can_not_be_rendered(bed: &Bed) {
     let storage = Storage::install(bed, "broken", &json!({}));
     storage.set(&json!({"hooks": "RunWithDelete", "values": {"broken": true}}));
     storage.begin_deletion();
@@ -250,7 +282,7 @@ pub fn removal_waits_for_a_hook_that_can_not_be_rendered(bed: &Bed) {
     storage.is_removed();
 }
 
-pub fn late_hook_does_not_run_against_the_workloads_of_others(bed: &Bed) {
+fn late_hook_does_not_run_against_the_workloads_of_others(bed: &Bed) {
     let storage = Storage::new(bed, "theirs");
     storage.on_each_member("create namespace theirs");
     for member in MEMBERS {
@@ -283,4 +315,50 @@ pub fn late_hook_does_not_run_against_the_workloads_of_others(bed: &Bed) {
     eventually("the Addon is gone", || {
         storage.addon.get("{.kind}").is_empty()
     });
+}
+
+fn hook_of_a_chart_version_that_waits_at_a_gate_does_not_run(bed: &Bed) {
+    let storage = Storage::new(bed, "gated");
+    storage
+        .addon
+        .install("0.9.0", &json!({"hooks": "RunWithDelete"}));
+    storage.create_volumes();
+    storage.hold_rollouts();
+    storage.set(&json!({"chart": {"version": "1.0.0"}}));
+    eventually("it is rendered", || {
+        storage.addon.get("{.status.version}") == "1.0.0"
+    });
+    storage.begin_deletion();
+    storage.waits_with_advice(0);
+    storage.has_no_hook();
+    storage.delete_volumes();
+    storage.is_removed();
+}
+
+fn hook_is_neither_named_nor_run_where_a_workload_is_kept(bed: &Bed) {
+    let storage = Storage::install(bed, "kept", &json!({}));
+    storage.app.kubectl(
+        MEMBERS[1],
+        "annotate deployment kept windlass.dev/keep=true",
+    );
+    storage.begin_deletion();
+    storage.waits_with_advice(1);
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    let jobs = || storage.addon.on_members("job uninstall", "{.kind}");
+    eventually("one member runs the hook", || jobs()[0] == "Job");
+    assert_eq!(unchanged_for(QUIET, || jobs().concat()), "Job");
+}
+
+fn hook_can_be_turned_on_in_a_foreground_deletion(bed: &Bed) {
+    let storage = Storage::install(bed, "foreground", &json!({}));
+    bed.fleet.kubectl(
+        "hub",
+        "delete addon foreground --cascade=foreground --wait=false",
+    );
+    storage.waits_with_advice(2);
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    storage.hook_starts(["app:1.0.0"; 2]);
+    storage.delete_volumes();
+    storage.finish_hook();
+    storage.is_removed();
 }

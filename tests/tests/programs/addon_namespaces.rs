@@ -1,11 +1,11 @@
 //! Charts with objects outside the release's namespace.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use windlass_tests::charts::{Chart, Helm};
-use windlass_tests::eventually;
 use windlass_tests::place::{App, config_map, has_all};
+use windlass_tests::{Group, eventually, scenarios};
 
-use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
+use crate::addon_charts::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
 
 /// It renders the Namespaces in `own`, and a Role in each of those and in each of `watched`.
 const SPREAD: &str = r#"
@@ -22,7 +22,24 @@ rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]
 {{- end }}
 "#;
 
-pub fn up() -> Bed {
+pub(crate) fn tests() -> Vec<Group> {
+    let scenarios = scenarios! { up;
+        chart_in_kube_system_brings_a_second_namespace,
+        reserved_namespaces_are_named_in_one_step,
+        addon_in_a_namespace_of_the_hub_is_created_again,
+        value_adds_and_removes_a_namespace_of_somebody_else,
+        missing_namespace_is_named_and_not_created,
+        namespace_of_another_placement_stays_apart,
+        rendered_namespace_with_objects_of_others_stays,
+        variant_has_its_own_namespaces,
+        plan_shows_the_objects_of_another_namespace,
+        users_placement_selects_only_namespaces_that_the_chart_lacks,
+        addon_is_created_again_for_a_placement_with_its_name,
+    };
+    vec![scenarios.build()]
+}
+
+fn up() -> Bed {
     Bed::with_charts("addon-namespaces", |_| {
         let chart = Chart::new("spread", "1.0.0").file("values.yaml", "own: []\nwatched: []");
         let chart = chart.file("templates/a.yaml", DEPLOYMENT);
@@ -57,7 +74,7 @@ fn snapshots(bed: &Bed, addon: Addon<'_>) -> usize {
     names.split_whitespace().count()
 }
 
-pub fn chart_in_kube_system_brings_a_second_namespace(bed: &Bed) {
+fn chart_in_kube_system_brings_a_second_namespace(bed: &Bed) {
     let addon = bed.addon("net", "spread");
     let mut fields = json!({"namespace": "kube-system", "values": {"own": ["net-secrets"]}});
     addon.apply("1.0.0", &fields);
@@ -72,7 +89,7 @@ pub fn chart_in_kube_system_brings_a_second_namespace(bed: &Bed) {
     assert_eq!(labels(), ["", ""]);
 }
 
-pub fn reserved_namespaces_are_named_in_one_step(bed: &Bed) {
+fn reserved_namespaces_are_named_in_one_step(bed: &Bed) {
     let addon = bed.addon("reserved", "spread");
     let mut fields =
         json!({"values": {"own": ["kube-net"], "watched": ["default", "kube-public"]}});
@@ -93,7 +110,7 @@ pub fn reserved_namespaces_are_named_in_one_step(bed: &Bed) {
     assert_eq!(on_members(bed, "namespace kube-net", "{.kind}"), ["", ""]);
 }
 
-pub fn addon_in_a_namespace_of_the_hub_is_created_again(bed: &Bed) {
+fn addon_in_a_namespace_of_the_hub_is_created_again(bed: &Bed) {
     let addon = bed.addon("misplaced", "spread");
     addon.apply("1.0.0", &json!({"namespace": "fleet-system"}));
     addon.says(
@@ -104,9 +121,8 @@ pub fn addon_in_a_namespace_of_the_hub_is_created_again(bed: &Bed) {
     addon.install("1.0.0", &json!({}));
 }
 
-pub fn value_adds_and_removes_a_namespace_of_somebody_else(bed: &Bed) {
+fn value_adds_and_removes_a_namespace_of_somebody_else(bed: &Bed) {
     let addon = bed.addon("operator", "spread");
-    let watching = |names: Value| json!({"values": {"watched": names}});
     create_namespace(bed, "team");
     let state = || {
         let versions = "{.metadata.uid} {.metadata.resourceVersion}";
@@ -115,19 +131,20 @@ pub fn value_adds_and_removes_a_namespace_of_somebody_else(bed: &Bed) {
     };
     addon.install("1.0.0", &json!({}));
     let before = state();
-    addon.install("1.0.0", &watching(json!(["team"])));
+    addon.install("1.0.0", &json!({"values": {"watched": ["team"]}}));
     roles_are(bed, "team", ["Role"; 2]);
-    addon.install("1.0.0", &watching(json!([])));
+    addon.install("1.0.0", &json!({"values": {"own": ["instead"]}}));
     roles_are(bed, "team", ["", ""]);
     assert_eq!((snapshots(bed, addon), state()), (3, before.clone()));
     addon.roll_back();
+    roles_are(bed, "instead", ["", ""]);
     roles_are(bed, "team", ["Role"; 2]);
     addon.delete();
     roles_are(bed, "team", ["", ""]);
     assert_eq!(state()[0], before[0]);
 }
 
-pub fn missing_namespace_is_named_and_not_created(bed: &Bed) {
+fn missing_namespace_is_named_and_not_created(bed: &Bed) {
     let addon = bed.addon("early", "spread");
     addon.apply("1.0.0", &json!({"values": {"watched": ["late"]}}));
     addon.says("PlacementFailing", "namespace late does not exist");
@@ -135,7 +152,7 @@ pub fn missing_namespace_is_named_and_not_created(bed: &Bed) {
     addon.says("Available", "");
 }
 
-pub fn namespace_of_another_placement_stays_apart(bed: &Bed) {
+fn namespace_of_another_placement_stays_apart(bed: &Bed) {
     let (addon, shop) = (bed.addon("guest", "spread"), App::new(&bed.fleet, "shop"));
     shop.select(&[&config_map("own", "1")]);
     shop.wait();
@@ -159,7 +176,7 @@ pub fn namespace_of_another_placement_stays_apart(bed: &Bed) {
     assert_eq!(shop.index(), index);
 }
 
-pub fn rendered_namespace_with_objects_of_others_stays(bed: &Bed) {
+fn rendered_namespace_with_objects_of_others_stays(bed: &Bed) {
     let addon = bed.addon("maker", "spread");
     addon.install("1.0.0", &json!({"values": {"own": ["made"]}}));
     bed.fleet.apply(
@@ -177,7 +194,7 @@ pub fn rendered_namespace_with_objects_of_others_stays(bed: &Bed) {
     );
 }
 
-pub fn variant_has_its_own_namespaces(bed: &Bed) {
+fn variant_has_its_own_namespaces(bed: &Bed) {
     let addon = bed.addon("varied", "spread");
     bed.fleet
         .kubectl("hub", &format!("label cluster {} varied=yes", MEMBERS[1]));
@@ -190,7 +207,7 @@ pub fn variant_has_its_own_namespaces(bed: &Bed) {
     addon.says("VariableTransformed", "name or namespace");
 }
 
-pub fn plan_shows_the_objects_of_another_namespace(bed: &Bed) {
+fn plan_shows_the_objects_of_another_namespace(bed: &Bed) {
     let (addon, files) = (
         bed.addon("planned", "spread"),
         App::new(&bed.fleet, "planned"),
@@ -208,7 +225,7 @@ pub fn plan_shows_the_objects_of_another_namespace(bed: &Bed) {
     has_all(&plan(), &added);
 }
 
-pub fn users_placement_selects_only_namespaces_that_the_chart_lacks(bed: &Bed) {
+fn users_placement_selects_only_namespaces_that_the_chart_lacks(bed: &Bed) {
     let addon = bed.addon("by-ref", "spread");
     let place = |namespaces: &[&str]| {
         let selector =
@@ -238,7 +255,7 @@ pub fn users_placement_selects_only_namespaces_that_the_chart_lacks(bed: &Bed) {
     roles_are(bed, "ref-watched", ["Role"; 2]);
 }
 
-pub fn addon_is_created_again_for_a_placement_with_its_name(bed: &Bed) {
+fn addon_is_created_again_for_a_placement_with_its_name(bed: &Bed) {
     let (addon, app) = (
         bed.addon("named", "spread"),
         App::new(&bed.fleet, "addon-named"),
