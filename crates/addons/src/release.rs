@@ -55,6 +55,8 @@ pub struct ReleaseRenderRequest<'a> {
     pub fleet: &'a FleetVariants,
     /// The objects of the last release, as its envelopes hold them.
     pub previous: &'a [Value],
+    /// The chart's version in the last release, unless that had another chart.
+    pub previous_version: Option<&'a str>,
     pub scope: RenderScope,
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use windlass_api::gitops::has_tracking_marks;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, class};
 use windlass_render::app_overrides::is_override;
+use windlass_render::chart_crds::may_be_minimum;
 use windlass_render::deletion::{holds_data, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::{Part, Scope, refusal};
@@ -31,6 +32,9 @@ pub struct Listed {
     /// Whether the object has a tracking mark of Argo CD or Flux.
     #[doc(hidden)]
     pub is_tracked: bool,
+    /// Whether the object may be from a chart's folder `crds/`.
+    #[doc(hidden)]
+    pub may_be_minimum: bool,
 }
 
 impl Listed {
@@ -40,6 +44,7 @@ impl Listed {
     pub fn of(manifest: &Manifest) -> Self {
         Self {
             is_tracked: has_tracking_marks(&manifest.object),
+            may_be_minimum: may_be_minimum(manifest),
             is_allowed: manifest.problem.is_none(),
             is_kept: is_kept(&manifest.object),
             holds_data: holds_data(&manifest.id, &manifest.object),

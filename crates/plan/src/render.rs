@@ -269,14 +269,19 @@ pub(crate) fn apply_overrides(
         return Ok(Arc::clone(manifests));
     }
     // What a tenant may have patched must stay in its namespace, even if its kind turns out to be cluster-scoped.
-    let has_tenants = overrides.iter().any(Override::is_confined);
+    let has_tenant = |manifest: &Manifest| {
+        let id = windlass_render::ObjectId::of(&manifest.object);
+        overrides
+            .iter()
+            .any(|it| it.is_confined() && it.selects(&id))
+    };
     let put = |(manifest, part): (&Arc<Manifest>, Rendered)| match part {
         Rendered::Same => Some(Arc::clone(manifest)),
         Rendered::LeftOut => None,
         Rendered::Changed(object) => {
             let mut changed = Manifest::of_snapshot(object)
                 .from(manifest.part, manifest.envelope.clone())
-                .vouched(manifest.vouched && !has_tenants)
+                .vouched(manifest.vouched && !has_tenant(manifest))
                 .made_from(manifest.source.clone());
             changed.problem = changed.problem.or_else(|| manifest.problem.clone());
             Some(Arc::new(changed))

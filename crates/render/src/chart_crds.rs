@@ -1,5 +1,5 @@
 //! The objects in a chart's folder `crds/` are a minimum (docs/reference/chart-crds.md). Their authors count on Helm,
-//! which only creates what is missing. The hub marks each with its chart and version.
+//! which only creates what is missing. The hub marks each with its chart and version ([`source`]).
 //!
 //! The first matching row decides about an object that exists:
 //!
@@ -9,50 +9,28 @@
 //! | is from a later version of the chart | never |
 //! | has schemas that somebody else has written since | if it adds something, and removes nothing |
 //! | is from an earlier version of the chart | yes |
-//! | is from the same version, another chart, or a render without marks | if it removes nothing |
+//! | is from the same version, or the two have no order | if it removes nothing |
 //!
 //! [`crate::deletion`] keeps such an object when a version drops it.
 
 mod gaps;
+pub mod source;
 
 use std::cmp::Ordering;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use windlass_api::registry::keys::ADDON_CHART_VERSION;
 use windlass_api::text;
 
 use self::gaps::gaps;
-use crate::fields::annotation;
+pub use self::source::{is_minimum, may_be_minimum};
 use crate::manifest::ManifestId;
 
 /// How many gaps a message names.
 const NAMED: usize = 3;
 /// The most bytes of a message about one object.
 const LONGEST: usize = 800;
-
-/// Whether an object comes from a chart's folder `crds/`.
-#[must_use]
-pub fn is_minimum(object: &Value) -> bool {
-    annotation(object, ADDON_CHART_VERSION).is_some()
-}
-
-/// The value of the annotation that marks such an object.
-#[must_use]
-pub fn mark(chart: &str, version: &semver::Version) -> String {
-    format!("{chart} {version}")
-}
-
-/// Compares the versions in the marks of two objects. Those of different charts have no order.
-fn compare_marks(first: &Value, second: &Value) -> Option<Ordering> {
-    let read = |object| {
-        let (chart, version) = annotation(object, ADDON_CHART_VERSION)?.rsplit_once(' ')?;
-        Some((chart, semver::Version::parse(version).ok()?))
-    };
-    let (first, second) = (read(first)?, read(second)?);
-    (first.0 == second.0).then(|| first.1.cmp(&second.1))
-}
 
 /// Who has written the object on the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,11 +47,11 @@ pub enum Authorship {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CrdAction {
     Apply,
-    /// It stays as it is. There is a cause if it lacks something that the chart's has.
+    /// It stays as it is. There is a cause if the status must say so.
     Keep(Option<KeepCause>),
 }
 
-/// Why a cluster keeps a CRD although the chart's has more.
+/// Why a cluster keeps a CRD in place of the chart's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum KeepCause {
@@ -82,7 +60,7 @@ pub enum KeepCause {
     /// It is from a later version of the chart.
     Later { lacks: String },
     /// The chart's would remove something.
-    Diverged { lacks: String, removes: String },
+    Diverged { removes: String },
     /// The chart's drops a version in which resources may still be stored, and which the cluster no longer writes.
     StoredVersion { version: String },
     /// The chart's drops the version in which the cluster stores its resources.
@@ -96,7 +74,8 @@ pub enum KeepCause {
 pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdAction {
     let list = |all: Vec<String>| (!all.is_empty()).then(|| text::some_of(all, NAMED));
     let lacks = || list(gaps(live, manifest));
-    match (authorship, compare_marks(manifest, live)) {
+    let order = source::compare_versions(manifest, live);
+    match (authorship, order) {
         (Authorship::Foreign, _) => {
             CrdAction::Keep(lacks().map(|lacks| KeepCause::Foreign { lacks }))
         }
@@ -104,13 +83,16 @@ pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdActi
             CrdAction::Keep(lacks().map(|lacks| KeepCause::Later { lacks }))
         }
         (Authorship::Own, Some(Ordering::Greater)) => CrdAction::Apply,
-        _ => match list(gaps(manifest, live)) {
-            Some(removes) => {
-                CrdAction::Keep(lacks().map(|lacks| KeepCause::Diverged { lacks, removes }))
+        _ => {
+            // Somebody has only added to what the chart asks for.
+            let is_extended = authorship == Authorship::Edited && lacks().is_none();
+            match list(gaps(manifest, live)) {
+                None if is_extended => CrdAction::Keep(None),
+                Some(_) if is_extended && order != Some(Ordering::Greater) => CrdAction::Keep(None),
+                Some(removes) => CrdAction::Keep(Some(KeepCause::Diverged { removes })),
+                None => CrdAction::Apply,
             }
-            None if authorship == Authorship::Edited && lacks().is_none() => CrdAction::Keep(None),
-            None => CrdAction::Apply,
-        },
+        }
     }
 }
 
@@ -152,9 +134,9 @@ impl fmt::Display for KeptCrd {
             KeepCause::Later { lacks } => {
                 format!("lacks {lacks}, and stays because it is from a later version of the chart")
             }
-            KeepCause::Diverged { lacks, removes } => format!(
-                "lacks {lacks}, and stays because the chart's would remove {removes}; if no resource needs that, apply \
-                 the chart's on the cluster"
+            KeepCause::Diverged { removes } => format!(
+                "stays, because the chart's would remove {removes}; if no resource needs that, apply the chart's on \
+                 the cluster"
             ),
             KeepCause::StoredVersion { version } => format!(
                 "is not upgraded, because the chart's drops {version}, in which resources may be stored; write each \

@@ -5,6 +5,7 @@ mod addons;
 mod agent;
 mod app;
 mod baseline;
+mod chart_crds;
 mod failovers;
 mod marks;
 mod runs;
@@ -24,6 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         marks::tracking_marks_leave_with_the_next_version,
         addons::addon_gets_the_new_helm_and_api_versions_with_its_next_change,
+        chart_crds::crds_of_an_earlier_render_are_a_minimum,
         agent::earlier_agent_places_changes_repairs_and_removes,
         agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,
         agent::value_that_needs_a_restart_waits_for_the_upgrade_of_the_agent,

@@ -9,11 +9,11 @@ use std::collections::HashSet;
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_cluster::yaml;
-use windlass_render::chart_crds;
+use windlass_render::chart_crds::source::{complete_mark, folder_mark};
 use windlass_render::fields::annotate;
 use windlass_status::Digest;
 
-use super::{Document, documents};
+use super::{Document, RenderedObjectKey, documents};
 use crate::version::Loose;
 
 /// The objects in the folders `crds/` of a chart and its subcharts.
@@ -50,9 +50,21 @@ impl CrdsFolder {
         }
         for document in documents {
             if self.objects.contains(&document.digest()) {
-                annotate(&mut document.object, keys::ADDON_CHART_VERSION, &self.mark);
+                annotate(&mut document.object, keys::ADDON_CRD_SOURCE, &self.mark);
             }
         }
+    }
+}
+
+/// Completes the marks of a render from the last one, which had this version of the same chart.
+pub(crate) fn complete_marks(objects: &mut [Value], last: &[Value], last_version: Option<&str>) {
+    let (last, version) = (
+        RenderedObjectKey::index_objects(last),
+        last_version.and_then(Loose::parse),
+    );
+    for object in objects {
+        let earlier = last.get(&RenderedObjectKey::of(object)).copied();
+        complete_mark(object, earlier, version.as_ref().map(|it| &it.parsed));
     }
 }
 
@@ -70,7 +82,7 @@ fn read_mark(chart_file: &[u8]) -> Option<String> {
         Value::String(text) => text.clone(),
         other => other.to_string(),
     });
-    Some(chart_crds::mark(&name, &Loose::parse(&version)?.parsed))
+    Some(folder_mark(&name, &Loose::parse(&version)?.parsed))
 }
 
 #[cfg(test)]
@@ -89,7 +101,7 @@ mod tests {
         folder.read_file("p/Chart.yaml", b"name: p\nversion: 8.0.0\n", 1);
         let mut rendered = documents(format!("---\n{output}\n").as_bytes()).unwrap();
         folder.mark(&mut rendered);
-        annotation(&rendered[0].object, keys::ADDON_CHART_VERSION).map(str::to_owned)
+        annotation(&rendered[0].object, keys::ADDON_CRD_SOURCE).map(str::to_owned)
     }
 
     #[test]

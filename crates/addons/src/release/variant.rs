@@ -342,6 +342,11 @@ pub(super) async fn render(
     };
     generated::mark_generated_values(&evidence, &mut content.objects)
         .map_err(|why| refused_outcome(reasons::GENERATED_VALUES_CONFLICT, why))?;
+    manifests::crds_folder::complete_marks(
+        &mut content.objects,
+        previous,
+        release_request.previous_version,
+    );
     check_hooks(&content.objects)?;
     Ok(RenderedVariant {
         content,

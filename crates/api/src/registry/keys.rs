@@ -602,8 +602,9 @@ entries! {
         on "an object in an Addon's envelope" by "the hub" {
             /// The IDs of the variants that have it. Absent if all have it, and it has no variable.
             ADDON_VARIANTS = "addons.windlass.dev/variants", Annotation(List);
-            /// The name and version of the chart, if the object is from [a folder `crds/`](chart-crds.md).
-            ADDON_CHART_VERSION = "addons.windlass.dev/chart-version", Annotation(Text);
+            /// On an object from [a folder `crds/`](chart-crds.md): the name and version of the chart. On another CRD:
+            /// `templates`.
+            ADDON_CRD_SOURCE = "addons.windlass.dev/crd-source", Annotation(Text);
         }
         on "an Addon's placement" by "the hub" {
             /// Digest of the spec that the Addon asked for.

@@ -176,6 +176,7 @@ impl AddonPreviewer<'_> {
             fleet: &rendering::group_clusters_by_values(addon, &members)
                 .map_err(|it| it.message)?,
             previous: &previous,
+            previous_version: rendering::rendered_version(addon, known),
             scope: RenderScope::All,
         };
         let release = release_request.render().await;

@@ -265,6 +265,7 @@ async fn render_and_pack(
         scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
         fleet: job.fleet,
         previous: &previous.objects,
+        previous_version: rendered_version(addon, known),
         scope: if previous.is_listed {
             job.scope
         } else {
@@ -286,6 +287,12 @@ async fn render_and_pack(
         }
         pack_release(&actor.filter, addon, &release_request, release)
     }))
+}
+
+/// The version of the last render, unless that was of another chart.
+pub(super) fn rendered_version<'a>(addon: &Addon, known: &'a AddonStatus) -> Option<&'a str> {
+    let is_same = known.chosen_for.as_ref()?.name == addon.spec.chart.name;
+    known.version.as_deref().filter(|_| is_same)
 }
 
 pub(super) fn pack_release(

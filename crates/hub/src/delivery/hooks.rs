@@ -123,7 +123,7 @@ impl Delivery {
         let (cluster, manifests) = (&spec.target_cluster, &sending.manifests);
         let overwrites_values =
             || !self.can_run_hooks(cluster, kind) && generated::has_generated_fields(manifests);
-        // No release of our agent restarts workloads but overwrites CRDs.
+        // Our agent has learned to keep CRDs in the same release as to restart workloads.
         let overwrites_crds = || {
             manifests
                 .iter()

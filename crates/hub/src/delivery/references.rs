@@ -24,6 +24,7 @@ use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::binding_status::found::may_replace;
+use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
 use windlass_plan::related;
@@ -319,11 +320,15 @@ impl HubReferenceLookup {
         {
             return Ok(true);
         }
+        // A CRD that an earlier release has applied doesn't say on the cluster that it is from a folder `crds/`.
+        let is_kept = |listed: &Listed| {
+            listed.is_kept || listed.may_be_minimum && self.deletion_cause(id).is_pruning()
+        };
         let decision = world.decisions.last(&self.placement);
         let selected =
             decision.and_then(|decision| contents.selected_objects(&self.placement, &decision));
         if let Some(listed) = selected.as_ref().and_then(|catalog| catalog.get(id)) {
-            return Ok(listed.is_kept);
+            return Ok(is_kept(listed));
         }
         let Some(last) = contents
             .last_version(&self.placement, id, |_, _| true)
@@ -339,7 +344,7 @@ impl HubReferenceLookup {
                 .is_kept_on_hub(writer, &self.placement, id)
                 .await;
         }
-        Ok(last.listed.is_kept)
+        Ok(is_kept(&last.listed))
     }
 
     /// Whether the object on the hub has other content than the one with this UID had.

@@ -25,7 +25,7 @@ impl Pull {
         manifests: &[Arc<Manifest>],
     ) -> Result<Result<Vec<Arc<Manifest>>, String>, ApiError> {
         let mut works = Vec::new();
-        let may_stay = |it: &Arc<Manifest>| is_refused(it) || chart_crds::is_minimum(&it.object);
+        let may_stay = |it: &Arc<Manifest>| is_refused(it) || chart_crds::may_be_minimum(it);
         if manifests.iter().any(may_stay) || generated::has_generated_fields(manifests) {
             for known in self.caches.works_of(cluster, placement) {
                 let (namespace, name) = (known.namespace(), known.name_any());

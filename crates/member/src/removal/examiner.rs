@@ -4,6 +4,7 @@ use kube::core::DynamicObject;
 use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
+use windlass_render::chart_crds::is_minimum;
 use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::{
     DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
@@ -140,8 +141,13 @@ impl DeletionExaminer<'_> {
     ) -> ReleaseMarks {
         let (work, intent) = (self.task.work, self.task.intent);
         let mut marks = ReleaseMarks::default();
-        let is_marked = is_kept(&as_json(&found.object.live));
-        let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
+        let live = as_json(&found.object.live);
+        let is_marked = is_kept(&live);
+        // A CRD that a later version takes back is deleted with its Addon again.
+        let is_dropped_crd = matches!(intent, RemovalIntent::Pruned(..)) && is_minimum(&live);
+        let must_be_marked = !is_marked
+            && !is_dropped_crd
+            && assessment.is_some_and(|assessment| assessment.is_kept);
         if must_be_marked {
             marks
                 .annotations

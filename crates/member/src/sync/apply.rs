@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::chart_crds::is_minimum;
+use windlass_render::chart_crds::may_be_minimum;
 use windlass_render::deletion::is_crd;
 use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
 use windlass_render::manifest::ManifestId;
@@ -208,7 +208,7 @@ impl WaveApplier<'_> {
     /// forms of a CRD to a new cluster at once. A retry is unconditional, in case the server refuses [`UNUSED_VERSION`].
     fn must_not_meet_other(&self, item: &SyncItem<'_>) -> bool {
         let (work, attempt) = (self.facts.work_name(), self.facts.attempt_digest());
-        is_minimum(&item.manifest.object)
+        may_be_minimum(item.manifest)
             && self.watchers.memory.failure_count(work, item.id(), attempt) == 0
     }
 

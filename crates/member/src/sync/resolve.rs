@@ -92,7 +92,8 @@ pub(crate) async fn resolve_kinds(
                     )
                 } else {
                     format!(
-                        "{} is cluster-scoped; remove the namespace from the manifest",
+                        "{} is cluster-scoped; remove the namespace from the manifest. If it is from a chart, install \
+                         its CustomResourceDefinition on the hub",
                         id.kind
                     )
                 };

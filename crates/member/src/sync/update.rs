@@ -17,7 +17,7 @@ use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::{is_schema_mismatch, none_if_refused_or_missing};
-use windlass_render::chart_crds::is_minimum;
+use windlass_render::chart_crds::may_be_minimum;
 
 use crate::client::applier::{Refusal, is_conversion_error, is_duplicate_key_error};
 use crate::client::writer::MemberWriter;
@@ -126,7 +126,7 @@ impl<'a> PendingUpdate<'a> {
         }
         let depends_on_live = matches!(manifest, Cow::Owned(_))
             || self.item.opening.manifest().is_some()
-            || is_minimum(&manifest.object);
+            || may_be_minimum(self.item.manifest);
         if self.item.is_conditional || depends_on_live {
             // Make the apply conditional: the object or its ignored fields may have changed since it was read.
             sent.metadata.resource_version = self.live.resource_version();

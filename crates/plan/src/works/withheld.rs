@@ -34,7 +34,7 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
     let kept = |manifest: &Arc<Manifest>| {
         let stays = |last: &Manifest| {
             is_refused(manifest)
-                || chart_crds::is_minimum(&manifest.object)
+                || chart_crds::may_be_minimum(manifest)
                     && chart_crds::decide(&manifest.object, &last.object, Authorship::Own)
                         != CrdAction::Apply
         };

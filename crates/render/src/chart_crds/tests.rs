@@ -1,4 +1,5 @@
 use serde_json::json;
+use windlass_api::registry::keys::ADDON_CRD_SOURCE;
 
 use super::*;
 use crate::manifest::Manifest;
@@ -8,7 +9,7 @@ fn crd(mark: &str, fields: &str) -> Value {
     let fields = fields.chars().map(|it| (it.to_string(), json!({})));
     let mut crd = with_spec(&json!({"properties": serde_json::Map::from_iter(fields)}));
     if !mark.is_empty() {
-        crd["metadata"]["annotations"][ADDON_CHART_VERSION] = mark.into();
+        crd["metadata"]["annotations"][ADDON_CRD_SOURCE] = mark.into();
     }
     crd
 }
@@ -33,10 +34,19 @@ fn only_an_own_crd_moves_and_only_forward_or_without_a_loss() {
         (Own, ["w 2.0.0", "a"], ["w 1.0.0", "a"], "Keep(None)"),
         (Own, ["w 2.0.0", "ac"], ["w 1.0.0", "ab"], "Later"),
         (Own, ["w 1.0.0", "a"], ["w 1.0.0", "a"], "Apply"),
-        (Own, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Keep(None)"),
+        (Own, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Diverged"),
         (Own, ["", "a"], ["w 2.0.0", "ab"], "Apply"),
-        (Own, ["", "ab"], ["w 2.0.0", "a"], "Keep(None)"),
-        (Own, ["w 2.0.0", "ab"], ["", "a"], "Keep(None)"),
+        (Own, ["", "ab"], ["w 2.0.0", "a"], "Diverged"),
+        (Own, ["", "ab"], ["w 2.0.0 after 1.0.0", "a"], "Apply"),
+        (
+            Own,
+            ["templates", "ab"],
+            ["w 2.0.0 after 1.0.0", "a"],
+            "Apply",
+        ),
+        (Own, ["", "a"], ["w 1.0.0 after 2.0.0", "a"], "Keep(None)"),
+        (Own, ["w 2.0.0 after 1.0.0", "a"], ["", "a"], "Keep(None)"),
+        (Own, ["", "ab"], ["", "a"], "Diverged"),
         (Own, ["x 9.0.0", "a"], ["w 1.0.0", "ab"], "Apply"),
         (Own, ["x 1.0.0", "ab"], ["w 9.0.0", "ac"], "Diverged"),
         (Edited, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Keep(None)"),
@@ -44,12 +54,36 @@ fn only_an_own_crd_moves_and_only_forward_or_without_a_loss() {
         (Edited, ["w 1.0.0", "a"], ["w 1.0.0", "ab"], "Apply"),
         (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "abc"], "Apply"),
         (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "ac"], "Diverged"),
+        (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "a"], "Diverged"),
     ] {
         let action = decide(&crd(chart[0], chart[1]), &crd(live[0], live[1]), authorship);
         assert!(
             format!("{action:?}").contains(expected),
             "{authorship:?} {live:?} {chart:?}: {action:?}"
         );
+    }
+}
+
+#[test]
+fn mark_remembers_the_last_version_that_had_none() {
+    let last_version = semver::Version::new(1, 5, 0);
+    // Columns: the mark in the last render, if it had the CRD; the new mark before and after it is completed.
+    for (last, mark, expected) in [
+        (None, "w 2.0.0", "w 2.0.0"),
+        (Some("w 1.5.0"), "w 2.0.0", "w 2.0.0"),
+        (Some(""), "w 2.0.0", "w 2.0.0 after 1.5.0"),
+        (Some("templates"), "w 2.0.0", "w 2.0.0 after 1.5.0"),
+        (
+            Some("w 1.5.0 after 1.0.0"),
+            "w 2.0.0",
+            "w 2.0.0 after 1.0.0",
+        ),
+        (Some("x 1.5.0 after 1.0.0"), "w 2.0.0", "w 2.0.0"),
+        (Some("w 1.5.0"), "", "templates"),
+    ] {
+        let (mut new, last) = (crd(mark, ""), last.map(|it| crd(it, "")));
+        source::complete_mark(&mut new, last.as_ref(), Some(&last_version));
+        assert_eq!(new, crd(expected, ""), "{last:?}");
     }
 }
 

@@ -103,7 +103,7 @@ fn publish(fleet: &Fleet, version: u64) {
     if version > 0 {
         data["crd"] = definition(&fields_of(version));
         data["crd"]["metadata"]["annotations"] =
-            json!({ keys::ADDON_CHART_VERSION: format!("widget {version}.0.0") });
+            json!({ keys::ADDON_CRD_SOURCE: format!("widget {version}.0.0") });
     }
     let envelope = json!({ "apiVersion": API, "kind": "ClusterResourceEnvelope",
         "metadata": { "name": "widget" }, "data": data });

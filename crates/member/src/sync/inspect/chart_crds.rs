@@ -9,7 +9,6 @@ use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
-use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::chart_crds::{self, Authorship, CrdAction, KeepCause, KeptCrd};
@@ -88,9 +87,6 @@ impl Inspector<'_> {
         live: &DynamicObject,
     ) -> Result<CrdAction, ApiError> {
         let (manifest, authorship) = (&item.manifest.object, self.authorship(item, live));
-        if authorship == Authorship::Foreign && !chart_crds::is_minimum(manifest) {
-            return Ok(CrdAction::Apply);
-        }
         let object = as_json(live);
         let action = chart_crds::decide(manifest, &object, authorship);
         if action != CrdAction::Apply || !is_crd(item.id()) || covers_spec(item.manifest, live) {
@@ -186,14 +182,9 @@ impl Inspector<'_> {
     }
 }
 
-/// The manifest lacks the mark if it is from a render of an earlier release, or if the chart has made it a template.
 fn is_unsettled_minimum(item: &SyncItem<'_>) -> bool {
-    let has_mark = |live: &DynamicObject| annotation(live, keys::ADDON_CHART_VERSION).is_some();
     let is_settled = matches!(item.todo, ItemAction::Nothing) && !item.is_shared;
-    item.problem.is_none()
-        && !is_settled
-        && (chart_crds::is_minimum(&item.manifest.object)
-            || !item.is_shared && item.live.as_deref().is_some_and(has_mark))
+    item.problem.is_none() && !is_settled && chart_crds::may_be_minimum(item.manifest)
 }
 
 fn unserved_kind_problem(item: &SyncItem<'_>, crd: &KeptCrd) -> Problem {

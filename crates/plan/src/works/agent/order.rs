@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use windlass_api::class::HealthRule;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
+use windlass_render::chart_crds::source::is_unmarked_crd_of_addon;
 use windlass_render::deletion::Protection;
 use windlass_render::found::MayReplace;
 use windlass_render::hooks::late::LateHooks;
@@ -114,10 +115,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub predecessors: Vec<Parent>,
-    /// The positions of the manifests whose scope the cluster decides ([`Manifest::id_if_cluster_scoped`]).
+    /// The positions of the manifests that the hub vouches for, as far as that matters to an agent.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unscoped: Vec<usize>,
+    pub vouched: Vec<usize>,
     /// Which copies the version may change that its binding has not placed.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
@@ -254,7 +255,7 @@ impl OrderId {
             version.may_replace = MayReplace::Anything;
             // The digest covers them, and earlier releases left them out.
             version.counts = None;
-            version.unscoped.clear();
+            version.vouched.clear();
         });
         Some(Self {
             text: Digest::of_bytes(text.as_bytes()),
@@ -305,8 +306,11 @@ impl Version {
             related: Vec::new(),
             inherited_routes: Vec::new(),
             predecessors: Vec::new(),
-            unscoped: (0..manifests.len())
-                .filter(|at| manifests[*at].id_if_cluster_scoped().is_some())
+            vouched: (0..manifests.len())
+                .filter(|at| {
+                    manifests[*at].id_if_cluster_scoped().is_some()
+                        || is_unmarked_crd_of_addon(&manifests[*at])
+                })
                 .collect(),
             may_replace: MayReplace::Anything,
         }
@@ -350,7 +354,7 @@ impl Version {
                     }
                 };
                 let uid = sources.next().filter(|uid| !uid.is_empty());
-                let manifest = manifest.vouched(self.unscoped.contains(&all.len()));
+                let manifest = manifest.vouched(self.vouched.contains(&all.len()));
                 let manifest = Arc::new(manifest.made_from(uid.map(|uid| Source::new(uid, None))));
                 all.push(Placed { manifest, work });
             }

@@ -1,0 +1,102 @@
+//! The annotation that says where in a chart an object is from.
+//!
+//! | value | the object is from |
+//! |---|---|
+//! | `widget 2.0.0` | `crds/`, in this version of this chart |
+//! | `widget 2.0.0 after 1.0.0` | the same. Version 1.0.0 was the last to have the object without a version |
+//! | `templates` | a template. Only CRDs get this value |
+//! | none, on the CRD of an Addon | a render of an earlier release, so from either folder |
+
+use std::cmp::Ordering;
+
+use semver::Version;
+use serde_json::Value;
+use windlass_api::registry::keys::ADDON_CRD_SOURCE;
+
+use crate::fields::{annotate, annotation};
+use crate::manifest::Manifest;
+
+const CRD: &str = "CustomResourceDefinition";
+const TEMPLATES: &str = "templates";
+
+/// The annotation of an object from `crds/`.
+struct FolderMark<'a> {
+    chart: &'a str,
+    version: Version,
+    after: Option<Version>,
+}
+
+impl<'a> FolderMark<'a> {
+    fn of(object: &'a Value) -> Option<Self> {
+        let text = annotation(object, ADDON_CRD_SOURCE)?;
+        let (own, after) = text.split_once(" after ").unwrap_or((text, ""));
+        let (chart, version) = own.rsplit_once(' ')?;
+        Some(Self {
+            chart,
+            version: Version::parse(version).ok()?,
+            after: Version::parse(after).ok(),
+        })
+    }
+}
+
+/// The annotation's value for the objects in `crds/`.
+#[must_use]
+pub fn folder_mark(chart: &str, version: &Version) -> String {
+    format!("{chart} {version}")
+}
+
+/// Completes the annotation of a rendered object. `last` is its form in the last render, which had `last_version`.
+pub fn complete_mark(object: &mut Value, last: Option<&Value>, last_version: Option<&Version>) {
+    let Some(mark) = FolderMark::of(object) else {
+        if object["kind"] == CRD {
+            annotate(object, ADDON_CRD_SOURCE, TEMPLATES);
+        }
+        return;
+    };
+    let after = last.and_then(|last| match FolderMark::of(last) {
+        Some(earlier) => earlier.after.filter(|_| earlier.chart == mark.chart),
+        None => last_version.cloned(),
+    });
+    if let Some(after) = after {
+        let text = format!("{} after {after}", folder_mark(mark.chart, &mark.version));
+        annotate(object, ADDON_CRD_SOURCE, &text);
+    }
+}
+
+/// Whether an object is from `crds/`.
+#[must_use]
+pub fn is_minimum(object: &Value) -> bool {
+    FolderMark::of(object).is_some()
+}
+
+/// Whether a manifest is from `crds/`, or is an Addon's CRD that doesn't say where it is from.
+#[must_use]
+pub fn may_be_minimum(manifest: &Manifest) -> bool {
+    is_minimum(&manifest.object) || is_unmarked_crd_of_addon(manifest)
+}
+
+/// Whether an earlier release has rendered a CRD. Of the envelopes that the hub vouches for, only an Addon's have names
+/// that end in a hyphen and a number.
+#[must_use]
+pub fn is_unmarked_crd_of_addon(manifest: &Manifest) -> bool {
+    let number = manifest
+        .envelope
+        .as_ref()
+        .and_then(|it| it.name.rsplit_once('-'));
+    manifest.id.kind == CRD
+        && manifest.vouched
+        && number.is_some_and(|(_, it)| it.parse::<u32>().is_ok())
+        && annotation(&manifest.object, ADDON_CRD_SOURCE).is_none()
+}
+
+/// Compares the chart versions of two forms of an object. Those of different charts have no order.
+pub(super) fn compare_versions(first: &Value, second: &Value) -> Option<Ordering> {
+    match (FolderMark::of(first), FolderMark::of(second)) {
+        (Some(first), Some(second)) => {
+            (first.chart == second.chart).then(|| first.version.cmp(&second.version))
+        }
+        (Some(first), None) => Some(first.version.cmp(&first.after?)),
+        (None, Some(second)) => Some(second.after?.cmp(&second.version)),
+        (None, None) => None,
+    }
+}
