@@ -7,6 +7,7 @@
 )]
 
 mod addon_charts;
+mod addon_crds;
 mod addon_gates;
 mod addon_namespaces;
 mod addon_removals;
@@ -25,7 +26,7 @@ mod upgrade;
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         addon_charts::tests(),
-        addon_charts::tests_of_crds_and_scopes(),
+        addon_crds::tests(),
         addon_gates::tests(),
         addon_namespaces::tests(),
         addon_removals::tests(),

@@ -6,7 +6,7 @@ use windlass_tests::charts::Chart;
 use windlass_tests::metrics::Requests;
 use windlass_tests::{QUIET, eventually, unchanged_for};
 
-use super::bed::{Addon, Bed, MEMBERS};
+use crate::addon_charts::bed::{Addon, Bed, MEMBERS};
 
 const SETTINGS: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {version: '{{ .Chart.Version }}'}}";
 /// Each release has its own kind, because all scenarios share the clusters.

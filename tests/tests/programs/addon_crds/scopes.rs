@@ -4,7 +4,7 @@ use serde_json::json;
 use windlass_tests::charts::Chart;
 use windlass_tests::place::crd;
 
-use super::bed::{Bed, MEMBERS};
+use crate::addon_charts::bed::{Bed, MEMBERS};
 
 const OBJECTS: &str = "
 {apiVersion: {{ .Chart.Name }}.example.com/v1, kind: Gate, metadata: {name: main}, spec: {version: '{{ .Chart.Version }}'}}
