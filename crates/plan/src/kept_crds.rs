@@ -50,7 +50,7 @@ pub(crate) fn set_kept_crds_condition<'a>(
         return;
     };
     names.sort_unstable();
-    let mut message = format!("On {}, {first}", text::some_of(names, NAMED));
+    let mut message = format!("On {}: {first}", text::some_of(names, NAMED));
     let mut others = Vec::from_iter(clusters.into_values().flatten());
     if !others.is_empty() {
         others.sort_unstable();

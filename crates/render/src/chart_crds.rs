@@ -72,8 +72,7 @@ pub enum KeepCause {
 /// Decides by the module's table.
 #[must_use]
 pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdAction {
-    let list = |all: Vec<String>| (!all.is_empty()).then(|| text::some_of(all, NAMED));
-    let lacks = || list(gaps(live, manifest));
+    let lacks = || first_gaps(live, manifest);
     let order = source::compare_versions(manifest, live);
     match (authorship, order) {
         (Authorship::Foreign, _) => {
@@ -86,13 +85,23 @@ pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdActi
         _ => {
             // Somebody has only added to what the chart asks for.
             let is_extended = authorship == Authorship::Edited && lacks().is_none();
-            match list(gaps(manifest, live)) {
+            match first_gaps(manifest, live) {
                 None if is_extended => CrdAction::Keep(None),
                 Some(_) if is_extended && order != Some(Ordering::Greater) => CrdAction::Keep(None),
                 Some(removes) => CrdAction::Keep(Some(KeepCause::Diverged { removes })),
                 None => CrdAction::Apply,
             }
         }
+    }
+}
+
+/// What a CRD lacks of another one, for a message. The order stays, because missing versions matter most.
+fn first_gaps(crd: &Value, other: &Value) -> Option<String> {
+    let all = gaps(crd, other);
+    let named = all[..all.len().min(NAMED)].join(", ");
+    match all.len().saturating_sub(NAMED) {
+        0 => (!all.is_empty()).then_some(named),
+        more => Some(format!("{named} and {more} more")),
     }
 }
 

@@ -9,6 +9,7 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::ApiError;
 
+use self::chart_crds::ChartCrdInspector;
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::sync::autoscalers::ignore_autoscaled_replicas;
@@ -59,7 +60,7 @@ impl Inspector<'_> {
         items: &mut [SyncItem<'_>],
     ) -> Result<Vec<UnplacedObject>, ApiError> {
         let planner = self.planner();
-        let kept = Box::pin(self.inspect_chart_crds(items)).await?;
+        let kept = Box::pin(ChartCrdInspector(self).inspect(items)).await?;
         // Namespaces come first: a missing namespace is empty, so its objects need no request.
         self.inspect_live(items, |item| item.manifest.id.kind == "Namespace")
             .await?;

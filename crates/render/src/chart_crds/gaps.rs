@@ -6,7 +6,7 @@ const PRESERVES_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields";
 
 /// The versions, subresources, fields and enum values of `other` that `crd` lacks, as a message names them.
 pub(super) fn gaps(crd: &Value, other: &Value) -> Vec<String> {
-    let mut found = Vec::new();
+    let (mut found, mut details) = (Vec::new(), Vec::new());
     if let Some(scope) = other["spec"]["scope"].as_str()
         && crd["spec"]["scope"] != scope
     {
@@ -27,9 +27,9 @@ pub(super) fn gaps(crd: &Value, other: &Value) -> Vec<String> {
         }
         let [schema, wanted] = [version, wanted].map(|it| &it["schema"]["openAPIV3Schema"]);
         walk.compare(schema, wanted);
-        found.extend(walk.found.iter().map(|it| format!("{it} in {name}")));
+        details.extend(walk.found.iter().map(|it| format!("{it} in {name}")));
     }
-    found
+    [found, details].concat()
 }
 
 pub(super) fn find_version<'a>(crd: &'a Value, name: &str) -> Option<&'a Value> {

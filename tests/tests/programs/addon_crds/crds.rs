@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use windlass_tests::agents::Agents;
 use windlass_tests::charts::Chart;
 use windlass_tests::metrics::Requests;
+use windlass_tests::pages::run;
 use windlass_tests::{QUIET, eventually, unchanged_for};
 
 use crate::addon_charts::bed::{Addon, Bed, MEMBERS};
@@ -142,7 +143,7 @@ pub fn status_says_what_the_crd_of_somebody_else_lacks(bed: &Bed) {
     go_to(addon, 2);
     addon.says(
         "Available",
-        "On member-1, member-2, CustomResourceDefinition widgets.lacking.example.com lacks the field spec.onlyFor in \
+        "On member-1, member-2: CustomResourceDefinition widgets.lacking.example.com lacks the field spec.onlyFor in \
          v1, and stays because this Addon did not create it",
     );
     assert!(members_have_crd_of(bed, "lacking", 1));
@@ -169,6 +170,7 @@ pub fn own_crd_follows_the_chart_only_forward(bed: &Bed) {
     addon.roll_back();
     addon.members_get("configmap settings", "{.data.version}", ["1.0.0"; 2]);
     assert!(members_have_crd_of(bed, "moving", 2));
+    drop(run(&bed.fleet, "windlass resume addon/moving"));
     // Columns: the next version of the chart, and the one whose CRD the clusters have afterwards.
     for (version, expected) in [(5, 2), (1, 2), (3, 3), (2, 3)] {
         go_to(addon, version);
@@ -261,7 +263,7 @@ pub fn kept_crd_is_read_once(bed: &Bed) {
     go_to(addon, 2);
     let reads = || {
         let metrics = bed.fleet.http("/metrics").unwrap();
-        Requests::parse(&metrics).count("member get customresourcedefinitions")
+        Requests::parse(&metrics).count("member-1 get customresourcedefinitions")
     };
     unchanged_for(QUIET, || bed.fleet.writes());
     let before = reads();

@@ -35,23 +35,32 @@ enum CrdFinding {
     Kept(DynamicObject, Option<KeepCause>),
 }
 
-impl Inspector<'_> {
+/// Inspects the items that are from such a folder.
+pub(super) struct ChartCrdInspector<'a>(pub &'a Inspector<'a>);
+
+impl ChartCrdInspector<'_> {
     /// Decides the action for the items from such a folder that the caches have not settled. Returns the objects that
     /// stay.
-    pub(super) async fn inspect_chart_crds(
+    pub async fn inspect(
         &self,
         items: &mut [SyncItem<'_>],
     ) -> Result<Vec<UnplacedObject>, ApiError> {
         let chosen = Vec::from_iter(items.iter_mut().filter(|it| is_unsettled_minimum(it)));
         let requests = chosen.iter().map(|item| self.examine_crd(item).boxed());
-        let answers = self.connection.send_concurrently(requests.collect()).await;
+        let answers = self
+            .0
+            .connection
+            .send_concurrently(requests.collect())
+            .await;
         let mut kept = Vec::new();
         for (item, answer) in chosen.into_iter().zip(answers) {
             item.is_shared = false;
             match answer {
                 Err(error @ ApiError::Unauthorized(_)) => return Err(error),
-                Err(error) => self.planner().decide_after_read(item, Err(error)),
-                Ok(CrdFinding::Ordinary(live)) => self.planner().decide_after_read(item, Ok(live)),
+                Err(error) => self.0.planner().decide_after_read(item, Err(error)),
+                Ok(CrdFinding::Ordinary(live)) => {
+                    self.0.planner().decide_after_read(item, Ok(live));
+                }
                 Ok(CrdFinding::Kept(live, cause)) => kept.extend(self.keep_crd(item, live, cause)),
             }
         }
@@ -63,19 +72,19 @@ impl Inspector<'_> {
         let Some(kind) = &item.kind else {
             return Ok(CrdFinding::Ordinary(None));
         };
-        let (id, work) = (item.id(), self.facts.work_name());
-        let unmarked = &self.watchers.unmarked;
-        if let Some((live, cause)) = unmarked.kept_crd(work, self.facts.digest, kind, id) {
+        let (id, work) = (item.id(), self.0.facts.work_name());
+        let unmarked = &self.0.watchers.unmarked;
+        if let Some((live, cause)) = unmarked.kept_crd(work, self.0.facts.digest, kind, id) {
             return Ok(CrdFinding::Kept(live, cause));
         }
-        let mut live = match self.connection.writer.get_dyn(&kind.resource, id).await? {
+        let mut live = match self.0.connection.writer.get_dyn(&kind.resource, id).await? {
             Some(live) if !is_going(&live) => live,
             other => return Ok(CrdFinding::Ordinary(other)),
         };
         let CrdAction::Keep(cause) = self.decide_crd(item, &live).await? else {
             return Ok(CrdFinding::Ordinary(Some(live)));
         };
-        if is_crd(id) && !self.watchers.placed.needs_schema(work, id) {
+        if is_crd(id) && !self.0.watchers.placed.needs_schema(work, id) {
             trim_crd(&mut live);
         }
         Ok(CrdFinding::Kept(live, cause))
@@ -96,7 +105,10 @@ impl Inspector<'_> {
             return Ok(CrdAction::Keep(Some(cause)));
         }
         // Under Helm, the rest of the chart is upgraded beside the old CRD. So a rejection must not stop the rollout.
-        let (comparer, forced) = (self.comparer(), ComparisonBaseline::DryRun { force: true });
+        let (comparer, forced) = (
+            self.0.comparer(),
+            ComparisonBaseline::DryRun { force: true },
+        );
         let rejection = comparer
             .comparison_sides(item, live, forced)
             .await?
@@ -108,17 +120,17 @@ impl Inspector<'_> {
     }
 
     fn authorship(&self, item: &SyncItem<'_>, live: &DynamicObject) -> Authorship {
-        let entry = self.facts.inventory.get(item.id());
+        let entry = self.0.facts.inventory.get(item.id());
         let noted = entry.and_then(|it| it.uid.as_deref());
-        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
-        let is_created = if is_ours(live, &self.facts.work_uid, noted, is_work)
-            || self.facts.owns(item.id(), live)
+        let is_work = |name: &str, uid: &str| self.0.works.may_have_uid(name, uid);
+        let is_created = if is_ours(live, &self.0.facts.work_uid, noted, is_work)
+            || self.0.facts.owns(item.id(), live)
         {
             entry.is_none_or(|it| it.origin != Some(Origin::Adopted))
         } else {
             // The placement has left it on the cluster.
-            let placement = self.facts.revision.as_ref().map(|it| &*it.placement_uid);
-            origin_if_left(self.works, live) == Some(Origin::Created)
+            let placement = self.0.facts.revision.as_ref().map(|it| &*it.placement_uid);
+            origin_if_left(self.0.works, live) == Some(Origin::Created)
                 || placement.is_some() && annotation(live, labels::CREATED_BY) == placement
         };
         let has_schemas = |fields: Fields| {
@@ -143,8 +155,8 @@ impl Inspector<'_> {
         cause: Option<KeepCause>,
     ) -> Option<UnplacedObject> {
         // Without an entry, the cluster would delete the CRD and its resources together with the AppliedWork.
-        let is_unlisted = is_owned_by(&live, &self.facts.work_uid)
-            && self.facts.inventory.get(item.id()).is_none();
+        let is_unlisted = is_owned_by(&live, &self.0.facts.work_uid)
+            && self.0.facts.inventory.get(item.id()).is_none();
         item.todo = match is_unlisted {
             true => ItemAction::KeepDrift(Some(Origin::Created)),
             false => ItemAction::Nothing,
@@ -175,7 +187,7 @@ impl Inspector<'_> {
                 let id = item.id();
                 if crd_defines_kind(&manifest.object, id) && !crd_defines_kind(&live.data, id) {
                     let problem = unserved_kind_problem(item, &crd);
-                    skip_with_backoff(&self.watchers.memory, item, self.facts, problem);
+                    skip_with_backoff(&self.0.watchers.memory, item, self.0.facts, problem);
                 }
             }
         }
