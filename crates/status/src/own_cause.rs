@@ -22,7 +22,11 @@ use crate::kstatus::{Reason, Status, group_kind, text_at};
 /// Why an object is not Current. For a custom resource, this is its own message wherever it has one.
 #[must_use]
 pub fn explain(object: &Value, health: &Health) -> String {
-    let is_open = matches!(health.verdict.status, Status::InProgress | Status::Failed);
+    let is_open = match health.verdict.status {
+        // Our own kinds also fail by the condition Degraded, which then has the cause.
+        Status::Failed => reports(object).any(|it| it.rank == ProblemRank::Stalled),
+        status => status == Status::InProgress,
+    };
     if !is_open || !is_custom(group_kind(object).0) {
         return health.why();
     }

@@ -16,7 +16,6 @@ use windlass_api::registry::keys::ADDON_CRD_SOURCE;
 use crate::fields::{annotate, annotation};
 use crate::manifest::Manifest;
 
-const CRD: &str = "CustomResourceDefinition";
 const TEMPLATES: &str = "templates";
 
 /// The annotation of an object from `crds/`.
@@ -48,7 +47,7 @@ pub fn folder_mark(chart: &str, version: &Version) -> String {
 /// Completes the annotation of a rendered object. `last` is its form in the last render, which had `last_version`.
 pub fn complete_mark(object: &mut Value, last: Option<&Value>, last_version: Option<&Version>) {
     let Some(mark) = FolderMark::of(object) else {
-        if object["kind"] == CRD {
+        if object["kind"] == "CustomResourceDefinition" {
             annotate(object, ADDON_CRD_SOURCE, TEMPLATES);
         }
         return;
@@ -83,7 +82,7 @@ pub fn is_unmarked_crd_of_addon(manifest: &Manifest) -> bool {
         .envelope
         .as_ref()
         .and_then(|it| it.name.rsplit_once('-'));
-    manifest.id.kind == CRD
+    manifest.id.kind == "CustomResourceDefinition"
         && manifest.vouched
         && number.is_some_and(|(_, it)| it.parse::<u32>().is_ok())
         && annotation(&manifest.object, ADDON_CRD_SOURCE).is_none()
