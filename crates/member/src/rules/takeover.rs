@@ -13,7 +13,7 @@ use windlass_status::defaults::EffectiveApply;
 use crate::rules::decision::{
     Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
 };
-use crate::rules::marks::{OWNER_KIND, interested_owners, owning_works};
+use crate::rules::marks::{OWNER_KIND, owning_works};
 use crate::rules::subset::first_difference;
 
 /// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
@@ -134,7 +134,10 @@ fn deciding_owner<'a>(
     live: &'a DynamicObject,
     dead_owners: &BTreeSet<String>,
 ) -> Option<&'a OwnerReference> {
-    let owners = || interested_owners(live).filter(|owner| !dead_owners.contains(&owner.uid));
+    let owners = || {
+        let all = live.metadata.owner_references.iter().flatten();
+        all.filter(|owner| !dead_owners.contains(&owner.uid))
+    };
     let mut works = owners().filter(|owner| owner.kind == OWNER_KIND);
     works.next().or_else(|| owners().next())
 }
