@@ -339,7 +339,7 @@ pub(crate) fn has_lost_its_work(metadata: &ObjectMeta) -> bool {
 }
 
 /// The owners that may need an object. A Namespace runs nothing, so its reference only says when the object must go.
-fn interested_owners(live: &DynamicObject) -> impl Iterator<Item = &OwnerReference> {
+pub(crate) fn interested_owners(live: &DynamicObject) -> impl Iterator<Item = &OwnerReference> {
     let owners = live.owner_references().iter();
     owners.filter(|owner| owner.kind != "Namespace" || owner.api_version != "v1")
 }

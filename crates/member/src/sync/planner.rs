@@ -25,7 +25,7 @@ use crate::rules::jobs::JobState;
 use crate::rules::kept_keys;
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_lost_its_work,
-    has_watch_label, is_going, is_ours, is_owned_by, lacks_work, prepared,
+    has_watch_label, interested_owners, is_going, is_ours, is_owned_by, lacks_work, prepared,
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
 use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
@@ -370,10 +370,15 @@ impl SyncPlanner<'_> {
             .as_ref()
             .map(|revision| &*revision.placement_uid);
         let mut released = ReleaseRecord::of(&live.metadata, &self.facts.lineage);
-        if let Some(former) = origin_if_left(self.works, live) {
+        let former = origin_if_left(self.works, live);
+        let is_creator = creator.is_some() && creator == placement;
+        // An operator may have made a Namespace the owner while the object was placed.
+        apply.allow_co_ownership |=
+            (former.is_some() || is_creator) && interested_owners(live).next().is_none();
+        if let Some(former) = former {
             (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, former);
             released = ReleaseRecord::read(&live.metadata);
-        } else if creator.is_some() && creator == placement {
+        } else if is_creator {
             (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, Origin::Created);
         } else if inherits_creation(item.id(), live, &self.facts.lineage) {
             origin = Origin::Created;
