@@ -13,7 +13,7 @@ use windlass_status::defaults::EffectiveApply;
 use crate::rules::decision::{
     Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
 };
-use crate::rules::marks::{OWNER_KIND, owning_works};
+use crate::rules::marks::{OWNER_KIND, interested_owners, owning_works};
 use crate::rules::subset::first_difference;
 
 /// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
@@ -51,14 +51,8 @@ pub fn check(
     match decide(found, DesiredState::Present(policy(apply)), content) {
         Action::Refuse(why) => {
             let paths = path.as_deref().unwrap_or_default();
-            Err(explain_refusal(
-                why,
-                &manifest.id,
-                paths,
-                live,
-                dead_owners,
-                apply,
-            ))
+            let owner = deciding_owner(live, dead_owners);
+            Err(explain_refusal(why, &manifest.id, paths, owner, apply))
         }
         _ => Ok(()),
     }
@@ -70,6 +64,18 @@ pub(crate) fn ownership(live: &DynamicObject, dead_owners: &BTreeSet<String>) ->
         None => Ownership::Unowned,
         Some(owner) if owner.kind == OWNER_KIND => Ownership::Rivals,
         Some(_) => Ownership::Others,
+    }
+}
+
+/// As [`ownership`], for an object that a placement takes back. An operator may have made a Namespace the owner while
+/// the object was placed.
+pub(crate) fn ownership_on_return(
+    live: &DynamicObject,
+    dead_owners: &BTreeSet<String>,
+) -> Ownership {
+    match interested_owners(live).next() {
+        None => Ownership::Unowned,
+        Some(_) => ownership(live, dead_owners),
     }
 }
 
@@ -91,8 +97,7 @@ pub(crate) fn explain_refusal(
     why: Refusal,
     id: &ManifestId,
     paths: &str,
-    live: &DynamicObject,
-    dead_owners: &BTreeSet<String>,
+    owner: Option<&OwnerReference>,
     apply: EffectiveApply,
 ) -> Problem {
     let mut reason = ManifestReason::FailedToTakeOver;
@@ -103,7 +108,7 @@ pub(crate) fn explain_refusal(
              with any data in it"
         )
     } else {
-        match deciding_owner(live, dead_owners) {
+        match owner {
             Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND && is_crd(id) => {
                 format!(
                     "another placement also places {id} on this cluster (AppliedWork {}), with another spec; give both \
@@ -130,7 +135,7 @@ pub(crate) fn explain_refusal(
 }
 
 /// The owner that decides whether an object can be taken over. An AppliedWork takes precedence over other owners.
-fn deciding_owner<'a>(
+pub(crate) fn deciding_owner<'a>(
     live: &'a DynamicObject,
     dead_owners: &BTreeSet<String>,
 ) -> Option<&'a OwnerReference> {

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
-use windlass_api::work::Origin;
+use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::differences::DiffKind;
@@ -25,7 +26,7 @@ use crate::rules::jobs::JobState;
 use crate::rules::kept_keys;
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_lost_its_work,
-    has_watch_label, interested_owners, is_going, is_ours, is_owned_by, lacks_work, prepared,
+    has_watch_label, is_going, is_ours, is_owned_by, lacks_work, prepared,
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
 use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
@@ -213,7 +214,7 @@ impl SyncPlanner<'_> {
                 "it is being deleted on the cluster{}; it will be recreated",
                 finalizers(live)
             )),
-            Action::Refuse(why) => self.refuse_takeover(item, live, why, &existing),
+            Action::Refuse(why) => self.refuse_takeover(item, why, &existing),
             action => {
                 let basis = PreApplyState {
                     put_back: action == Action::Restore && is_reverting(),
@@ -317,15 +318,10 @@ impl SyncPlanner<'_> {
     /// Determines who owns an existing object, and its state before an apply.
     fn classify_existing(&self, item: &SyncItem<'_>, live: &DynamicObject) -> ExistingOwnership {
         let entry = self.facts.inventory.get(item.id());
-        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
-        let noted = entry.and_then(|entry| entry.uid.as_deref());
         let owned = &self.works.with_rightful_owners(live);
-        // The process may have died between the apply and the record of its result.
-        let is_unrecorded =
-            entry.is_some() && has_lost_its_work(&live.metadata) && lacks_work(owned);
-        if !is_ours(owned, &self.facts.work_uid, noted, is_work) && !is_unrecorded {
+        let Some(ownership) = self.ownership_if_ours(entry, live, owned) else {
             return self.classify_foreign(item, live, owned);
-        }
+        };
         if lacks_work(live) {
             self.watches.wake_for(live, self.facts.work_name());
         }
@@ -339,17 +335,34 @@ impl SyncPlanner<'_> {
             self.facts,
             takes_fields,
         );
-        if is_owned_by(live, &self.facts.work_uid)
-            || lacks_work(live) && noted == live.metadata.uid.as_deref()
-        {
-            let note = entry.is_none().then_some(Origin::Created);
-            return ExistingOwnership::ours(PreApplyState { note, ..basis }, self.facts);
-        }
-        // An apply records its UID, or keeps the cluster from deleting it with an AppliedWork that is gone.
+        let note = (entry.is_none() && ownership == Ownership::Ours).then_some(Origin::Created);
         ExistingOwnership {
-            ownership: Ownership::Unmarked,
-            ..ExistingOwnership::ours(basis, self.facts)
+            ownership,
+            ..ExistingOwnership::ours(PreApplyState { note, ..basis }, self.facts)
         }
+    }
+
+    /// Whether an object that was read is this placement's. `owned` is the object with its rightful owners.
+    ///
+    /// It is `Unmarked` if it needs an apply for that to last: the inventory lacks its UID, or the cluster would delete
+    /// it with an AppliedWork that is gone.
+    fn ownership_if_ours(
+        &self,
+        entry: Option<&AppliedResourceMeta>,
+        live: &DynamicObject,
+        owned: &DynamicObject,
+    ) -> Option<Ownership> {
+        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
+        let (work, noted) = (&self.facts.work_uid, entry.and_then(|it| it.uid.as_deref()));
+        // The process may have died between the apply and the record of its result.
+        let is_unrecorded =
+            entry.is_some() && has_lost_its_work(&live.metadata) && lacks_work(owned);
+        let lasts =
+            is_owned_by(live, work) || lacks_work(live) && noted == live.metadata.uid.as_deref();
+        (is_ours(owned, work, noted, is_work) || is_unrecorded).then_some(match lasts {
+            true => Ownership::Ours,
+            false => Ownership::Unmarked,
+        })
     }
 
     /// `owned` is the object with its rightful owners.
@@ -372,9 +385,6 @@ impl SyncPlanner<'_> {
         let mut released = ReleaseRecord::of(&live.metadata, &self.facts.lineage);
         let former = origin_if_left(self.works, live);
         let is_creator = creator.is_some() && creator == placement;
-        // An operator may have made a Namespace the owner while the object was placed.
-        apply.allow_co_ownership |=
-            (former.is_some() || is_creator) && interested_owners(live).next().is_none();
         if let Some(former) = former {
             (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, former);
             released = ReleaseRecord::read(&live.metadata);
@@ -384,7 +394,10 @@ impl SyncPlanner<'_> {
             origin = Origin::Created;
         }
         ExistingOwnership {
-            ownership: takeover::ownership(owned, &dead),
+            ownership: match former.is_some() || is_creator {
+                true => takeover::ownership_on_return(owned, &dead),
+                false => takeover::ownership(owned, &dead),
+            },
             apply,
             basis: PreApplyState {
                 note: Some(origin),
@@ -397,7 +410,7 @@ impl SyncPlanner<'_> {
                     self.facts.forces_field_ownership(),
                 )
             },
-            dead,
+            other_owner: takeover::deciding_owner(owned, &dead).cloned(),
         }
     }
 
@@ -447,26 +460,13 @@ impl SyncPlanner<'_> {
     }
 
     /// Reports an object that must not be taken over.
-    fn refuse_takeover(
-        &self,
-        item: &mut SyncItem<'_>,
-        live: &DynamicObject,
-        why: Refusal,
-        existing: &ExistingOwnership,
-    ) {
+    fn refuse_takeover(&self, item: &mut SyncItem<'_>, why: Refusal, existing: &ExistingOwnership) {
         let paths = item
             .differences()
             .map(|fields| fields.summary())
             .unwrap_or_default();
-        let owned = &self.works.with_rightful_owners(live);
-        let problem = takeover::explain_refusal(
-            why,
-            item.id(),
-            &paths,
-            owned,
-            &existing.dead,
-            existing.apply,
-        );
+        let owner = existing.other_owner.as_ref();
+        let problem = takeover::explain_refusal(why, item.id(), &paths, owner, existing.apply);
         if existing.ownership != Ownership::Rivals {
             item.listed_as = Some(DiffKind::Diff);
             item.is_unmarked = true;
@@ -493,8 +493,8 @@ struct ExistingOwnership {
     apply: EffectiveApply,
     /// The state of the object before an apply.
     basis: PreApplyState,
-    /// The object's owners that no longer exist.
-    dead: BTreeSet<String>,
+    /// The owner that a refusal names.
+    other_owner: Option<OwnerReference>,
 }
 
 impl ExistingOwnership {
@@ -504,7 +504,7 @@ impl ExistingOwnership {
             ownership: Ownership::Ours,
             apply: facts.apply,
             basis,
-            dead: BTreeSet::new(),
+            other_owner: None,
         }
     }
 
