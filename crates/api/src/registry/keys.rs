@@ -493,6 +493,8 @@ entries! {
             LEFT_BY = "windlass.dev/left-by", Annotation(Text);
             /// The workloads whose Pods are older than [a value that they use](config-changes.md).
             CONFIG_CHANGES = "windlass.dev/config-changes", Annotation(Json);
+            /// The [fights](drift.md#fights) that have not ended.
+            FIGHTS = "windlass.dev/fights", Annotation(Json);
             /// The hub must release its objects first.
             RELEASE = "windlass.dev/release", Finalizer;
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::core::DynamicObject;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::{labels, text};
 use windlass_render::differences::FieldDiffs;
@@ -19,18 +20,22 @@ use crate::rules::subset::covers;
 const NAMED: usize = 3;
 
 /// What somebody has undone.
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Dispute {
     Deletion,
     /// The hub's label or annotation with this key.
-    Mark(&'static str),
+    Mark(String),
     Fields(DisputedFields),
 }
 
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct DisputedFields {
     /// JSON pointers that an ignore rule can have.
     pointers: BTreeSet<String>,
     writers: BTreeSet<String>,
     /// The object as they left it; none if it has everything in the manifest, so that only a dry run shows the fields.
+    /// It is not stored, because it may be a Secret.
+    #[serde(skip)]
     pub theirs: Option<Arc<DynamicObject>>,
 }
 
@@ -61,10 +66,10 @@ impl Dispute {
         paths.retain(|it| writers.is_empty() || !managers(it, indexed).is_empty());
         let pointers: BTreeSet<String> = paths.iter().map(|it| rule_pointer(it, indexed)).collect();
         if pointers.is_empty() && !has_watch_label(live) {
-            return Self::Mark(labels::PLACED);
+            return Self::Mark(labels::PLACED.to_owned());
         }
         if pointers.is_empty() && !has_hash_of(live, sent) {
-            return Self::Mark(labels::SPEC_HASH);
+            return Self::Mark(labels::SPEC_HASH.to_owned());
         }
         Self::Fields(DisputedFields {
             pointers,

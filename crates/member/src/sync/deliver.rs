@@ -29,6 +29,7 @@ use crate::sync::apply::WaveApplier;
 use crate::sync::autoscalers::watch_autoscalers;
 use crate::sync::data::{cancel_retention, find_data_holdings};
 use crate::sync::facts::SyncContext;
+use crate::sync::fights::resume_fights;
 use crate::sync::follow::{
     evaluate_health_rules, first_without_status, track_availability, watch_kinds,
     watch_unlabelled_objects,
@@ -45,7 +46,9 @@ use crate::sync::outcome::{Desired, Outcome};
 use crate::sync::pods::{delete_stuck_pods, judge_crashes};
 use crate::sync::prune::{dropped_kinds, prune};
 use crate::sync::reclaim::Reclaimer;
-use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
+use crate::sync::record::{
+    ensure_work_is_current, needs_writes, record_fights, record_result, write_ahead,
+};
 use crate::sync::related::UnplacedObject;
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
@@ -252,6 +255,7 @@ impl WorkSync<'_> {
         watch_kinds(&watchers.placed, self.desired, &items, &kinds).await;
         watch_autoscalers(watchers, &self.desired.work_name, &items).await;
         let inspector = self.inspector(&facts);
+        resume_fights(&watchers.memory.reverts, &facts);
         inspector.inspect_cached(&mut items);
         // Hooks run first, and depend on what exists.
         if hooks.is_none() {
@@ -302,6 +306,7 @@ impl WorkSync<'_> {
         facts: &mut SyncContext,
     ) -> Result<RemovalProgress, SyncInterruption> {
         let (runner, placed) = (self.hook_runner(), &self.watchers.placed);
+        Box::pin(record_fights(self.works, items, facts)).await?;
         if let Some(hooks) = &mut hooks {
             Box::pin(runner.run_pre_hooks(hooks, items, facts)).await?;
             if hooks.obstacle.is_some() {

@@ -1,12 +1,42 @@
 //! Delays the revert of a change that somebody repeats, and reports the fight ([`crate::watch::reverts`]).
 
+use kube::ResourceExt;
 use windlass_api::conditions::ManifestReason;
+use windlass_api::registry::keys;
 use windlass_cluster::clock;
 
 use crate::rules::disputes::Dispute;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, PreApplyState, SyncItem};
-use crate::watch::reverts::{Fight, Interference, Reverts};
+use crate::watch::reverts::{Fight, FightRecord, Interference, Reverts};
+
+/// The most bytes of fights in an AppliedWork. All its annotations must fit into 256 KiB.
+const MAX_RECORDED: usize = 64 << 10;
+
+/// Continues the fights in the AppliedWork. Otherwise, a restart would make the cluster `Ready` for some rounds.
+pub(crate) fn resume_fights(reverts: &Reverts, facts: &SyncContext) {
+    let text = facts.work.annotations().get(keys::FIGHTS);
+    let records = text.and_then(|it| serde_json::from_str::<Vec<FightRecord>>(it).ok());
+    for record in records.into_iter().flatten() {
+        reverts.resume(record, clock::monotonic());
+    }
+}
+
+/// The annotation for [`resume_fights`]; none without a fight.
+pub(crate) fn fights_annotation(items: &[SyncItem<'_>]) -> Option<String> {
+    let (mut texts, mut size) = (Vec::new(), 0);
+    for record in items
+        .iter()
+        .filter_map(|it| Some(it.fight.as_ref()?.record(it.id())))
+    {
+        let text = serde_json::to_string(&record).ok()?;
+        if size + text.len() <= MAX_RECORDED {
+            size += text.len();
+            texts.push(text);
+        }
+    }
+    (size > 0).then(|| format!("[{}]", texts.join(",")))
+}
 
 /// Gives an item the fight of an earlier sync, unless a new manifest or a new ignore rule has settled it.
 pub(crate) fn recall_fight(reverts: &Reverts, facts: &SyncContext, item: &mut SyncItem<'_>) {

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::extension::work::AppliedVersion;
+use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::hooks::record::HookRecord;
@@ -14,6 +15,7 @@ use crate::rules::inventory::{HANDED_OVER, is_creation_intent};
 use crate::rules::jobs::JobState;
 use crate::rules::marks::is_owned_by;
 use crate::sync::facts::SyncContext;
+use crate::sync::fights::fights_annotation;
 use crate::sync::item::{ItemAction, SyncItem};
 
 /// If somebody deletes an AppliedWork and keeps its objects, the cluster removes their owner references. The hub
@@ -82,6 +84,18 @@ pub(crate) async fn write_ahead_of_hooks(
         put_inventory(works, version_of(&facts.work), facts).await?;
     }
     Ok(())
+}
+
+/// Records the fights before they are reported.
+pub(crate) async fn record_fights(
+    works: &AppliedWorkStore,
+    items: &[SyncItem<'_>],
+    facts: &mut SyncContext,
+) -> Result<(), ApiError> {
+    let text = fights_annotation(items);
+    works
+        .put_annotation(&mut facts.work, keys::FIGHTS, text)
+        .await
 }
 
 pub(super) async fn put_inventory(
@@ -230,6 +244,7 @@ pub(crate) fn needs_writes(items: &[SyncItem<'_>], facts: &SyncContext) -> bool 
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
         || !never_created_ids(items, facts).is_empty()
+        || facts.work.annotations().get(keys::FIGHTS) != fights_annotation(items).as_ref()
         || is_complete && version_of(&facts.work) != Some(facts.completed_record())
         || !facts
             .obsolete_entries(items.iter().map(SyncItem::id))

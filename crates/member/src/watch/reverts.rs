@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
 use windlass_render::manifest::ManifestId;
@@ -38,6 +39,7 @@ const PATIENT_WITH_SLOW_WRITER: u32 = 6;
 const QUIET: Duration = Duration::from_secs(30);
 
 /// What is reported about a fight. It stays the same from round to round.
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Fight {
     pub work: String,
     pub dispute: Dispute,
@@ -54,6 +56,27 @@ pub(crate) struct OngoingFight {
     pub fight: Arc<Fight>,
     /// When it ends if nothing changes.
     pub ends_in: Duration,
+    slowest_answer: Duration,
+}
+
+impl OngoingFight {
+    pub fn record(&self, id: &ManifestId) -> FightRecord {
+        FightRecord {
+            object: id.clone(),
+            fight: Fight::clone(&self.fight),
+            // Faster answers don't change when a fight ends, so they must not cost a write.
+            answer_seconds: self.slowest_answer.max(QUIET / 2).as_secs(),
+        }
+    }
+}
+
+/// What another process needs to continue a fight.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct FightRecord {
+    object: ManifestId,
+    fight: Fight,
+    answer_seconds: u64,
 }
 
 /// How to answer a change.
@@ -111,8 +134,11 @@ impl RevertSeries {
 
     fn ongoing(&self, now: Instant) -> Option<OngoingFight> {
         let fight = self.fight.clone().filter(|_| self.fight_end > now)?;
-        let ends_in = self.fight_end - now;
-        Some(OngoingFight { fight, ends_in })
+        Some(OngoingFight {
+            fight,
+            ends_in: self.fight_end - now,
+            slowest_answer: self.slowest_answer,
+        })
     }
 
     /// Lets the fight end if the object is as desired from `calm` on.
@@ -196,6 +222,20 @@ impl Reverts {
             (series.count, series.slowest_answer) = (0, Duration::ZERO);
         }
         visit(series)
+    }
+
+    /// Continues a fight of an earlier process, unless this one knows more about the object.
+    pub fn resume(&self, record: FightRecord, now: Instant) {
+        let mut all = self.0.lock();
+        all.entry(record.object.any_version()).or_insert_with(|| {
+            let mut series = RevertSeries {
+                slowest_answer: Duration::from_secs(record.answer_seconds).min(MEMORY),
+                fight: Some(Arc::new(record.fight)),
+                ..RevertSeries::new(now)
+            };
+            series.end_fight_after(now);
+            series
+        });
     }
 
     /// Records an apply that has undone somebody's change.
