@@ -25,6 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         marks::tracking_marks_leave_with_the_next_version,
         addons::addon_gets_the_new_helm_and_api_versions_with_its_next_change,
+        addons::addon_that_was_refused_for_its_namespaces_waits_for_its_next_change,
         chart_crds::crds_of_an_earlier_render_are_a_minimum,
         agent::earlier_agent_places_changes_repairs_and_removes,
         agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,

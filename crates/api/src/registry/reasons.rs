@@ -497,7 +497,7 @@ entries! {
         on "an Addon's placement" by "the hub" {
             /// List `spec.namespace` in `reservedNamespaces`, or create the Addon again with another one.
             NAMESPACE_RESERVED = "NamespaceReserved", Reason;
-            /// Only earlier releases refuse a chart with objects in other namespaces; upgrade the hub.
+            /// An earlier release has refused the chart for its objects in other namespaces; change any field of `spec`.
             OTHER_NAMESPACES = "OtherNamespaces", Reason;
             /// The hub's API server rejected or changed an envelope, for example because of an admission policy; the
             /// hub retries.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
-use windlass_addons::placed::{self, Outcome, Placed, Terms};
+use windlass_addons::placed::{self, Outcome, Placed, Terms, Why};
 use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{self, RenderScope};
 use windlass_addons::render::{RenderFault, RenderRequest};
@@ -142,7 +142,9 @@ impl AddonActor {
         if let Some(why) = rendering::check_target_namespace(addon, &self.filter) {
             return Ok((Outcome::Refused(why), None));
         }
-        let fleet = match self.group_clusters_by_values(addon) {
+        let fleet =
+            check_earlier_refusal(addon).and_then(|()| self.group_clusters_by_values(addon));
+        let fleet = match fleet {
             Ok(fleet) => fleet,
             Err(why) => {
                 self.ensure_running_envelopes(live, known).await?;
@@ -413,6 +415,24 @@ impl AddonActor {
             addon,
             &render,
         )))
+    }
+}
+
+/// An upgrade rolls nothing out, so a spec that an earlier release has refused for its namespaces stays refused.
+fn check_earlier_refusal(addon: &Addon) -> Result<(), Why> {
+    let mut conditions = addon
+        .status
+        .iter()
+        .flat_map(|it| it.conditions.iter().flatten());
+    let is_refused = conditions.any(|it| {
+        it.reason == reasons::OTHER_NAMESPACES
+            && it.observed_generation == addon.metadata.generation
+    });
+    let message = "An earlier release of the hub has refused the chart, because it has objects in other namespaces. \
+                   To place them, change any field of the Addon's spec, such as spec.timeout";
+    match is_refused {
+        true => Err(Why::new(reasons::OTHER_NAMESPACES, message)),
+        false => Ok(()),
     }
 }
 
