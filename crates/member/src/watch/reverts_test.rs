@@ -98,3 +98,33 @@ fn fight_resumes_at_once_and_then_outlasts_the_writers_pause() {
     });
     assert!(matches!(found[..], [4, 37, 50, 1000..1120]), "{found:?}");
 }
+
+#[test]
+fn resumed_fight_has_the_same_message_and_outlasts_its_writers_answer() {
+    let id = id_for("v1", "ConfigMap");
+    // Columns: the seconds that the writer needs to answer, and those until the resumed fight ends.
+    for (answer, lasts) in [(0, 30), (10, 30), (90, 180)] {
+        let (earlier, mut now) = (Reverts::default(), clock::monotonic());
+        let ongoing = loop {
+            let turn = earlier.take_turn(&id, Interference::Edit, now, || fight(CONTROLLER));
+            if let Some(ongoing) = turn.fight {
+                break ongoing;
+            }
+            now += turn.pause.unwrap_or_default();
+            earlier.record_revert(&id, now);
+            now += answer * SECOND;
+        };
+        let text = serde_json::to_string(&ongoing.record(&id)).unwrap();
+        let later = Reverts::default();
+        later.resume(serde_json::from_str(&text).unwrap(), now);
+        let resumed = later.ongoing(&id, now).unwrap();
+        assert_eq!(resumed.ends_in, lasts * SECOND, "{answer}");
+        let message = |it: &OngoingFight| it.fight.dispute.message(&id);
+        assert_eq!(message(&resumed), message(&ongoing));
+
+        // The record is removed only after the fight has ended.
+        now += lasts * SECOND;
+        later.resume(serde_json::from_str(&text).unwrap(), now);
+        assert!(later.ongoing(&id, now).is_none(), "{answer}");
+    }
+}
