@@ -27,6 +27,7 @@ pub(crate) fn tests() -> Vec<Group> {
         completed::selector_from_before_a_takeover_stays,
         fights::fight_has_one_steady_condition_until_its_advice_is_taken,
         fights::fight_ends_after_its_writer_and_spoils_no_version,
+        fights::fight_ends_although_other_objects_cause_syncs,
         fights::advice_ends_every_kind_of_fight,
         fights::repeated_deletion_has_one_steady_condition,
     };

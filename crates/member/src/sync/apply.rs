@@ -85,13 +85,10 @@ impl WaveApplier<'_> {
             }) => {
                 let before = item.live.as_deref().map(state_of);
                 let changed = before.as_ref() != Some(&state_of(&live));
-                self.watchers.memory.applied(
-                    self.facts.work_name(),
-                    item.id(),
-                    item.state_fingerprint(&live),
-                    basis.put_back && changed,
-                    clock::monotonic(),
-                );
+                let (memory, now) = (&self.watchers.memory, clock::monotonic());
+                let (state, put_back) = (item.state_fingerprint(&live), basis.put_back && changed);
+                memory.applied(self.facts.work_name(), item.id(), state, put_back, now);
+                memory.reverts.record_apply(item.id(), now);
                 item.met = basis.absent && has_other_writers;
                 item.applied = true;
                 item.comparison = None;

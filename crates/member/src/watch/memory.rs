@@ -271,9 +271,8 @@ impl Memory {
         put_back: bool,
         now: Instant,
     ) {
-        match put_back {
-            true => self.reverts.record_revert(id, now),
-            false => self.reverts.record_apply(id, now),
+        if put_back {
+            self.reverts.record_revert(id, now);
         }
         let id = id.any_version();
         let mut memory = self.lock();

@@ -247,7 +247,7 @@ impl Reverts {
         });
     }
 
-    /// Records any other apply.
+    /// Records any apply. A fight lasts until that has stood, too.
     pub fn record_apply(&self, id: &ManifestId, now: Instant) {
         self.with_series(id, now, |series| series.record_apply(now));
     }

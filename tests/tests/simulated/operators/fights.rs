@@ -146,6 +146,28 @@ pub fn fight_ends_after_its_writer_and_spoils_no_version(fleet: &Fleet) {
     app.remove(fleet);
 }
 
+pub fn fight_ends_although_other_objects_cause_syncs(fleet: &Fleet) {
+    let (object, other) = (
+        webhooks(VALIDATING, "busy", &json!({"timeoutSeconds": 10})),
+        config("busy", "app"),
+    );
+    let mut app = App::new("busy", [object.clone(), other.clone()]);
+    app.place(fleet);
+    Tuner::new(fleet, &object, json!({"/webhooks/0/timeoutSeconds": 5})).start_fight(&app);
+    let mut edits = 0;
+    within(ROUNDS, "the fight has ended", || {
+        edits += 1;
+        edit(
+            fleet,
+            &other,
+            "operator",
+            &json!({"/data/theirs": edits.to_string()}),
+        );
+        app.ready(fleet) == "True"
+    });
+    app.remove(fleet);
+}
+
 pub fn advice_ends_every_kind_of_fight(fleet: &Fleet) {
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "app", "namespace": "secret"},
         "stringData": {"key": "ours"}});
