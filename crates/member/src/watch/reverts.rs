@@ -7,7 +7,7 @@
 //! | during the pause after the third revert, or after the sixth revert in a row | a fight |
 //! | during the pause after a deletion, and is another one | a fight |
 //! | from a controller, after six reverts with up to half an hour between them | a fight |
-//! | within half an hour after a fight about the same thing | a fight |
+//! | within two minutes after a fight about the same thing, or half an hour if a controller makes it | a fight |
 //!
 //! A fight lasts until the other side has let a revert stand for a while. So its report doesn't come and go with the
 //! rounds.
@@ -169,8 +169,12 @@ impl RevertSeries {
             || self.pause(now).is_some() && (self.count >= PATIENT_FOR || is_deleted_again)
             || self.count >= PATIENT_WITH_SLOW_WRITER;
         let next = (is_certain || self.is_tense()).then(describe)?;
+        let may_return = is_certain || self.count > 0 || next.dispute.is_with_controller();
         let earlier = self.fight.clone().filter(|it| {
-            it.work == next.work && it.rules == next.rules && it.dispute.explains(&next.dispute)
+            may_return
+                && it.work == next.work
+                && it.rules == next.rules
+                && it.dispute.explains(&next.dispute)
         });
         let is_persistent =
             self.total >= PATIENT_WITH_SLOW_WRITER && next.dispute.is_with_controller();

@@ -92,6 +92,14 @@ fn few_changes_and_rare_ones_of_a_person_are_no_fight() {
 }
 
 #[test]
+fn later_change_of_a_person_does_not_bring_a_fight_back() {
+    for writer in [PERSON, SWEEPER] {
+        let found = transitions(writer, |second| second < 5 || second == 1500);
+        assert!(matches!(found[..], [_, ..60]), "{writer:?}: {found:?}");
+    }
+}
+
+#[test]
 fn fight_resumes_at_once_and_then_outlasts_the_writers_pause() {
     let found = transitions(CONTROLLER, |second| {
         second < 5 || second >= 50 && every(50, 1000)(second)
