@@ -127,7 +127,7 @@ impl<'a> AddedFields<'a> {
             additions.obsolete.push(aggregation);
         }
         if has_webhooks(&manifest.id) {
-            let mut switches = new_off_switches(&wanted, live, ignored);
+            let mut switches = new_off_switches(sent, live, ignored);
             switches.retain(|it| !additions.obsolete.contains(it));
             additions.obsolete.extend(switches);
         }

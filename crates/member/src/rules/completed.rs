@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
+use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_render::deletion::is_crd;
 use windlass_render::fields::decode_base64_text;
@@ -129,9 +130,22 @@ fn is_recorded(digest: &str, live: &DynamicObject) -> Option<bool> {
     Some(record.split(',').any(|it| it == digest))
 }
 
-/// The switches that an apply must remove, as paths in managed fields. Those of `ignored` managers stay.
+/// A placed object with an empty record, if `kubectl replace` has removed that together with the hash. None of its
+/// switches is from before the first record then.
+pub(crate) fn with_lost_record(placed: &DynamicObject) -> Cow<'_, DynamicObject> {
+    let mut placed = Cow::Borrowed(placed);
+    let marks = [keys::APPLIED_VALUES, labels::SPEC_HASH];
+    if marks.iter().all(|it| annotation(&placed, it).is_none()) {
+        let annotations = placed.to_mut().annotations_mut();
+        annotations.insert(keys::APPLIED_VALUES.to_owned(), String::new());
+    }
+    placed
+}
+
+/// The switches that an apply must remove, as paths in managed fields: those that the record of `sent` lacks. Those of
+/// `ignored` managers stay.
 pub(crate) fn new_off_switches(
-    sent: &Value,
+    sent: &DynamicObject,
     live: &DynamicObject,
     ignored: &BTreeSet<String>,
 ) -> Vec<Vec<String>> {
@@ -141,8 +155,12 @@ pub(crate) fn new_off_switches(
             .as_ref()
             .is_some_and(|it| ignored.contains(it))
     };
-    let mut switches = off_switches(sent, live, counts);
-    switches.retain(|it| is_recorded(&switch_digest(it, live), live) == Some(false));
+    let mut switches = off_switches(&sent.data, live, counts);
+    switches.retain(|it| {
+        let digest = switch_digest(it, live);
+        // A comparison sends no record.
+        is_recorded(&digest, sent).or_else(|| is_recorded(&digest, live)) == Some(false)
+    });
     switches
 }
 

@@ -235,13 +235,15 @@ fn switch_from_before_the_first_record_stays_until_somebody_changes_it() {
         Edit::new("namespaceSelector", json!(null), selector).by(PERSON)
     };
     let (manifest, mut live) = (edit("yes").manifest(), edit("yes").live());
-    let count =
-        |live: &DynamicObject| new_off_switches(&manifest.object, live, &BTreeSet::new()).len();
-    let apply = |live: &mut DynamicObject| {
+    let sent_for = |live: &DynamicObject| {
         let mut sent: DynamicObject = serde_json::from_value(manifest.object.clone()).unwrap();
         record_applied_values(&manifest, &mut sent, Some(live));
-        live.metadata.annotations = sent.metadata.annotations;
+        sent
     };
+    let count =
+        |live: &DynamicObject| new_off_switches(&sent_for(live), live, &BTreeSet::new()).len();
+    let apply =
+        |live: &mut DynamicObject| live.metadata.annotations = sent_for(live).metadata.annotations;
     for _ in 0..3 {
         assert_eq!(count(&live), 0);
         apply(&mut live);

@@ -22,7 +22,7 @@ use windlass_render::chart_crds::may_be_minimum;
 use crate::client::applier::{Refusal, is_conversion_error, is_duplicate_key_error};
 use crate::client::writer::MemberWriter;
 use crate::rules::additions::{AddedFields, ManagedFieldPath};
-use crate::rules::completed::record_applied_values;
+use crate::rules::completed::{record_applied_values, with_lost_record};
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, dry_run_name, has_replaced_owners, is_outdated, keep_owner_versions,
     prepared,
@@ -119,7 +119,11 @@ impl<'a> PendingUpdate<'a> {
         if self.is_disowned && has_replaced_owners(&self.live) {
             sent.metadata.owner_references = None;
         }
-        record_applied_values(self.item.effective_manifest(), &mut sent, Some(&self.live));
+        let live = match self.is_disowned {
+            true => with_lost_record(&self.live),
+            false => Cow::Borrowed(&*self.live),
+        };
+        record_applied_values(self.item.effective_manifest(), &mut sent, Some(&live));
         // Charts render a count that is not set as null, which would reset it.
         if let Some(Value::Object(spec)) = sent.data.get_mut("spec") {
             spec.retain(|name, value| name != "replicas" || !value.is_null());

@@ -204,6 +204,21 @@ pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
     }
 }
 
+pub fn switch_is_reverted_after_kubectl_replace(fleet: &Fleet) {
+    let mut app = App::new("replaced", [webhooks(VALIDATING, "replaced", &json!({}))]);
+    app.place(fleet);
+    let before = contents(fleet, &app);
+    let lenient = webhooks(VALIDATING, "replaced", &json!({"failurePolicy": "Ignore"}));
+    let version = get(fleet, &lenient, "{.metadata.resourceVersion}");
+    let mut file = lenient;
+    file["metadata"]["resourceVersion"] = version.into();
+    fleet
+        .try_kubectl(MEMBER, "replace -f -", Some(&file.to_string()))
+        .unwrap();
+    eventually("the switch is reverted", || contents(fleet, &app) == before);
+    app.remove(fleet);
+}
+
 pub fn selector_from_before_a_takeover_stays(fleet: &Fleet) {
     let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
     fleet.apply(
