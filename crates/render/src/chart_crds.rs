@@ -7,7 +7,7 @@
 //! |---|---|
 //! | was not created by this placement | never |
 //! | is from a later version of the chart | never |
-//! | has schemas that somebody else has written since | if it adds something, and removes nothing |
+//! | has schemas that somebody else has written since | if it is later or adds something, and removes nothing |
 //! | is from an earlier version of the chart | yes |
 //! | is from the same version, or the two have no order | if it removes nothing |
 //!
@@ -82,16 +82,14 @@ pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdActi
             CrdAction::Keep(lacks().map(|lacks| KeepCause::Later { lacks }))
         }
         (Authorship::Own, Some(Ordering::Greater)) => CrdAction::Apply,
-        _ => {
-            // Somebody has only added to what the chart asks for.
-            let is_extended = authorship == Authorship::Edited && lacks().is_none();
-            match first_gaps(manifest, live) {
-                None if is_extended => CrdAction::Keep(None),
-                Some(_) if is_extended && order != Some(Ordering::Greater) => CrdAction::Keep(None),
-                Some(removes) => CrdAction::Keep(Some(KeepCause::Diverged { removes })),
-                None => CrdAction::Apply,
-            }
+        // Somebody has only added to what the chart asks for.
+        (Authorship::Edited, None | Some(Ordering::Equal)) if lacks().is_none() => {
+            CrdAction::Keep(None)
         }
+        _ => match first_gaps(manifest, live) {
+            Some(removes) => CrdAction::Keep(Some(KeepCause::Diverged { removes })),
+            None => CrdAction::Apply,
+        },
     }
 }
 

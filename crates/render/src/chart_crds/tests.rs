@@ -52,6 +52,7 @@ fn only_an_own_crd_moves_and_only_forward_or_without_a_loss() {
         (Edited, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Keep(None)"),
         (Edited, ["w 1.0.0", "a"], ["w 1.0.0", "a"], "Keep(None)"),
         (Edited, ["w 1.0.0", "a"], ["w 1.0.0", "ab"], "Apply"),
+        (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "ab"], "Apply"),
         (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "abc"], "Apply"),
         (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "ac"], "Diverged"),
         (Edited, ["w 1.0.0", "ab"], ["w 2.0.0", "a"], "Diverged"),
