@@ -4,12 +4,12 @@
 //! so the archive decides.
 
 use std::cell::Cell;
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_cluster::yaml;
-use windlass_render::chart_crds::source::{complete_mark, folder_mark};
+use windlass_render::chart_crds::source::{complete_mark, folder_mark, subchart_mark};
 use windlass_render::fields::annotate;
 use windlass_status::Digest;
 
@@ -19,27 +19,43 @@ use crate::version::Loose;
 /// The objects in the folders `crds/` of a chart and its subcharts.
 #[derive(Default)]
 pub(crate) struct CrdsFolder {
-    /// The name and version of the chart. Those of a subchart don't count, because users choose only the chart's.
+    /// The name and version of the chart.
     mark: String,
-    objects: HashSet<Digest>,
+    /// The same for each of its own subcharts, by its folder. Users don't choose the versions of deeper ones.
+    subcharts: HashMap<String, String>,
+    /// Each with the folder of such a subchart, if it is in one.
+    objects: HashMap<Digest, Option<String>>,
 }
 
 impl CrdsFolder {
     /// Takes note of one file of an archive. `depth` is the number of packed subcharts that it is in.
     pub fn read_file(&mut self, path: &str, content: &[u8], depth: usize) {
         let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
-        let words = Vec::from_iter(path.split('/').skip(1));
-        if depth == 0 && words == ["Chart.yaml"] {
-            self.mark = read_mark(content).unwrap_or_default();
+        let words = Vec::from_iter(path.split('/'));
+        let (subchart, mut inner) = match (depth, words.as_slice()) {
+            (0, [_, "charts", folder, rest @ ..]) | (1, [folder, rest @ ..]) => {
+                (Some(*folder), rest)
+            }
+            (_, all) => (None, all.get(1..).unwrap_or_default()),
+        };
+        match (subchart, inner) {
+            (Some(folder), ["Chart.yaml"]) => {
+                self.subcharts
+                    .extend(read_mark(content).map(|it| (folder.to_owned(), it)));
+            }
+            (None, ["Chart.yaml"]) if depth == 0 => {
+                self.mark = read_mark(content).unwrap_or_default();
+            }
+            _ => {}
         }
-        let mut inner = words.as_slice();
         while let ["charts", _, rest @ ..] = inner {
             inner = rest;
         }
         if let ["crds", _, ..] = inner {
             // The render reports a broken file, unless Helm ignores it.
             let found = documents(content).unwrap_or_default();
-            self.objects.extend(found.iter().map(Document::digest));
+            let entry = |it: &Document| (it.digest(), subchart.map(str::to_owned));
+            self.objects.extend(found.iter().map(entry));
         }
     }
 
@@ -49,9 +65,14 @@ impl CrdsFolder {
             return;
         }
         for document in documents {
-            if self.objects.contains(&document.digest()) {
-                annotate(&mut document.object, keys::ADDON_CRD_SOURCE, &self.mark);
-            }
+            let Some(folder) = self.objects.get(&document.digest()) else {
+                continue;
+            };
+            let mark = match folder.as_ref().and_then(|it| self.subcharts.get(it)) {
+                Some(subchart) => &subchart_mark(&self.mark, subchart),
+                None => &self.mark,
+            };
+            annotate(&mut document.object, keys::ADDON_CRD_SOURCE, mark);
         }
     }
 }
@@ -105,18 +126,23 @@ mod tests {
     }
 
     #[test]
-    fn objects_in_a_crds_folder_get_the_version_of_the_outermost_chart() {
-        for (path, depth, is_marked) in [
-            ("w/crds/a.yaml", 0, true),
-            ("w/crds/more/a.yaml", 0, true),
-            ("w/charts/s/crds/a.yaml", 0, true),
-            ("p/crds/a.yaml", 1, true),
-            ("w/templates/crds/a.yaml", 0, false),
-            ("w/files/crds/a.yaml", 0, false),
-            ("w/charts/crds/templates/a.yaml", 0, false),
-            ("crds/templates/a.yaml", 0, false),
+    fn objects_in_a_crds_folder_get_the_versions_of_the_chart_and_its_own_subchart() {
+        for (path, depth, expected) in [
+            ("w/crds/a.yaml", 0, Some("w 1.2.0")),
+            ("w/crds/more/a.yaml", 0, Some("w 1.2.0")),
+            ("w/charts/s/crds/a.yaml", 0, Some("w 1.2.0 with s 7.0.0")),
+            (
+                "w/charts/s/charts/t/crds/a.yaml",
+                0,
+                Some("w 1.2.0 with s 7.0.0"),
+            ),
+            ("p/crds/a.yaml", 1, Some("w 1.2.0 with p 8.0.0")),
+            ("q/crds/a.yaml", 2, Some("w 1.2.0")),
+            ("w/templates/crds/a.yaml", 0, None),
+            ("w/files/crds/a.yaml", 0, None),
+            ("w/charts/crds/templates/a.yaml", 0, None),
+            ("crds/templates/a.yaml", 0, None),
         ] {
-            let expected = is_marked.then_some("w 1.2.0");
             assert_eq!(mark_of(path, depth, CRD).as_deref(), expected, "{path}");
         }
     }

@@ -3,7 +3,8 @@
 //! | value | the object is from |
 //! |---|---|
 //! | `widget 2.0.0` | `crds/`, in this version of this chart |
-//! | `widget 2.0.0 after 1.0.0` | the same. Version 1.0.0 was the last to have the object without a version |
+//! | `widget 2.0.0 with part 3.0.0` | `crds/` of this subchart of that chart, or of one below it |
+//! | `widget 2.0.0 after 1.0.0` | `crds/`, as above. Version 1.0.0 was the last to have the object without a version |
 //! | `templates` | a template. Only CRDs get this value |
 //! | none, on the CRD of an Addon | a render of an earlier release, so from either folder |
 
@@ -18,23 +19,52 @@ use crate::manifest::Manifest;
 
 const TEMPLATES: &str = "templates";
 
+struct MarkedChart<'a> {
+    name: &'a str,
+    version: Version,
+}
+
+impl<'a> MarkedChart<'a> {
+    fn parse(text: &'a str) -> Option<Self> {
+        let (name, version) = text.rsplit_once(' ')?;
+        let version = Version::parse(version).ok()?;
+        Some(Self { name, version })
+    }
+
+    fn compare(&self, other: &Self) -> Option<Ordering> {
+        (self.name == other.name).then(|| self.version.cmp(&other.version))
+    }
+}
+
 /// The annotation of an object from `crds/`.
 struct FolderMark<'a> {
-    chart: &'a str,
-    version: Version,
+    /// The annotation without `after`.
+    text: &'a str,
+    chart: MarkedChart<'a>,
+    subchart: Option<MarkedChart<'a>>,
     after: Option<Version>,
 }
 
 impl<'a> FolderMark<'a> {
     fn of(object: &'a Value) -> Option<Self> {
         let text = annotation(object, ADDON_CRD_SOURCE)?;
-        let (own, after) = text.split_once(" after ").unwrap_or((text, ""));
-        let (chart, version) = own.rsplit_once(' ')?;
+        let (text, after) = text.split_once(" after ").unwrap_or((text, ""));
+        let (chart, subchart) = text.split_once(" with ").unwrap_or((text, ""));
         Some(Self {
-            chart,
-            version: Version::parse(version).ok()?,
+            text,
+            chart: MarkedChart::parse(chart)?,
+            subchart: MarkedChart::parse(subchart),
             after: Version::parse(after).ok(),
         })
+    }
+
+    /// A later chart may go back to an earlier subchart. But many subcharts that only hold CRDs keep their version.
+    fn compare(&self, other: &Self) -> Option<Ordering> {
+        let subcharts = self.subchart.as_ref().zip(other.subchart.as_ref());
+        let order = subcharts.and_then(|(own, other)| own.compare(other));
+        order
+            .filter(|it| it.is_ne())
+            .or_else(|| self.chart.compare(&other.chart))
     }
 }
 
@@ -42,6 +72,12 @@ impl<'a> FolderMark<'a> {
 #[must_use]
 pub fn folder_mark(chart: &str, version: &Version) -> String {
     format!("{chart} {version}")
+}
+
+/// The annotation's value for those of a subchart, from the [`folder_mark`] of each chart.
+#[must_use]
+pub fn subchart_mark(chart: &str, subchart: &str) -> String {
+    format!("{chart} with {subchart}")
 }
 
 /// Completes the annotation of a rendered object. `last` is its form in the last render, which had `last_version`.
@@ -53,11 +89,13 @@ pub fn complete_mark(object: &mut Value, last: Option<&Value>, last_version: Opt
         return;
     };
     let after = last.and_then(|last| match FolderMark::of(last) {
-        Some(earlier) => earlier.after.filter(|_| earlier.chart == mark.chart),
+        Some(earlier) => earlier
+            .after
+            .filter(|_| earlier.chart.name == mark.chart.name),
         None => last_version.cloned(),
     });
     if let Some(after) = after {
-        let text = format!("{} after {after}", folder_mark(mark.chart, &mark.version));
+        let text = format!("{} after {after}", mark.text);
         annotate(object, ADDON_CRD_SOURCE, &text);
     }
 }
@@ -91,11 +129,9 @@ pub fn is_unmarked_crd_of_addon(manifest: &Manifest) -> bool {
 /// Compares the chart versions of two forms of an object. Those of different charts have no order.
 pub(super) fn compare_versions(first: &Value, second: &Value) -> Option<Ordering> {
     match (FolderMark::of(first), FolderMark::of(second)) {
-        (Some(first), Some(second)) => {
-            (first.chart == second.chart).then(|| first.version.cmp(&second.version))
-        }
-        (Some(first), None) => Some(first.version.cmp(&first.after?)),
-        (None, Some(second)) => Some(second.after?.cmp(&second.version)),
+        (Some(first), Some(second)) => first.compare(&second),
+        (Some(first), None) => Some(first.chart.version.cmp(&first.after?)),
+        (None, Some(second)) => Some(second.after?.cmp(&second.chart.version)),
         (None, None) => None,
     }
 }

@@ -47,6 +47,36 @@ fn only_an_own_crd_moves_and_only_forward_or_without_a_loss() {
         (Own, ["", "a"], ["w 1.0.0 after 2.0.0", "a"], "Keep(None)"),
         (Own, ["w 2.0.0 after 1.0.0", "a"], ["", "a"], "Keep(None)"),
         (Own, ["", "ab"], ["", "a"], "Diverged"),
+        (
+            Own,
+            ["w 1.0.0 with s 2.0.0", "ab"],
+            ["w 1.1.0 with s 1.0.0", "a"],
+            "Keep(None)",
+        ),
+        (
+            Own,
+            ["w 1.0.0 with s 1.0.0", "ab"],
+            ["w 1.0.0 with s 2.0.0", "a"],
+            "Apply",
+        ),
+        (
+            Own,
+            ["w 1.0.0 with s 0.0.0", "ab"],
+            ["w 2.0.0 with s 0.0.0", "a"],
+            "Apply",
+        ),
+        (
+            Own,
+            ["w 2.0.0 with s 0.0.0", "a"],
+            ["w 1.0.0 with s 0.0.0", "a"],
+            "Keep(None)",
+        ),
+        (
+            Own,
+            ["w 1.0.0 with t 9.0.0", "ab"],
+            ["w 2.0.0 with s 1.0.0", "a"],
+            "Apply",
+        ),
         (Own, ["x 9.0.0", "a"], ["w 1.0.0", "ab"], "Apply"),
         (Own, ["x 1.0.0", "ab"], ["w 9.0.0", "ac"], "Diverged"),
         (Edited, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Keep(None)"),
@@ -73,6 +103,11 @@ fn mark_remembers_the_last_version_that_had_none() {
         (None, "w 2.0.0", "w 2.0.0"),
         (Some("w 1.5.0"), "w 2.0.0", "w 2.0.0"),
         (Some(""), "w 2.0.0", "w 2.0.0 after 1.5.0"),
+        (
+            Some(""),
+            "w 2.0.0 with s 3.0.0",
+            "w 2.0.0 with s 3.0.0 after 1.5.0",
+        ),
         (Some("templates"), "w 2.0.0", "w 2.0.0 after 1.5.0"),
         (
             Some("w 1.5.0 after 1.0.0"),
