@@ -163,7 +163,12 @@ impl DeletionExaminer<'_> {
         // The app goes on elsewhere: on another cluster, or under the successor of a placement that a tool has deleted.
         let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
         let is_creator = found.object.entry.origin != Some(Origin::Adopted)
-            && (is_left || is_marked || must_be_marked || is_moved || is_container(&found.id));
+            && (is_left
+                || is_marked
+                || must_be_marked
+                || is_moved
+                || is_dropped_crd
+                || is_container(&found.id));
         if is_creator {
             marks.annotations.push((
                 labels::CREATED_BY.to_owned(),
