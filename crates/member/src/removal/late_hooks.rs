@@ -6,6 +6,7 @@ use windlass_api::work::{ExtendedAppliedWork, Origin};
 use windlass_render::hooks::HookEvent;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
+use windlass_render::manifest::ManifestId;
 
 use crate::removal::demand::Demand;
 use crate::removal::order::is_built_in_workload;
@@ -19,8 +20,15 @@ pub(crate) fn late_hook_choice<'a>(
 ) -> Option<&'a LateHookChoice> {
     let late = references.late_hooks()?;
     let is_open = HookRecord::of(work).is_none_or(|it| it.on_delete.is_empty() && !it.is_settled);
-    let is_created = |id| {
-        let entry = inventory.get(id);
+    let is_created = |id: &ManifestId| {
+        // The hub may have guessed the namespace.
+        let without_namespace = ManifestId {
+            namespace: None,
+            ..id.clone()
+        };
+        let entry = inventory
+            .get(id)
+            .or_else(|| inventory.get(&without_namespace));
         entry.is_some_and(|it| it.uid.is_some() && it.origin != Some(Origin::Adopted))
     };
     (is_open && !references.skips_delete_hooks() && late.required.iter().all(is_created))
