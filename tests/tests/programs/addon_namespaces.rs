@@ -26,6 +26,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let scenarios = scenarios! { up;
         chart_in_kube_system_brings_a_second_namespace,
         reserved_namespaces_are_named_in_one_step,
+        chart_brings_its_own_reserved_namespace,
         addon_in_a_namespace_of_the_hub_is_created_again,
         value_adds_and_removes_a_namespace_of_somebody_else,
         missing_namespace_is_named_and_not_created,
@@ -108,6 +109,19 @@ fn reserved_namespaces_are_named_in_one_step(bed: &Bed) {
     addon.says("ObjectRejected", "fleet-system is reserved; choose another");
     addon.delete();
     assert_eq!(on_members(bed, "namespace kube-net", "{.kind}"), ["", ""]);
+}
+
+fn chart_brings_its_own_reserved_namespace(bed: &Bed) {
+    let addon = bed.addon("overlay", "spread");
+    let own = ["kube-overlay"];
+    let fields = json!({"namespace": own[0], "reservedNamespaces": own, "values": {"own": own}});
+    addon.install("1.0.0", &fields);
+    roles_are(bed, own[0], ["Role"; 2]);
+    addon.delete();
+    assert_eq!(
+        on_members(bed, "namespace kube-overlay", "{.kind}"),
+        ["", ""]
+    );
 }
 
 fn addon_in_a_namespace_of_the_hub_is_created_again(bed: &Bed) {

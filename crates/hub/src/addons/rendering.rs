@@ -302,7 +302,7 @@ pub(super) fn pack_release(
     release: Release,
 ) -> Result<PackedRender, Outcome> {
     let Content {
-        objects,
+        mut objects,
         mut skipped_hooks,
         mut assumed,
         namespace,
@@ -313,6 +313,16 @@ pub(super) fn pack_release(
             reasons::NOTHING_RENDERED,
             message,
         )));
+    }
+    // No placement selects a reserved Namespace, so an envelope brings it.
+    let is_reserved = |it: &&Value| {
+        let id = ObjectId::of(it);
+        filter.is_reserved(id.name) && is_allowed_app_namespace(&id)
+    };
+    if let Some(own) = namespace.as_ref().filter(is_reserved) {
+        // The variants that were not rendered again have it already.
+        objects.retain(|it| ObjectId::of(it) != ObjectId::of(own));
+        objects.push(own.clone());
     }
     let permitted = &release_request.request.reserved_namespaces;
     let rules = Rules {
