@@ -15,6 +15,7 @@ mod expected;
 mod flapping;
 mod fleet;
 mod net;
+mod operators;
 mod oracle;
 mod races;
 mod reconciles;
