@@ -1,5 +1,6 @@
 //! Apps that live beside their own controllers, on a cluster in push mode and on one with our agent.
 
+mod addons;
 mod causes;
 mod fights;
 mod webhooks;
