@@ -1,7 +1,7 @@
 //! Somebody removes or replaces the owners of placed objects.
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, fleets};
 
 use super::{App, MEMBER, VALIDATING, config, edit, get, rest, restart, webhooks};
 
@@ -103,6 +103,30 @@ pub fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
 
 /// The other owner has come later, so the new AppliedWork needs no allowCoOwnership.
 pub fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
+    rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet);
+    orphaned_object_is_taken_back(fleet);
+}
+
+fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
+    let object = webhooks(VALIDATING, "rejoined", &json!({}));
+    let mut app = App::new("rejoined", [object.clone()]);
+    app.place(fleet);
+    // This Namespace outlives the app, so the cluster deletes nothing by itself.
+    let owner = only_owner(fleet, &namespace("default"), false);
+    edit(fleet, &object, "operator", &json!({OWNERS: owner}));
+    let uid = get(fleet, &object, "{.metadata.uid}");
+
+    fleet.leave(MEMBER, &[]).unwrap();
+    let owners = get(fleet, &object, "{.metadata.ownerReferences[*].kind}");
+    assert_eq!(owners, "Namespace");
+    fleets::join(fleet, &[MEMBER]);
+    app.place(fleet);
+    assert_eq!(get(fleet, &object, "{.metadata.uid}"), uid);
+    app.remove(fleet);
+    assert!(!exists(fleet, &object));
+}
+
+fn orphaned_object_is_taken_back(fleet: &Fleet) {
     let object = config("again", "app");
     let mut app = App::new("again", [object.clone()]);
     app.place(fleet);
