@@ -98,3 +98,17 @@ fn fight_has_one_steady_report_until_its_writer_stops() {
         play(mode, async |trial| fight(trial, |_| ()).await);
     }
 }
+
+#[test]
+fn report_of_a_fight_outlasts_crashes_in_push_mode() {
+    play(&[Delivery::Push], async |trial| {
+        fight(trial, Trial::crash).await
+    });
+}
+
+#[test]
+fn report_of_a_fight_outlasts_crashes_with_our_agent() {
+    play(&[Delivery::Agent], async |trial| {
+        fight(trial, Trial::crash).await
+    });
+}
