@@ -18,6 +18,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         owners::replaced_owners_cause_no_write_and_the_objects_stay_ours,
         owners::other_placement_gets_the_object_only_by_a_hand_over,
+        owners::rejoined_cluster_takes_back_an_object_that_a_namespace_owns,
         owners::new_applied_work_takes_the_objects_back,
         owners::hook_with_replaced_owners_runs_once,
         completed::completed_webhooks_stay_with_every_apply_strategy,

@@ -101,13 +101,7 @@ pub fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
     assert!(!exists(fleet, &object));
 }
 
-/// The other owner has come later, so the new AppliedWork needs no allowCoOwnership.
-pub fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
-    rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet);
-    orphaned_object_is_taken_back(fleet);
-}
-
-fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
+pub fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
     let object = webhooks(VALIDATING, "rejoined", &json!({}));
     let mut app = App::new("rejoined", [object.clone()]);
     app.place(fleet);
@@ -126,7 +120,8 @@ fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
     assert!(!exists(fleet, &object));
 }
 
-fn orphaned_object_is_taken_back(fleet: &Fleet) {
+/// The other owner has come later, so the new AppliedWork needs no allowCoOwnership.
+pub fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
     let object = config("again", "app");
     let mut app = App::new("again", [object.clone()]);
     app.place(fleet);
