@@ -424,8 +424,10 @@ fn check_earlier_refusal(addon: &Addon) -> Result<(), Why> {
         .status
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
+    // After the Addon's timeout, only the message has the reason.
+    let timed_out = format!("(spec.timeout): {}:", reasons::OTHER_NAMESPACES);
     let is_refused = conditions.any(|it| {
-        it.reason == reasons::OTHER_NAMESPACES
+        (it.reason == reasons::OTHER_NAMESPACES || it.message.contains(&timed_out))
             && it.observed_generation == addon.metadata.generation
     });
     let message = "An earlier release of the hub has refused the chart, because it has objects in other namespaces. \

@@ -77,8 +77,13 @@ pub fn addon_that_was_refused_for_its_namespaces_waits_for_its_next_change() {
         fleet.kubectl(member, "create namespace other");
     }
     let mut spec = addon_spec();
+    // The timeout replaces the reason.
+    spec["timeout"] = json!("1s");
     apply(&fleet, "Addon", &spec);
-    app::wait_for(&fleet, "addon seen", "Ready", "OtherNamespaces");
+    eventually("the refused Addon has timed out", || {
+        let messages = fleet.get("hub", "addon seen", "{.status.conditions[*].message}");
+        messages.contains("(spec.timeout): OtherNamespaces")
+    });
 
     fleet.kill_hub();
     fleet.use_binary(windlass_tests::binary());
