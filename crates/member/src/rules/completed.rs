@@ -130,16 +130,23 @@ fn is_recorded(digest: &str, live: &DynamicObject) -> Option<bool> {
     Some(record.split(',').any(|it| it == digest))
 }
 
-/// A placed object with an empty record, if `kubectl replace` has removed that together with the hash. None of its
-/// switches is from before the first record then.
-pub(crate) fn with_lost_record(placed: &DynamicObject) -> Cow<'_, DynamicObject> {
-    let mut placed = Cow::Borrowed(placed);
+/// A placed object with a new record, if `kubectl replace` has removed that together with the hash. Its selectors and
+/// match conditions may be from before the first record, and stay. A webhook that fails open is not worth that doubt.
+pub(crate) fn with_lost_record<'a>(
+    sent: &Value,
+    placed: &'a DynamicObject,
+) -> Cow<'a, DynamicObject> {
     let marks = [keys::APPLIED_VALUES, labels::SPEC_HASH];
-    if marks.iter().all(|it| annotation(&placed, it).is_none()) {
-        let annotations = placed.to_mut().annotations_mut();
-        annotations.insert(keys::APPLIED_VALUES.to_owned(), String::new());
+    if marks.iter().any(|it| annotation(placed, it).is_some()) {
+        return Cow::Borrowed(placed);
     }
-    placed
+    let mut staying = off_switches(sent, placed, |_| true);
+    staying.retain(|path| path.last().is_none_or(|it| it != "f:failurePolicy"));
+    let digests = Vec::from_iter(staying.iter().map(|it| switch_digest(it, placed)));
+    let mut placed = placed.clone();
+    let annotations = placed.annotations_mut();
+    annotations.insert(keys::APPLIED_VALUES.to_owned(), digests.join(","));
+    Cow::Owned(placed)
 }
 
 /// The switches that an apply must remove, as paths in managed fields: those that the record of `sent` lacks. Those of

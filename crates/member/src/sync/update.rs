@@ -120,7 +120,7 @@ impl<'a> PendingUpdate<'a> {
             sent.metadata.owner_references = None;
         }
         let live = match self.is_disowned {
-            true => with_lost_record(&self.live),
+            true => with_lost_record(&sent.data, &self.live),
             false => Cow::Borrowed(&*self.live),
         };
         record_applied_values(self.item.effective_manifest(), &mut sent, Some(&live));

@@ -204,18 +204,20 @@ pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
     }
 }
 
-pub fn switch_is_reverted_after_kubectl_replace(fleet: &Fleet) {
+pub fn webhook_fails_closed_and_keeps_its_selector_after_kubectl_replace(fleet: &Fleet) {
+    let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
+    let mut file = webhooks(VALIDATING, "replaced", &selector);
+    fleet.apply(MEMBER, &file.to_string());
     let mut app = App::new("replaced", [webhooks(VALIDATING, "replaced", &json!({}))]);
     app.place(fleet);
     let before = contents(fleet, &app);
-    let lenient = webhooks(VALIDATING, "replaced", &json!({"failurePolicy": "Ignore"}));
-    let version = get(fleet, &lenient, "{.metadata.resourceVersion}");
-    let mut file = lenient;
-    file["metadata"]["resourceVersion"] = version.into();
-    fleet
-        .try_kubectl(MEMBER, "replace -f -", Some(&file.to_string()))
-        .unwrap();
-    eventually("the switch is reverted", || contents(fleet, &app) == before);
+    file["webhooks"][0]["failurePolicy"] = json!("Ignore");
+    file["metadata"]["resourceVersion"] = get(fleet, &file, "{.metadata.resourceVersion}").into();
+    let replaced = fleet.try_kubectl(MEMBER, "replace -f -", Some(&file.to_string()));
+    replaced.unwrap();
+    eventually("only the policy is reverted", || {
+        contents(fleet, &app) == before
+    });
     app.remove(fleet);
 }
 
