@@ -60,11 +60,10 @@ impl<'a> FolderMark<'a> {
 
     /// A later chart may go back to an earlier subchart. But many subcharts that only hold CRDs keep their version.
     fn compare(&self, other: &Self) -> Option<Ordering> {
+        let charts = self.chart.compare(&other.chart)?;
         let subcharts = self.subchart.as_ref().zip(other.subchart.as_ref());
-        let order = subcharts.and_then(|(own, other)| own.compare(other));
-        order
-            .filter(|it| it.is_ne())
-            .or_else(|| self.chart.compare(&other.chart))
+        let subcharts = subcharts.and_then(|(own, other)| own.compare(other));
+        Some(subcharts.map_or(charts, |it| it.then(charts)))
     }
 }
 

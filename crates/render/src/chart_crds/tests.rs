@@ -77,6 +77,12 @@ fn only_an_own_crd_moves_and_only_forward_or_without_a_loss() {
             ["w 2.0.0 with s 1.0.0", "a"],
             "Apply",
         ),
+        (
+            Own,
+            ["x 9.0.0 with s 1.0.0", "ab"],
+            ["w 1.0.0 with s 2.0.0", "a"],
+            "Diverged",
+        ),
         (Own, ["x 9.0.0", "a"], ["w 1.0.0", "ab"], "Apply"),
         (Own, ["x 1.0.0", "ab"], ["w 9.0.0", "ac"], "Diverged"),
         (Edited, ["w 1.0.0", "ab"], ["w 1.0.0", "a"], "Keep(None)"),
