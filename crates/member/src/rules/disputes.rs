@@ -91,6 +91,13 @@ impl Dispute {
         }
     }
 
+    /// Takes the object from a later change if this has none, as after a restart.
+    pub fn complete_from(&mut self, later: &Self) {
+        if let (Self::Fields(this), Self::Fields(later)) = (self, later) {
+            this.theirs = this.theirs.take().or_else(|| later.theirs.clone());
+        }
+    }
+
     /// Whether the writer is known, and is no person.
     pub fn is_with_controller(&self) -> bool {
         matches!(self, Self::Fields(it) if it.writers.iter().any(|name| !is_user_tool(name)))

@@ -170,12 +170,15 @@ impl RevertSeries {
             || self.count >= PATIENT_WITH_SLOW_WRITER;
         let next = (is_certain || self.is_tense()).then(describe)?;
         let may_return = is_certain || self.count > 0 || next.dispute.is_with_controller();
-        let earlier = self.fight.clone().filter(|it| {
+        let mut earlier = self.fight.clone().filter(|it| {
             may_return
                 && it.work == next.work
                 && it.rules == next.rules
                 && it.dispute.explains(&next.dispute)
         });
+        if let Some(earlier) = &mut earlier {
+            Arc::make_mut(earlier).dispute.complete_from(&next.dispute);
+        }
         let is_persistent =
             self.total >= PATIENT_WITH_SLOW_WRITER && next.dispute.is_with_controller();
         earlier.or_else(|| (is_certain || is_persistent).then(|| Arc::new(next)))
