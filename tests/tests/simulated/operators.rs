@@ -25,7 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
         completed::changed_value_of_the_manifest_arrives,
         completed::certificates_of_an_api_service_and_a_conversion_stay,
         completed::switching_a_webhook_off_is_drift,
-        completed::webhook_fails_closed_and_keeps_its_selector_after_kubectl_replace,
+        completed::webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace,
         completed::selector_from_before_a_takeover_stays,
         fights::fight_has_one_steady_condition_until_its_advice_is_taken,
         fights::fight_ends_after_its_writer_and_spoils_no_version,

@@ -44,8 +44,15 @@ pub(crate) fn owners_of<'a>(
     })
 }
 
-/// The paths in managed fields of the additions that switch a webhook of a manifest off. Only those count whose entry
-/// `counts` accepts.
+/// An addition that switches a webhook off.
+pub(crate) struct OffSwitch {
+    /// Its path in managed fields.
+    pub path: Vec<String>,
+    /// False if it may only narrow the webhook's scope.
+    pub is_certain: bool,
+}
+
+/// The additions that switch a webhook of a manifest off. Only those count whose entry `counts` accepts.
 ///
 /// | addition | written by |
 /// |---|---|
@@ -57,7 +64,7 @@ pub(crate) fn off_switches(
     manifest: &Value,
     live: &DynamicObject,
     counts: impl Fn(&ManagedFieldsEntry) -> bool,
-) -> Vec<Vec<String>> {
+) -> Vec<OffSwitch> {
     let mut switches = Vec::new();
     for wanted in webhooks(manifest) {
         let found = lookup(&named_element(wanted), &live.data["webhooks"]);
@@ -68,7 +75,7 @@ pub(crate) fn off_switches(
                 let manager = entry.manager.as_deref().unwrap_or_default();
                 manager != FIELD_MANAGER && (is_certain || is_user_tool(manager)) && counts(entry)
             });
-            switches.extend(is_written.then_some(path));
+            switches.extend(is_written.then_some(OffSwitch { path, is_certain }));
         };
         if wanted["failurePolicy"].is_null() && found["failurePolicy"] == "Ignore" {
             check(&["f:failurePolicy".to_owned()], true);

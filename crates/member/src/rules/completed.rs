@@ -28,7 +28,8 @@ use windlass_status::digest::Digest;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::admission::{
-    SELECTORS, covers_rules, has_webhooks, off_switches, owners_of, webhook_path, webhooks,
+    OffSwitch, SELECTORS, covers_rules, has_webhooks, off_switches, owners_of, webhook_path,
+    webhooks,
 };
 use crate::rules::field_path::FieldSelection;
 use crate::rules::marks::{FIELD_MANAGER, annotation, has_hash_of, is_outdated};
@@ -117,7 +118,7 @@ fn short_digest(value: &Value) -> String {
 }
 
 /// The entry for a switch that stays.
-fn switch_digest(path: &[String], live: &DynamicObject) -> String {
+fn switch_digest(OffSwitch { path, .. }: &OffSwitch, live: &DynamicObject) -> String {
     let value = path
         .iter()
         .try_fold(&live.data, |it, name| lookup(name, it));
@@ -130,8 +131,8 @@ fn is_recorded(digest: &str, live: &DynamicObject) -> Option<bool> {
     Some(record.split(',').any(|it| it == digest))
 }
 
-/// A placed object with a new record, if `kubectl replace` has removed that together with the hash. Its selectors and
-/// match conditions may be from before the first record, and stay. A webhook that fails open is not worth that doubt.
+/// A placed object with a new record, if `kubectl replace` has removed that together with the hash. What may only
+/// narrow a webhook's scope stays, because it may be from before the first record.
 pub(crate) fn with_lost_record<'a>(
     sent: &Value,
     placed: &'a DynamicObject,
@@ -141,7 +142,7 @@ pub(crate) fn with_lost_record<'a>(
         return Cow::Borrowed(placed);
     }
     let mut staying = off_switches(sent, placed, |_| true);
-    staying.retain(|path| path.last().is_none_or(|it| it != "f:failurePolicy"));
+    staying.retain(|it| !it.is_certain);
     let digests = Vec::from_iter(staying.iter().map(|it| switch_digest(it, placed)));
     let mut placed = placed.clone();
     let annotations = placed.annotations_mut();
@@ -168,7 +169,7 @@ pub(crate) fn new_off_switches(
         // A comparison sends no record.
         is_recorded(&digest, sent).or_else(|| is_recorded(&digest, live)) == Some(false)
     });
-    switches
+    switches.into_iter().map(|it| it.path).collect()
 }
 
 fn is_api_service(id: &ManifestId) -> bool {
@@ -296,11 +297,11 @@ fn copy_missing_fields(
     part: &ManifestPart,
     sent: &mut Cow<'_, Manifest>,
     live: &DynamicObject,
-    off: &[Vec<String>],
+    off: &[OffSwitch],
 ) {
     let (wanted, found) = (part.wanted(sent), part.found(live));
     if wanted.is_null() || *wanted == json!([]) {
-        if !found.is_null() && !off.iter().any(|it| it.starts_with(&part.managed)) {
+        if !found.is_null() && !off.iter().any(|it| it.path.starts_with(&part.managed)) {
             part.set(sent, found.clone());
         }
     } else if !part.is_selector() {

@@ -204,7 +204,7 @@ pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
     }
 }
 
-pub fn webhook_fails_closed_and_keeps_its_selector_after_kubectl_replace(fleet: &Fleet) {
+pub fn webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace(fleet: &Fleet) {
     let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
     let mut file = webhooks(VALIDATING, "replaced", &selector);
     fleet.apply(MEMBER, &file.to_string());
@@ -212,10 +212,11 @@ pub fn webhook_fails_closed_and_keeps_its_selector_after_kubectl_replace(fleet: 
     app.place(fleet);
     let before = contents(fleet, &app);
     file["webhooks"][0]["failurePolicy"] = json!("Ignore");
+    file["webhooks"][0]["matchConditions"] = json!([{"name": "off", "expression": "false"}]);
     file["metadata"]["resourceVersion"] = get(fleet, &file, "{.metadata.resourceVersion}").into();
     let replaced = fleet.try_kubectl(MEMBER, "replace -f -", Some(&file.to_string()));
     replaced.unwrap();
-    eventually("only the policy is reverted", || {
+    eventually("only the switches are reverted", || {
         contents(fleet, &app) == before
     });
     app.remove(fleet);
