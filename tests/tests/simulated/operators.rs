@@ -28,6 +28,7 @@ pub(crate) fn tests() -> Vec<Group> {
         completed::webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace,
         completed::selector_from_before_a_takeover_stays,
         fights::fight_has_one_steady_condition_until_its_advice_is_taken,
+        fights::version_without_the_field_ends_a_fight_after_a_restart,
         fights::fight_ends_after_its_writer_and_spoils_no_version,
         fights::fight_ends_although_other_objects_cause_syncs,
         fights::advice_ends_every_kind_of_fight,

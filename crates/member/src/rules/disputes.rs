@@ -33,8 +33,10 @@ pub(crate) struct DisputedFields {
     /// JSON pointers that an ignore rule can have.
     pointers: BTreeSet<String>,
     writers: BTreeSet<String>,
-    /// The object as they left it; none if it has everything in the manifest, so that only a dry run shows the fields.
-    /// It is not stored, because it may be a Secret.
+    /// False if only a dry run shows the fields.
+    #[serde(rename = "inManifest")]
+    are_in_manifest: bool,
+    /// The object as they left it, if the fields are in the manifest. It is not stored, because it may be a Secret.
     #[serde(skip)]
     pub theirs: Option<Arc<DynamicObject>>,
 }
@@ -74,6 +76,7 @@ impl Dispute {
         Self::Fields(DisputedFields {
             pointers,
             writers,
+            are_in_manifest: theirs.is_some(),
             theirs,
         })
     }
@@ -124,6 +127,12 @@ impl DisputedFields {
     pub fn are_set_by(&self, sent: &Manifest, theirs: &DynamicObject) -> bool {
         let mut paths = differing_paths(sent, theirs).into_iter();
         paths.any(|it| self.pointers.contains(&rule_pointer(&it, &sent.object)))
+    }
+
+    /// Whether another manifest has dropped all the fields.
+    pub fn are_dropped_by(&self, next: &Manifest) -> bool {
+        let is_missing = |pointer: &String| next.object.pointer(pointer).is_none();
+        self.are_in_manifest && self.pointers.iter().all(is_missing)
     }
 
     /// Nobody owns a field that was removed, so its writer is unknown.

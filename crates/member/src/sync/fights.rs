@@ -56,7 +56,10 @@ fn is_settled(fight: &Fight, item: &SyncItem<'_>) -> bool {
     match &fight.dispute {
         Dispute::Fields(fields) if fight.content != item.digest() => match &fields.theirs {
             Some(theirs) => !fields.are_set_by(&item.manifest_with_live_values(theirs), theirs),
-            None => fight.rules != item.ignored.rules_digest(),
+            None => {
+                fight.rules != item.ignored.rules_digest()
+                    || fields.are_dropped_by(item.effective_manifest())
+            }
         },
         _ => false,
     }

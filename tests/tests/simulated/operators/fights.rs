@@ -146,6 +146,27 @@ pub fn fight_ends_after_its_writer_and_spoils_no_version(fleet: &Fleet) {
     app.remove(fleet);
 }
 
+pub fn version_without_the_field_ends_a_fight_after_a_restart(fleet: &mut Fleet) {
+    let object = config("dropped", "app");
+    let mut app = App::new("dropped", [object.clone()]);
+    app.place(fleet);
+    Tuner::new(fleet, &object, json!({"/data/key": "theirs"})).start_fight(&app);
+    eventually("the last revert stands", || {
+        get(fleet, &object, "{.data.key}") == "ours"
+    });
+    fleet.kill_hub();
+    app.objects[0]["data"] = json!({"other": "ours"});
+    app.write(fleet);
+    fleet.start_hub();
+    eventually("the version arrives", || {
+        get(fleet, &object, "{.data.other}") == "ours"
+    });
+    let arrived = monotonic();
+    eventually("it is ready", || app.ready(fleet) == "True");
+    assert!(monotonic() - arrived < Duration::from_secs(10));
+    app.remove(fleet);
+}
+
 pub fn fight_ends_although_other_objects_cause_syncs(fleet: &Fleet) {
     let (object, other) = (
         webhooks(VALIDATING, "busy", &json!({"timeoutSeconds": 10})),
