@@ -398,6 +398,13 @@ where
         self.content.wait_failing(is_failing).await;
     }
 
+    /// Ends the watch's pause after an outage, and waits until its next attempt works or fails. It is for a caller that
+    /// knows that the server is back. A pause that the server has asked for stays.
+    #[doc(hidden)]
+    pub async fn retry_after_outage(&self) {
+        self.content.retry_after_outage().await;
+    }
+
     /// The message of [`Self::failure`].
     #[must_use]
     pub fn last_error(&self) -> Option<String> {

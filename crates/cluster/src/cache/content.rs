@@ -27,6 +27,8 @@ pub(super) struct SharedStore {
     pub(super) reports_list: AtomicBool,
     failure: Mutex<Option<ApiError>>,
     failure_changes: Signal,
+    /// Ends the pause after an outage.
+    pub(super) retry_requests: Signal,
     pub(super) task: Mutex<Option<JoinHandle<()>>>,
     /// The plural of the watched kind.
     pub(super) resource: OnceLock<String>,
@@ -49,6 +51,7 @@ impl SharedStore {
             reports_list: AtomicBool::default(),
             failure: Mutex::new(None),
             failure_changes: Signal::default(),
+            retry_requests: Signal::default(),
             task: Mutex::new(None),
             resource: OnceLock::new(),
             sizes: Mutex::default(),
@@ -86,6 +89,15 @@ impl SharedStore {
         let mut waiter = self.failure_changes.waiter();
         while self.failure().is_some() != is_failing {
             waiter.changed().await;
+        }
+    }
+
+    pub(super) async fn retry_after_outage(&self) {
+        let mut outcome = self.failure_changes.waiter();
+        let failure = self.failure();
+        if failure.is_some_and(|it| it.is_outage() && it.retry_after().is_none()) {
+            self.retry_requests.notify();
+            outcome.changed().await;
         }
     }
 

@@ -246,10 +246,15 @@ impl Reflector {
     /// Records an error, and waits before another attempt.
     async fn back_off_after_error(&mut self, error: Option<ApiError>) {
         let hint = error.as_ref().and_then(ApiError::retry_after);
+        let mut requests = self.cache.retry_requests.waiter();
         if let Some(error) = error {
             self.cache.record_failure(error);
         }
-        self.outage.wait_before_retry(hint).await;
+        tokio::select! {
+            biased;
+            () = self.outage.wait_before_retry(hint) => {}
+            () = requests.changed() => {}
+        }
     }
 }
 

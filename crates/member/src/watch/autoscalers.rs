@@ -12,7 +12,7 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::target_of;
 
-use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
+use crate::watch::placed::{AT_ONCE, Wake, catch_up};
 
 #[derive(Default)]
 struct AutoscalerWatchState {
@@ -65,9 +65,7 @@ impl AutoscalerWatch {
             state.workloads.insert(work.to_owned(), workloads.clone());
             state.cache.get_or_insert_with(|| self.start()).clone()
         };
-        if !cache.is_synced() && cache.last_error().is_none() {
-            wait_for_initial_list(&cache).await;
-        }
+        catch_up(&cache).await;
         let namespaces =
             BTreeSet::from_iter(workloads.iter().filter_map(|it| it.namespace.as_deref()));
         let near = namespaces.into_iter().flat_map(|it| cache.in_namespace(it));

@@ -12,7 +12,7 @@ use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::volumes::{CLAIM, VOLUME, VolumeOrClaim};
 
-use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
+use crate::watch::placed::{AT_ONCE, Wake, catch_up};
 
 /// Where the claims of a Work can be.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -97,10 +97,8 @@ impl VolumeWatches {
                 .or_insert_with(|| self.start(kind))
                 .clone()
         };
-        if !cache.is_synced() && cache.last_error().is_none() {
-            // The objects of a late list wake their Works.
-            wait_for_initial_list(&cache).await;
-        }
+        // The objects of a late list wake their Works.
+        catch_up(&cache).await;
         cache.is_synced().then_some(cache)
     }
 

@@ -496,6 +496,16 @@ pub(super) async fn wait_for_initial_list(cache: &Cache<DynamicObject>) {
     drop(tokio::time::timeout(SYNC_TIMEOUT, cache.wait_synced_or_failed()).await);
 }
 
+/// Waits until a watch has the cluster's current objects or fails again, but not long. After an outage, its own pause
+/// could last half a minute, and a sync would report available objects with outdated facts about them.
+pub(super) async fn catch_up(cache: &Cache<DynamicObject>) {
+    if cache.failure().is_some() {
+        drop(tokio::time::timeout(SYNC_TIMEOUT, cache.retry_after_outage()).await);
+    } else if !cache.is_synced() {
+        wait_for_initial_list(cache).await;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

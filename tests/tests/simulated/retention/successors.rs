@@ -1,9 +1,13 @@
 //! The successor of a placement that Argo CD or Flux deletes, in a fleet with more than one cluster.
 
-use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+use std::time::Duration;
 
-use super::app::{MEMBER, appears, bind, claim, is_ready, object, placement, running, write};
+use serde_json::{Value, json};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, unchanged_for};
+
+use super::app::{
+    MEMBER, appears, bind, claim, is_ready, object, place, placement, running, write,
+};
 use crate::deletions::app::{is_deleted, owner, uid};
 use crate::recover::command;
 
@@ -15,6 +19,7 @@ pub fn tests() -> Group {
         an_unreachable_cluster_does_not_hold_the_deletion,
         a_keep_mark_holds_on_a_cluster_that_has_missed_it,
         pick_n_waits_for_an_unreachable_cluster_with_its_data,
+        claim_is_known_as_soon_as_it_is_available_after_an_outage,
     };
     list.build()
 }
@@ -181,4 +186,21 @@ fn pick_n_waits_for_an_unreachable_cluster_with_its_data(fleet: &Fleet) {
         fleet.get("hub", "crp away", "{.kind}").is_empty()
     });
     assert_eq!(uid(fleet, "pvc data", "away"), data);
+}
+
+fn claim_is_known_as_soon_as_it_is_available_after_an_outage(fleet: &Fleet) {
+    // This app starts the watch of claims, whose pauses grow with the outage.
+    place(fleet, "stateless", &[running("stateless", "web")]);
+    is_ready(fleet, "stateless");
+    fleet.control("stop", MEMBER);
+    is_reachable(fleet, false);
+    unchanged_for(Duration::from_secs(30), || ());
+    fleet.control("start", MEMBER);
+    is_reachable(fleet, true);
+    place(fleet, "stateful", &[claim("stateful", "data")]);
+    bind(fleet, "stateful", "data");
+    is_ready(fleet, "stateful");
+    let binding = "crb -l kubernetes-fleet.io/parent-CRP=stateful";
+    let record = fleet.get("hub", binding, "{.items[*].metadata.annotations}");
+    assert!(record.contains("hasVolumes"), "{record}");
 }
