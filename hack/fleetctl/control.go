@@ -137,7 +137,29 @@ func control(ctx context.Context, command, dir, name string) error {
 	if p.alive() {
 		return nil
 	}
-	return startAgain(ctx, p)
+	if err := startAgain(ctx, p); err != nil {
+		return err
+	}
+	return restartControllers(dir, name)
+}
+
+// restartControllers ends the backoff of a cluster's own programs. It grows with each outage, and can keep a Deployment
+// waiting for minutes after the API server is back. A paused program stays paused.
+func restartControllers(dir, plane string) error {
+	all, err := processesOfPlane(dir, plane)
+	if err != nil {
+		return err
+	}
+	for _, p := range all {
+		if isAPIServer(p.Name) || isEtcd(p.Name) || p.condition() != "alive" {
+			continue
+		}
+		killAll([]*process{p})
+		if _, err := startProcess(dir, p.Name, p.Command); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func needAlive(p *process, signal syscall.Signal) error {

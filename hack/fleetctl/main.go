@@ -22,7 +22,8 @@ const usage = `fleet: real control planes, for tests and for the demo
                                     new, and is removed with the fleet when that process ends
   hack/fleet down DIR               stop only this fleet and remove its data
   hack/fleet status DIR             show which processes are running; fails unless all are
-  hack/fleet stop|start DIR NAME    kill or start one API server (hub, member-1, ...); keeps its data
+  hack/fleet stop|start DIR NAME    kill or start one API server (hub, member-1, ...); keeps its data.
+                                    start also restarts the cluster's controllers, to end their backoff
   hack/fleet pause|resume DIR NAME  freeze or thaw one API server, or its controllers
                                     (hub-controller-manager, member-1-controller-manager, ...)
   hack/fleet backup DIR NAME        back up the data of one control plane while it keeps running
