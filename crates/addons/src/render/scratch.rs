@@ -4,8 +4,8 @@ use std::fs::{self, DirBuilder};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
 use windlass_cluster::clock;
 
 /// Maximum number of attempts to create or delete a directory.
@@ -13,7 +13,7 @@ const TRIES: usize = 8;
 
 const PREFIX: &str = "windlass-render-";
 /// A directory of this age is abandoned, because no run of Helm takes that long.
-const OLD: SignedDuration = SignedDuration::from_mins(5);
+const OLD: Duration = Duration::from_mins(5);
 
 /// Deletes the directories that a killed hub left behind. Keeps recent ones, which another hub may be using.
 pub(super) fn remove_stale_dirs(parent: &Path) {
@@ -25,9 +25,9 @@ pub(super) fn remove_stale_dirs(parent: &Path) {
             .is_some_and(|name| name.starts_with(PREFIX));
         // `DirEntry::metadata` doesn't follow symlinks.
         let is_old = entry.metadata().is_ok_and(|meta| {
-            let at = meta.modified().ok();
-            let at = at.and_then(|at| Timestamp::try_from(at).ok());
-            meta.is_dir() && at.is_some_and(|at| clock::now().duration_since(at) > OLD)
+            // A file's time comes from the machine's clock. The hub's can be ahead of that, as in virtual time.
+            let age = meta.modified().ok().and_then(|at| at.elapsed().ok());
+            meta.is_dir() && age.is_some_and(|age| age > OLD)
         });
         // Ignore errors: the directory may belong to another user.
         if is_named && is_old && fs::remove_dir_all(entry.path()).is_ok() {
@@ -85,9 +85,21 @@ impl Drop for ScratchDir {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::collections::BTreeMap;
+
+    use windlass_cluster::simulated;
 
     use super::*;
+
+    #[tokio::test]
+    async fn hub_whose_clock_is_ahead_keeps_a_directory_in_use() {
+        let parent = ScratchDir::new(&std::env::temp_dir()).unwrap();
+        let in_use = ScratchDir::new(parent.path()).unwrap();
+        simulated::begin(clock::now() + 2 * OLD, 1, BTreeMap::new());
+        remove_stale_dirs(parent.path());
+        simulated::end();
+        assert!(in_use.path().exists());
+    }
 
     #[test]
     fn sweep_deletes_only_old_render_directories() {
