@@ -48,7 +48,7 @@ pub(crate) fn owners_of<'a>(
 pub(crate) struct OffSwitch {
     /// Its path in managed fields.
     pub path: Vec<String>,
-    /// False if it may only narrow the webhook's scope.
+    /// Whether it switches the webhook off for certain. Otherwise it might just narrow the webhook's scope.
     pub is_certain: bool,
 }
 

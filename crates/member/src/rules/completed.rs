@@ -131,8 +131,8 @@ fn is_recorded(digest: &str, live: &DynamicObject) -> Option<bool> {
     Some(record.split(',').any(|it| it == digest))
 }
 
-/// A placed object with a new record, if `kubectl replace` has removed that together with the hash. What may only
-/// narrow a webhook's scope stays, because it may be from before the first record.
+/// Rebuilds the record of a placed object after `kubectl replace` has removed the record and the hash. Additions that
+/// might just narrow a webhook's scope stay, because they can be older than the first record.
 pub(crate) fn with_lost_record<'a>(
     sent: &Value,
     placed: &'a DynamicObject,

@@ -189,7 +189,7 @@ fn pick_n_waits_for_an_unreachable_cluster_with_its_data(fleet: &Fleet) {
 }
 
 fn claim_is_known_as_soon_as_it_is_available_after_an_outage(fleet: &Fleet) {
-    // This app starts the watch of claims, whose pauses grow with the outage.
+    // This app starts the watch of claims. An outage of 30 s lets the backoff of that watch grow.
     place(fleet, "stateless", &[running("stateless", "web")]);
     is_ready(fleet, "stateless");
     fleet.control("stop", MEMBER);
