@@ -84,6 +84,8 @@ pub mod status_copy;
 pub mod text;
 #[doc(hidden)]
 pub mod values;
+#[doc(hidden)]
+pub mod version;
 mod words;
 pub mod work;
 

@@ -13,6 +13,9 @@ const LONGEST: usize = 512;
 /// Maximum number of images that a text names.
 const NAMED: usize = 5;
 
+/// Stands for a cluster's name in an image, as it does in an override.
+const CLUSTER_NAME: &str = "${MEMBER-CLUSTER-NAME}";
+
 pub type Images = BTreeSet<String>;
 
 /// The values of all fields `image` in these objects, and in those of their envelopes.
@@ -22,6 +25,12 @@ pub fn images_in_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Im
         .into_iter()
         .for_each(|it| collect_images(it, &mut found));
     found
+}
+
+/// The image that an entry of an image set means on a cluster.
+#[must_use]
+pub fn expand_cluster_name(image: &str, cluster: &str) -> String {
+    image.replace(CLUSTER_NAME, cluster)
 }
 
 /// The images that the patches of an override's rule set.

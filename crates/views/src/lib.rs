@@ -16,6 +16,8 @@ pub mod object;
 pub mod placement;
 pub mod reference;
 pub mod run;
+#[doc(hidden)]
+pub mod running;
 pub mod table;
 #[cfg(test)]
 mod testing;

@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::{Time, schema};
+
 /// Maximum number of divided workloads in a status. Their keys also fit into an annotation of the binding, so the list
 /// stays below 400 KiB.
 pub const MAX_WORKLOADS: usize = 1000;
@@ -13,6 +15,36 @@ pub struct BindingExtension {
     /// Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_replicas: Option<ObservedReplicas>,
+    /// Extension: what the cluster runs. Unset if it has applied no version that the hub knows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running: Option<RunningStatus>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunningStatus {
+    #[serde(flatten)]
+    pub version: RunningVersion,
+    /// When the cluster got this version and these images. Unset if that is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
+    pub since: Option<Time>,
+    /// Whether its workloads have been available with these images.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub started: bool,
+    /// Until it has started: the earlier versions whose Pods may still run. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<RunningVersion>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunningVersion {
+    /// Index of the resource snapshot.
+    pub index: u64,
+    /// The ID of its images in the placement's status.versions. Unset if they are unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image_set: Option<String>,
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]

@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::version::VersionName;
+
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlacementExtension {
@@ -12,6 +14,52 @@ pub struct PlacementExtension {
     /// Extension: index of the snapshot that the condition AutoRun reports as not rolled out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_resource_index: Option<u64>,
+    /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<VersionStatus>,
+}
+
+impl PlacementExtension {
+    #[must_use]
+    pub fn version(&self, index: u64) -> Option<&VersionStatus> {
+        self.versions.iter().find(|it| it.index == index)
+    }
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct VersionStatus {
+    /// Index of the resource snapshot.
+    pub index: u64,
+    #[serde(flatten)]
+    pub name: VersionName,
+    /// Number of clusters that have applied it, in whole or in part.
+    pub clusters: u32,
+    /// On how many of those it has started.
+    pub started: u32,
+    /// Number of other clusters on which its Pods may still run, because a later version has not started.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub remaining: u32,
+    /// Its images after overrides, once for all clusters that have the same. Some are omitted if there is no room.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub image_sets: Vec<ImageSet>,
+}
+
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
+const fn is_zero(number: &u32) -> bool {
+    *number == 0
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ImageSet {
+    /// The name by which the status of a binding refers to these images.
+    pub id: String,
+    /// The images, sorted. `${MEMBER-CLUSTER-NAME}` stands for the name of each cluster.
+    pub images: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]

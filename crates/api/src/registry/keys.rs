@@ -4,6 +4,24 @@ use super::EntryKind::{Annotation, Finalizer, Identifier, Label, Property};
 use super::ValueFormat::{Boolean, Digest, Enum, Integer, Json, List, Name, Text, Time, Uid};
 
 entries! {
+    "version-names": Setting {
+        on "a placement or an Addon" by "`place`, or your tool" {
+            /// The commit or tag that the content was made from.
+            REVISION = "windlass.dev/revision", Annotation(Text);
+            /// Who wrote the change.
+            AUTHOR = "windlass.dev/author", Annotation(Text);
+            /// What the change is for. Only the first line counts.
+            MESSAGE = "windlass.dev/message", Annotation(Text);
+            /// The HTTP or HTTPS address of the change.
+            LINK = "windlass.dev/link", Annotation(Text);
+            /// The user who has placed the content.
+            PLACED_BY = "windlass.dev/placed-by", Annotation(Name);
+        }
+        on "a resource snapshot" by "the hub" {
+            /// The version of an Addon's chart. The snapshot also has a copy of the annotations above.
+            CHART_VERSION = "windlass.dev/chart-version", Annotation(Text);
+        }
+    }
     "decisions": Setting {
         on "a placement" by "a command" {
             /// `true`; `false` after `resume`.

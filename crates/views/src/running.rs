@@ -1,0 +1,85 @@
+//! What each cluster runs. A binding only refers to a version and its images, which the placement's status has once.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use windlass_api::Time;
+use windlass_api::collections::CollectMap;
+use windlass_api::extension::Extended;
+use windlass_api::extension::binding::RunningVersion;
+use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::scoped::Binding;
+use windlass_api::version::VersionName;
+use windlass_plan::images::expand_cluster_name;
+
+/// What the clusters of one placement run, by their names.
+pub type RunningByCluster = BTreeMap<String, ClusterRunning>;
+
+/// What one cluster runs.
+#[derive(Serialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterRunning {
+    #[serde(flatten)]
+    pub version: VersionOnCluster,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<Time>,
+    pub started: bool,
+    /// The earlier versions whose Pods may still run. Oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<VersionOnCluster>,
+}
+
+/// A version with the images that it has on one cluster.
+#[derive(Serialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct VersionOnCluster {
+    pub index: u64,
+    #[serde(flatten)]
+    pub name: VersionName,
+    /// None if the hub doesn't know them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub images: Option<Vec<String>>,
+}
+
+impl VersionOnCluster {
+    fn of(placement: &PlacementExtension, cluster: &str, running: &RunningVersion) -> Self {
+        let mut sets = placement.versions.iter().flat_map(|it| &it.image_sets);
+        let set = sets.find(|it| Some(&it.id) == running.image_set.as_ref());
+        let expand = |image: &String| expand_cluster_name(image, cluster);
+        let version = placement.version(running.index);
+        Self {
+            index: running.index,
+            name: version.map(|it| it.name.clone()).unwrap_or_default(),
+            images: set.map(|it| it.images.iter().map(expand).collect()),
+        }
+    }
+}
+
+impl ClusterRunning {
+    /// None if the cluster has applied no version that the hub knows.
+    #[must_use]
+    pub fn of(placement: &PlacementExtension, binding: &Extended<Binding>) -> Option<Self> {
+        let running = binding.extension.running.as_ref()?;
+        let cluster = &binding.released.spec.target_cluster;
+        let version = |it| VersionOnCluster::of(placement, cluster, it);
+        Some(Self {
+            version: version(&running.version),
+            since: running.since.clone(),
+            started: running.started,
+            earlier: running.earlier.iter().map(version).collect(),
+        })
+    }
+}
+
+/// Joins the bindings of a placement with its status.
+#[must_use]
+pub fn by_cluster(
+    placement: &PlacementExtension,
+    bindings: &[Extended<Binding>],
+) -> RunningByCluster {
+    let entry = |binding: &Extended<Binding>| {
+        let cluster = binding.released.spec.target_cluster.clone();
+        Some((cluster, ClusterRunning::of(placement, binding)?))
+    };
+    bindings.iter().filter_map(entry).collect_map()
+}
