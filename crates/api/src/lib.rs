@@ -62,6 +62,8 @@ pub mod hooks;
 pub mod hosts;
 pub mod key;
 pub mod labels;
+#[doc(hidden)]
+pub mod log;
 pub mod member;
 pub mod moves;
 pub mod names;

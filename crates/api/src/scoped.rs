@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::binding::{BindingSpec, BindingStatus};
 use crate::class::{self, MetricCheckSpec, MetricCheckStatus};
+use crate::log::PlacementLogSpec;
 use crate::placement::{PlacementSpec, PlacementStatus};
 use crate::run::{
     ApprovalRequestSpec, ApprovalRequestStatus, UpdateRunSpec, UpdateRunStatus, UpdateStrategySpec,
@@ -213,6 +214,17 @@ scoped!(
     MetricCheckStatus,
     ("ClusterMetricCheck", "clustermetricchecks"),
     ("MetricCheck", "metricchecks"),
+    class::GROUP,
+    class::VERSION
+);
+scoped!(
+    /// Who has changed a placement, and what the hub has decided.
+    #[doc(hidden)]
+    PlacementLog,
+    PlacementLogSpec,
+    NoStatus,
+    ("ClusterPlacementLog", "clusterplacementlogs"),
+    ("PlacementLog", "placementlogs"),
     class::GROUP,
     class::VERSION
 );

@@ -18,6 +18,8 @@ pub mod history;
 #[doc(hidden)]
 pub mod kubernetes;
 pub mod lease;
+#[doc(hidden)]
+pub mod log;
 pub mod member_clusters;
 pub mod member_credentials;
 pub mod objects;

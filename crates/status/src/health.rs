@@ -351,11 +351,13 @@ pub fn is_custom(group: &str) -> bool {
 const STANDARD: [&str; 4] = ["Ready", "Available", "Reconciling", "Stalled"];
 
 /// Windlass kinds without conditions.
-const WITHOUT_CONDITIONS: [(&str, &str); 4] = [
+const WITHOUT_CONDITIONS: [(&str, &str); 6] = [
     ("addons.windlass.dev", "AddonChart"),
     ("placement.windlass.dev", "PlacementClass"),
     ("placement.windlass.dev", "ClusterMetricCheck"),
     ("placement.windlass.dev", "MetricCheck"),
+    ("placement.windlass.dev", "ClusterPlacementLog"),
+    ("placement.windlass.dev", "PlacementLog"),
 ];
 
 /// Groups that the API server serves (Kubernetes 1.36), without `.k8s.io`.

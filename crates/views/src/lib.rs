@@ -10,6 +10,8 @@ pub mod addon;
 #[doc(hidden)]
 pub mod history;
 mod legacy;
+#[doc(hidden)]
+pub mod log;
 pub mod manifest;
 pub mod naming;
 pub mod object;

@@ -1,4 +1,4 @@
-//! Placement classes, and metric checks in both scopes.
+//! Placement classes, and metric checks and logs in both scopes.
 
 use kube_core::CustomResourceExt;
 use serde_json::{Value, json, to_value};
@@ -7,6 +7,7 @@ use super::finish_with_storage_version;
 use super::twin::NamespacedTwin;
 use crate::class::status::ClassStatus;
 use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
+use crate::log::ClusterPlacementLog;
 
 /// The CRDs of these kinds.
 pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
@@ -19,10 +20,25 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 StagedUpdateRun. The hub creates it, and it is deleted with the run.",
     };
     let namespaced = twin.convert_crd(check.clone());
-    [placement_class_crd()?, check, namespaced]
-        .into_iter()
-        .map(|crd| finish_with_storage_version(crd, &[VERSION], VERSION))
-        .collect()
+    let log = to_value(ClusterPlacementLog::crd())?;
+    let twin = NamespacedTwin {
+        kind: "PlacementLog",
+        plural: "placementlogs",
+        short: "plog",
+        about: "PlacementLog records who has changed the ResourcePlacement of the same name, and what the hub has \
+                decided. Only the hub writes it.",
+    };
+    let namespaced_log = twin.convert_crd(log.clone());
+    [
+        placement_class_crd()?,
+        check,
+        namespaced,
+        log,
+        namespaced_log,
+    ]
+    .into_iter()
+    .map(|crd| finish_with_storage_version(crd, &[VERSION], VERSION))
+    .collect()
 }
 
 /// The type [`PlacementClass`] has no field for the status.

@@ -208,14 +208,16 @@ fn windlass_kinds_have_one_version_and_the_expected_metadata() {
             "AddonChart",
             "AddonRepository",
             "ClusterMetricCheck",
+            "ClusterPlacementLog",
             "MetricCheck",
             "PlacementClass",
+            "PlacementLog",
             "Runtime"
         ]
     );
     for (kind, crd) in &all {
         let spec = &crd["spec"];
-        let scope = if kind == "Runtime" || kind == "MetricCheck" {
+        let scope = if ["Runtime", "MetricCheck", "PlacementLog"].contains(&kind.as_str()) {
             "Namespaced"
         } else {
             "Cluster"
@@ -232,7 +234,7 @@ fn windlass_kinds_have_one_version_and_the_expected_metadata() {
         assert_eq!(version["name"], addon::VERSION, "{kind}");
         assert_eq!(version["served"], true, "{kind}");
         assert_eq!(version["storage"], true, "{kind}");
-        let has_status = kind != "AddonChart";
+        let has_status = kind != "AddonChart" && !kind.ends_with("PlacementLog");
         assert_eq!(
             version.pointer("/subresources/status").is_some(),
             has_status,
