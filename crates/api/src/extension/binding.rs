@@ -32,7 +32,7 @@ pub struct RunningStatus {
     /// Whether its workloads have been available with these images.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub started: bool,
-    /// Until it has started: the earlier versions whose Pods may still run. Oldest first.
+    /// The versions that it replaces, while their Pods may still run. Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<RunningVersion>,
 }

@@ -40,9 +40,12 @@ pub struct VersionStatus {
     /// Number of other clusters on which its Pods may still run, because a later version has not started.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub remaining: u32,
-    /// Its images after overrides, once for all clusters that have the same. Some are omitted if there is no room.
+    /// Its images after overrides, once for all clusters that have the same.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub image_sets: Vec<ImageSet>,
+    /// Number of clusters whose images are not in imageSets.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unknown_images: u32,
 }
 
 #[expect(

@@ -78,6 +78,9 @@ entries! {
             /// True while Pods [keep an old value](config-changes.md#without-the-setting) of a ConfigMap or Secret. It
             /// doesn't affect `Ready`. Absent otherwise.
             RESTART_REQUIRED = "RestartRequired", Condition;
+            /// True while an available workload [keeps Pods of an earlier version](versions.md#what-each-cluster-runs).
+            /// It doesn't affect `Ready`. Absent otherwise.
+            PODS_OUTDATED = "PodsOutdated", Condition;
             /// True while a cluster's own Argo CD or Flux [may prune placed objects](gitops-marks.md#tracking-marks).
             /// It doesn't affect `Ready`. Absent otherwise.
             TRACKED_ON_CLUSTER = "TrackedOnCluster", Condition;

@@ -66,6 +66,10 @@ entries! {
             /// A ConfigMap or Secret has changed since the Pods started.
             CONFIG_CHANGED = "ConfigChanged", Reason;
         }
+        on "`PodsOutdated`" by "the hub" {
+            /// A StatefulSet or DaemonSet has the strategy `OnDelete`, or a partition.
+            UPDATE_STRATEGY_KEEPS_PODS = "UpdateStrategyKeepsPods", Reason;
+        }
         on "`TrackedOnCluster`" by "the hub" {
             /// A tool on the cluster has put its tracking marks on the objects.
             TRACKING_MARKS_FOUND = "TrackingMarksFound", Reason;
