@@ -37,6 +37,7 @@ use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, BY_WORKING_SNAPSHOT, t
 use crate::confirmed::ConfirmedStatuses;
 use crate::decisions::DecisionStore;
 use crate::history::ObjectHistory;
+use crate::image_sets::ImageSets;
 use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::restores::RestoreDetector;
@@ -82,6 +83,8 @@ pub struct World {
     pub(crate) decisions: DecisionStore,
     /// Cached lookups in the snapshots of each placement.
     pub(crate) history: ObjectHistory,
+    /// The images that delivery has sent.
+    pub(crate) image_sets: ImageSets,
     /// The objects to reconcile.
     pub queues: Queues,
     /// Which change triggers which reconcile.
@@ -193,6 +196,7 @@ impl World {
             awaited: UnwrittenStatuses::default(),
             decisions: DecisionStore::default(),
             history: ObjectHistory::default(),
+            image_sets: ImageSets::default(),
             triggers: triggers.clone(),
             queues,
             observer,

@@ -2,9 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use windlass_api::extension::placement::ImageSet;
 use windlass_api::text;
 use windlass_render::app_overrides::is_override;
+use windlass_render::hooks::Hook;
+use windlass_render::manifest::Manifest;
+use windlass_status::digest::Digest;
 
 /// Kinds whose fields are a user's data or a schema, whatever they are called.
 const OPAQUE: [&str; 3] = ["Secret", "ConfigMap", "CustomResourceDefinition"];
@@ -16,6 +20,9 @@ const NAMED: usize = 5;
 /// Stands for a cluster's name in an image, as it does in an override.
 const CLUSTER_NAME: &str = "${MEMBER-CLUSTER-NAME}";
 
+/// Hexadecimal digits in the ID of an image set.
+const ID_LENGTH: usize = 12;
+
 pub type Images = BTreeSet<String>;
 
 /// The values of all fields `image` in these objects, and in those of their envelopes.
@@ -25,6 +32,45 @@ pub fn images_in_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Im
         .into_iter()
         .for_each(|it| collect_images(it, &mut found));
     found
+}
+
+/// The images of a manifest, unless it is a hook that only runs for a moment.
+#[must_use]
+pub fn images_that_stay(manifest: &Manifest) -> Images {
+    match Hook::from_manifest(manifest).is_some_and(|it| it.is_transient()) {
+        true => Images::new(),
+        false => images_in_objects([&manifest.object]),
+    }
+}
+
+pub(crate) fn image_set(images: Images) -> ImageSet {
+    let mut id = Digest::of_json(&json!(images)).to_string();
+    id.truncate(ID_LENGTH);
+    ImageSet {
+        id,
+        images: Vec::from_iter(images),
+    }
+}
+
+/// The set for the images of a cluster. Clusters share it even if overrides put their names into images. `stored`
+/// returns the images before overrides.
+#[must_use]
+pub fn image_set_of_cluster(
+    images: Images,
+    cluster: &str,
+    stored: impl FnOnce() -> Images,
+) -> ImageSet {
+    if !images.iter().any(|it| it.contains(cluster)) {
+        return image_set(images);
+    }
+    let stored = stored();
+    let general = |image: String| match stored.contains(&image) {
+        true => image,
+        false => image.replace(cluster, CLUSTER_NAME),
+    };
+    let mut all = Images::new();
+    all.extend(images.into_iter().map(general));
+    image_set(all)
 }
 
 /// The image that an entry of an image set means on a cluster.
@@ -110,9 +156,21 @@ pub(crate) fn describe_changes(changes: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
+
+    #[test]
+    fn clusters_share_a_set_although_an_override_puts_their_names_into_an_image() {
+        let stored = || Images::from(["web:1".to_owned(), "db:1".to_owned()]);
+        let sets = ["east", "web"].map(|cluster| {
+            let own = format!("{cluster}.example/db:1");
+            let set =
+                image_set_of_cluster([own.clone(), "web:1".to_owned()].into(), cluster, stored);
+            let images = set.images.iter().map(|it| expand_cluster_name(it, cluster));
+            assert_eq!(Vec::from_iter(images), [&*own, "web:1"]);
+            set
+        });
+        assert_eq!(sets[0], sets[1]);
+    }
 
     #[test]
     fn images_come_from_workloads_and_envelopes_but_not_from_data() {

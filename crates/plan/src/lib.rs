@@ -58,6 +58,8 @@
 //! - **When a placement is `Ready`:** the table in `planner/readiness.rs`; its conditions:
 //!   `crates/aggregator/src/readiness.rs`.
 //! - **The status of a binding:** `binding_status`; of its objects: `crates/render/src/report.rs`.
+//! - **What a cluster runs, with its images:** the table in `binding_status/workloads.rs`; once per version:
+//!   `planner/version_statuses.rs`.
 //! - **Whose envelopes may have Roles and quotas:** `deploy/guard-rails/envelope-authors.yaml`; the table in
 //!   `selection/authors.rs`; the record: `crates/hub/src/authors.rs`.
 //! - **Which objects belong to an app:** the table in `related.rs`; on a cluster: `crates/member/src/sync/related.rs`.
@@ -93,6 +95,7 @@ pub mod lists;
 pub mod loaded;
 pub mod move_plan;
 mod omission;
+mod outdated_pods;
 pub mod overrides;
 pub mod owner;
 pub mod packing;

@@ -302,15 +302,28 @@ pub fn has_on_delete_strategy(workload: &Value) -> bool {
 /// true for an available workload.
 #[must_use]
 pub fn has_earlier_pods(id: &ManifestId, live: &DynamicObject) -> bool {
+    pod_counts(id, live).is_some_and(|it| it.updated < it.all)
+}
+
+pub(crate) struct PodCounts {
+    pub updated: i64,
+    pub all: i64,
+}
+
+/// The Pods of a StatefulSet or DaemonSet.
+pub(crate) fn pod_counts(id: &ManifestId, live: &DynamicObject) -> Option<PodCounts> {
     let (all, updated) = match (id.group.as_str(), id.kind.as_str()) {
         ("apps", "StatefulSet") => ("/status/replicas", "/status/updatedReplicas"),
         ("apps", "DaemonSet") => (
             "/status/currentNumberScheduled",
             "/status/updatedNumberScheduled",
         ),
-        _ => return false,
+        _ => return None,
     };
-    integer_or_zero(live, updated) < integer_or_zero(live, all)
+    Some(PodCounts {
+        updated: integer_or_zero(live, updated),
+        all: integer_or_zero(live, all),
+    })
 }
 
 fn stateful_set_availability(live: &DynamicObject) -> Availability {

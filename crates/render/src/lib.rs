@@ -64,6 +64,8 @@ pub mod ignore_rules;
 pub mod immutable;
 pub mod manifest;
 mod object;
+#[doc(hidden)]
+pub mod outdated_pods;
 mod overrides;
 pub mod parent;
 mod patch;

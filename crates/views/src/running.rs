@@ -10,6 +10,7 @@ use windlass_api::extension::binding::RunningVersion;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::Binding;
 use windlass_api::version::VersionName;
+use windlass_plan::binding_status::workloads::running_of;
 use windlass_plan::images::expand_cluster_name;
 
 /// What the clusters of one placement run, by their names.
@@ -59,7 +60,7 @@ impl ClusterRunning {
     /// None if the cluster has applied no version that the hub knows.
     #[must_use]
     pub fn of(placement: &PlacementExtension, binding: &Extended<Binding>) -> Option<Self> {
-        let running = binding.extension.running.as_ref()?;
+        let running = running_of(&binding.released, &binding.extension)?;
         let cluster = &binding.released.spec.target_cluster;
         let version = |it| VersionOnCluster::of(placement, cluster, it);
         Some(Self {

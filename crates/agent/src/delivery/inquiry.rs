@@ -28,6 +28,7 @@ use windlass_render::hooks::HookReport;
 use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
 use windlass_render::services::Route;
@@ -84,6 +85,7 @@ pub(super) struct InquiryLog {
     pub without_status: Option<ManifestId>,
     pub old_values: Vec<ManifestId>,
     pub tracked: Vec<ManifestId>,
+    pub outdated_pods: Vec<OutdatedPods>,
     pub kept_crds: Vec<KeptCrd>,
     pub found: Option<FoundCopy>,
 }
@@ -330,6 +332,10 @@ impl Demand for HubAnswerReferences {
 
     fn report_tracked(&self, objects: Vec<ManifestId>) {
         self.needs.lock().tracked = objects;
+    }
+
+    fn report_outdated_pods(&self, workloads: Vec<OutdatedPods>) {
+        self.needs.lock().outdated_pods = workloads;
     }
 
     fn report_kept_crds(&self, kept: Vec<KeptCrd>) {

@@ -213,6 +213,7 @@ impl AgentSyncEngine {
         report.without_status = needs.without_status;
         report.old_values = needs.old_values;
         report.tracked = needs.tracked;
+        report.outdated_pods = needs.outdated_pods;
         report.kept_crds = needs.kept_crds;
         report.found = needs.found;
         report.deleted_claims.clone_from(&progress.deleted_claims);

@@ -243,6 +243,12 @@ impl Delivery {
             missing: report.missing,
             // An agent can write anything.
             old_values: Vec::from_iter(report.old_values.into_iter().filter(is_sent)),
+            outdated_pods: Vec::from_iter(
+                report
+                    .outdated_pods
+                    .into_iter()
+                    .filter(|it| is_sent(&it.id)),
+            ),
             tracked: Vec::from_iter(report.tracked.into_iter().filter(is_sent)),
             kept_crds: Vec::from_iter(report.kept_crds.into_iter().filter(|it| is_sent(&it.id))),
             without_status: report.without_status.filter(is_sent),

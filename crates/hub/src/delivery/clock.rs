@@ -13,6 +13,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::clock::{About, Terms, timeout_of};
 use windlass_plan::binding_status::report::Report;
+use windlass_plan::binding_status::workloads::complete_running;
 use windlass_plan::snapshots::cluster_rules_of;
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
@@ -74,6 +75,7 @@ impl Delivery {
         let terms = self.clock_inputs(binding);
         let (mut status, wake) = build(&terms, binding, extension);
         self.set_running_version(binding, &mut status.released);
+        complete_running(binding, extension, &mut status, terms.now);
         self.set_app_overrides(binding, &mut status.released);
         (status, self.schedule_clock_check(binding, wake, terms.now))
     }
@@ -106,8 +108,9 @@ impl Delivery {
     ) -> Result<(), ApiError> {
         let terms = self.clock_inputs(binding);
         let extension = self.world.bindings.extension_of(binding);
-        match terms.after_transient_error(binding, extension, digest, error.message()) {
+        match terms.after_transient_error(binding, extension.clone(), digest, error.message()) {
             Some(mut status) => {
+                status.extension.running = extension.running;
                 self.set_app_overrides(binding, &mut status.released);
                 let is_known = has_timed_out(&status.released);
                 self.put_status(binding, status, is_known).await

@@ -139,6 +139,7 @@ impl Delivery {
                     );
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
+                    report.set_sent(self.record_images(sending));
                     report.set_restart_required(&used.workloads_with_old_values(manifests));
                     pending =
                         report.await_status(awaited.map(AwaitedStatus::Unreported), placement);

@@ -17,6 +17,7 @@ use windlass_render::cause::Diagnoses;
 use windlass_render::chart_crds::KeptCrd;
 use windlass_render::hooks::HookReport;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::replicas::ReplicaReport;
 
 use super::{Delivery, PreparedDelivery};
@@ -30,6 +31,7 @@ pub(super) struct SyncObservations {
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
     pub old_values: Vec<ManifestId>,
+    pub outdated_pods: Vec<OutdatedPods>,
     pub tracked: Vec<ManifestId>,
     pub kept_crds: Vec<KeptCrd>,
     pub without_status: Option<ManifestId>,
@@ -89,6 +91,7 @@ impl Delivery {
             hooks: references.take_hook_report(),
             missing: references.take_missing_objects(),
             old_values: references.take_old_values(),
+            outdated_pods: references.take_outdated_pods(),
             tracked: references.take_tracked(),
             kept_crds: references.take_kept_crds(),
             without_status: references.take_without_status(),
@@ -138,6 +141,7 @@ impl Delivery {
             hooks,
             missing,
             old_values,
+            outdated_pods,
             tracked,
             kept_crds,
             without_status,
@@ -179,6 +183,8 @@ impl Delivery {
                         report.set_resources_missing(missing);
                         report.set_serving(replicas);
                         report.set_restart_required(old_values);
+                        report.set_outdated_pods(outdated_pods);
+                        report.set_sent(self.record_images(sending));
                         report.set_tracked(tracked);
                         report.set_kept_crds(kept_crds);
                         let awaited = without_status.as_ref().map(AwaitedStatus::Missing);

@@ -41,6 +41,7 @@ use windlass_render::hooks::HookReport;
 use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
@@ -82,6 +83,7 @@ pub(super) struct HubReferenceLookup {
     without_status: Mutex<Option<ManifestId>>,
     old_values: Mutex<Vec<ManifestId>>,
     tracked: Mutex<Vec<ManifestId>>,
+    outdated_pods: Mutex<Vec<OutdatedPods>>,
     kept_crds: Mutex<Vec<KeptCrd>>,
     found: Mutex<Option<FoundCopy>>,
 }
@@ -180,6 +182,7 @@ impl Delivery {
             without_status: Mutex::default(),
             old_values: Mutex::default(),
             tracked: Mutex::default(),
+            outdated_pods: Mutex::default(),
             kept_crds: Mutex::default(),
             found: Mutex::default(),
         }
@@ -209,6 +212,10 @@ impl HubReferenceLookup {
 
     pub(super) fn take_kept_crds(&self) -> Vec<KeptCrd> {
         std::mem::take(&mut self.kept_crds.lock())
+    }
+
+    pub(super) fn take_outdated_pods(&self) -> Vec<OutdatedPods> {
+        std::mem::take(&mut self.outdated_pods.lock())
     }
 
     pub(super) fn take_old_values(&self) -> Vec<ManifestId> {
@@ -501,6 +508,10 @@ impl Demand for HubReferenceLookup {
 
     fn report_tracked(&self, objects: Vec<ManifestId>) {
         *self.tracked.lock() = objects;
+    }
+
+    fn report_outdated_pods(&self, workloads: Vec<OutdatedPods>) {
+        *self.outdated_pods.lock() = workloads;
     }
 
     fn report_kept_crds(&self, kept: Vec<KeptCrd>) {

@@ -1,10 +1,11 @@
-//! Finds the version that a cluster runs while nothing new is sent to it. The source is its AppliedWork or its Works,
-//! so this costs no request.
+//! Finds the version that a cluster runs, and its images. While nothing new is sent to it, the source is its AppliedWork
+//! or its Works, so this costs no request.
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::extension::Extended;
+use windlass_api::extension::binding::RunningVersion;
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
@@ -16,10 +17,40 @@ use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 
-use super::{Delivery, placement_key_of};
+use super::{Delivery, PreparedDelivery, placement_key_of};
+use crate::image_sets::RenderedVersion;
 use crate::members::DeliveryKind;
 
 impl Delivery {
+    /// The version that is sent, with the ID of its images.
+    pub(super) fn record_images(&self, sending: &PreparedDelivery<'_>) -> RunningVersion {
+        let (world, content) = (&self.world, &sending.content);
+        let recorded = world.image_sets.record(RenderedVersion {
+            placement: &content.placement,
+            cluster: &sending.binding.spec.target_cluster,
+            stored: &content.manifests,
+            sent: &sending.manifests,
+        });
+        let version = RunningVersion {
+            index: content.index,
+            image_set: Some(recorded.id),
+        };
+        // After a crash between the two statuses, no change of the binding tells the placement about its images.
+        let is_unlisted = || {
+            let running = world.bindings.extension_of(sending.binding).running;
+            let listed = world.placements.extension_of(sending.placement).versions;
+            let mut sets = listed.iter().flat_map(|it| &it.image_sets);
+            running.is_some_and(|it| it.version == version)
+                && sets.all(|it| Some(&it.id) != version.image_set.as_ref())
+        };
+        if recorded.is_new && is_unlisted() {
+            world
+                .triggers
+                .on_binding_status_change(content.placement.clone());
+        }
+        version
+    }
+
     /// Sets the version that the cluster still runs in a status, if the desired one was not sent or waits for a hook.
     pub(super) fn set_running_version(&self, binding: &Binding, status: &mut BindingStatus) {
         let conditions = status.conditions.as_deref().unwrap_or_default();

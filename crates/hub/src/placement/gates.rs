@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
@@ -64,6 +64,10 @@ impl GateSource for CachedGates<'_> {
         self.world
             .placements
             .extension_of(&self.state.observed.placement)
+    }
+
+    fn image_sets(&self) -> Vec<Arc<ImageSet>> {
+        self.world.image_sets.of(self.key)
     }
 
     fn binding_extensions(&self) -> BindingExtensions {

@@ -27,6 +27,7 @@ impl Actor {
         self.world.confirmed.stop_waiting(key);
         self.world.decisions.forget(key);
         self.world.history.forget(key);
+        self.world.image_sets.forget(key);
         let bindings = self.world.bindings_of(key);
         let known = self.memory.get(key).map(|memory| memory.reported.clone());
         let mut reported = known.unwrap_or_default();

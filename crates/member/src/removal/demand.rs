@@ -15,6 +15,7 @@ use windlass_render::hooks::HookReport;
 use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
@@ -207,6 +208,10 @@ pub trait Demand: Send + Sync {
     /// Reports the workloads whose Pods keep an old value of a ConfigMap or Secret.
     #[doc(hidden)]
     fn report_old_values(&self, _workloads: Vec<ManifestId>) {}
+
+    /// Reports the available workloads that keep Pods of an earlier version.
+    #[doc(hidden)]
+    fn report_outdated_pods(&self, _workloads: Vec<OutdatedPods>) {}
 
     /// Reports the placed objects that the cluster's own Argo CD or Flux tracks.
     #[doc(hidden)]

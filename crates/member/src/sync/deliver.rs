@@ -31,7 +31,7 @@ use crate::sync::data::{cancel_retention, find_data_holdings};
 use crate::sync::facts::SyncContext;
 use crate::sync::fights::resume_fights;
 use crate::sync::follow::{
-    evaluate_health_rules, first_without_status, track_availability, watch_kinds,
+    evaluate_health_rules, first_without_status, outdated_pods, track_availability, watch_kinds,
     watch_unlabelled_objects,
 };
 use crate::sync::found::{CopyVerdict, judge_found_copy};
@@ -410,6 +410,7 @@ impl WorkSync<'_> {
         facts
             .references
             .report_old_values(workloads_with_old_values(&items, facts));
+        facts.references.report_outdated_pods(outdated_pods(&items));
         let tracked = self.untracker(facts).tracked_objects(&items).await;
         facts.references.report_tracked(tracked);
         if let Some(hooks) = hooks {

@@ -7,6 +7,7 @@ use windlass_cluster::{ApiError, Discovery};
 use windlass_render::availability::{Availability, UNOBSERVED, holds, lacks_status};
 use windlass_render::cause::Workload;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, SyncItem, WAIT};
@@ -87,6 +88,12 @@ pub(crate) async fn first_without_status(
         }
     }
     Ok(None)
+}
+
+/// The available workloads that keep Pods of an earlier version.
+pub(crate) fn outdated_pods(items: &[SyncItem<'_>]) -> Vec<OutdatedPods> {
+    let of = |item: &SyncItem<'_>| OutdatedPods::of(item.id(), item.live.as_deref()?);
+    items.iter().filter_map(of).collect()
 }
 
 /// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.

@@ -26,6 +26,7 @@ use windlass_render::cause::Workload;
 use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::hooks;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 
 use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, state_of, works_of};
@@ -75,6 +76,7 @@ impl Scope {
                     || lacks_status(id, was) != lacks_status(id, is)
                     || Workload::of(id, was) != Workload::of(id, is)
                     || has_earlier_pods(id, was) != has_earlier_pods(id, is)
+                    || OutdatedPods::of(id, was) != OutdatedPods::of(id, is)
                     || annotation(is, keys::HOOK_RUN).is_some()
                         && (hooks::State::of(id, was) != hooks::State::of(id, is)
                             || hooks::is_unstarted_pod(id, was) != hooks::is_unstarted_pod(id, is))

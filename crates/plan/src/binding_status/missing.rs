@@ -1,16 +1,17 @@
-//! Puts warnings into a binding's status: missing objects, restarts for new values, objects that a tool tracks, and
-//! CRDs that stay.
+//! Puts warnings into a binding's status: missing objects, restarts for new values, outdated Pods, objects that a tool
+//! tracks, and CRDs that stay.
 
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_render::chart_crds::KeptCrd;
 use windlass_render::manifest::ManifestId;
+use windlass_render::outdated_pods::OutdatedPods;
 
 use super::report::Report;
 use crate::related::missing_objects_message;
 use crate::restarts::workloads_text;
-use crate::{kept_crds, tracked};
+use crate::{kept_crds, outdated_pods, tracked};
 
 impl Report<'_> {
     #[doc(hidden)]
@@ -45,6 +46,18 @@ impl Report<'_> {
                 Status::True,
                 reasons::CONFIG_CHANGED,
                 workloads_text(workloads),
+            );
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn set_outdated_pods(&mut self, workloads: &[OutdatedPods]) {
+        if !workloads.is_empty() {
+            self.add_condition(
+                condition_types::PODS_OUTDATED,
+                Status::True,
+                reasons::UPDATE_STRATEGY_KEEPS_PODS,
+                text::some_of(workloads, outdated_pods::NAMED),
             );
         }
     }

@@ -26,3 +26,5 @@ pub mod replicas;
 pub mod report;
 pub mod running;
 pub(crate) mod serving;
+#[doc(hidden)]
+pub mod workloads;

@@ -22,6 +22,7 @@ use super::output::{Missing, PlacementPlan};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
 use super::steps::{PlannerStep, STEPS};
+use super::version_statuses::versions_after;
 use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
@@ -50,9 +51,17 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
     report.retained = retention::message(&input.whole.bindings);
     let after = observed_after_writes(input.observed, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
-    if !after.status_waits
-        && let Some(draft) = status_after_writes(&after, placement, report)
-    {
+    if after.status_waits {
+        return plan;
+    }
+    // The entries of the clusters get the room that the versions leave.
+    report.previous_extension.versions = versions_after(&after, input.gates, placement);
+    if let Some(mut draft) = status_after_writes(&after, placement, report) {
+        draft
+            .status
+            .extension
+            .versions
+            .clone_from(&report.previous_extension.versions);
         let missing = draft.missing.map(Missing::Content);
         placement.missing = placement.missing.take().or(missing);
         placement.status = Some(draft.status.released);

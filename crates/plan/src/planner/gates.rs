@@ -20,7 +20,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
 use windlass_api::class::{AutoRun, class_of};
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::{Class, Problem};
@@ -57,6 +57,8 @@ pub struct Gates {
     pub extensions: BindingExtensions,
     /// The further fields of the placement's stored status.
     pub(super) previous_extension: PlacementExtension,
+    /// [`GateSource::image_sets`].
+    pub(super) image_sets: Vec<Arc<ImageSet>>,
     /// Whether the placement has a class, and strategy External.
     pub(super) is_external: bool,
     /// Whether other placements depend on this one.

@@ -59,6 +59,7 @@ mod surplus;
 mod tests;
 pub mod tried;
 mod version;
+mod version_statuses;
 pub mod waiting;
 mod wanted;
 pub(crate) mod writes;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
@@ -58,6 +58,10 @@ impl GateSource for GateState {
     fn placement_extension(&self) -> PlacementExtension {
         // A preview has only the released placement, and writes no status.
         PlacementExtension::default()
+    }
+
+    fn image_sets(&self) -> Vec<Arc<ImageSet>> {
+        Vec::new()
     }
 
     fn binding_extensions(&self) -> BindingExtensions {

@@ -93,6 +93,7 @@ impl Gates {
             },
             extensions: source.binding_extensions(),
             previous_extension: source.placement_extension(),
+            image_sets: source.image_sets(),
             is_edit_held: source.is_edit_held(),
             orphans: clusters_with_orphan(observed, source),
             skips_delay: source.skips_delay(),

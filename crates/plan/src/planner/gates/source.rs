@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
@@ -31,6 +31,8 @@ pub trait GateSource: Placements {
     fn binding_extensions(&self) -> BindingExtensions;
     /// The further fields of the placement's stored status.
     fn placement_extension(&self) -> PlacementExtension;
+    /// The images that the hub has lately sent to the placement's clusters.
+    fn image_sets(&self) -> Vec<Arc<ImageSet>>;
     /// All update runs of a placement, including those that have ended.
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>>;
     /// The metric checks of an update run.

@@ -11,6 +11,7 @@ use windlass_aggregator::{
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
@@ -83,7 +84,7 @@ pub(super) fn aggregate(
         run: outcome.run,
         budget: Budget::for_clusters(
             bindings.keys().copied(),
-            size_without_status(&observed.placement),
+            size_without_status(&observed.placement) + stored_size(&previous.versions),
         ),
     };
     let unreachable = match outcome.status_form {

@@ -13,6 +13,7 @@ use windlass_status::transitions::{
 
 use crate::cluster::is_push;
 use crate::kept_crds::set_kept_crds_condition;
+use crate::outdated_pods::set_outdated_pods_condition;
 use crate::planner::gates::report::Report;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::protection::{held_clusters_message, is_protected};
@@ -98,6 +99,12 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
         observed.now,
     );
     set_kept_crds_condition(
+        &observed.placement,
+        selected(&observed.bindings),
+        list,
+        observed.now,
+    );
+    set_outdated_pods_condition(
         &observed.placement,
         selected(&observed.bindings),
         list,

@@ -18,6 +18,7 @@ use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::found::FoundCopy;
 use windlass_render::hooks::HookReport;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Revision};
@@ -69,6 +70,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub old_values: Vec<ManifestId>,
+    /// The available workloads that keep Pods of an earlier version.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated_pods: Vec<OutdatedPods>,
     /// The placed objects that the cluster's own Argo CD or Flux tracks.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -103,6 +108,7 @@ impl AgentReport {
             hooks: None,
             missing: Vec::new(),
             old_values: Vec::new(),
+            outdated_pods: Vec::new(),
             tracked: Vec::new(),
             kept_crds: Vec::new(),
             without_status: None,

@@ -1,0 +1,222 @@
+//! The field `running` of a binding's status: the version and images on the cluster, since when, and whether they have
+//! started.
+//!
+//! | the next status | `running` |
+//! |---|---|
+//! | names no snapshot, or a version that the hub doesn't know | none |
+//! | only compares | stays as it is |
+//! | has the result of an apply | the version and images that were sent |
+//! | names the snapshot that it named before | keeps its version and images |
+//! | names another one, as after the cluster's restore | that version, with its images if they are known |
+//!
+//! A version that is replaced stays in `earlier` until its successor has started, and its workloads are deleted.
+
+#[cfg(test)]
+mod tests;
+
+use std::borrow::Cow;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingStatus;
+use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::conditions::Stage;
+use windlass_api::extension::Extended;
+use windlass_api::extension::binding::{BindingExtension, RunningStatus, RunningVersion};
+use windlass_api::registry::condition_types;
+use windlass_api::scoped::Binding;
+use windlass_api::{Condition, labels, names};
+use windlass_render::data::is_only_retaining_data;
+use windlass_render::deletion::is_workload;
+use windlass_status::conditions::{find, is_true, time};
+use windlass_status::defaults::EffectiveApply;
+
+use super::report::{Report, apply_or_diff_condition};
+use crate::identifier::id_of;
+use crate::record::LAST_AVAILABLE;
+
+/// How many earlier versions a status names. The oldest one stays, because it is the last one that has started.
+const MOST_EARLIER: usize = 8;
+
+impl Report<'_> {
+    /// Names what was sent. [`complete_running`] decides whether the cluster has it.
+    #[doc(hidden)]
+    pub fn set_sent(&mut self, version: RunningVersion) {
+        self.extension.running = Some(RunningStatus {
+            version,
+            ..RunningStatus::default()
+        });
+    }
+}
+
+fn conditions(status: &BindingStatus) -> &[Condition] {
+    status.conditions.as_deref().unwrap_or_default()
+}
+
+fn snapshot_index(binding: &Binding, snapshot: &str) -> Option<u64> {
+    names::master_snapshot_index(binding.labels().get(labels::PARENT_PLACEMENT)?, snapshot)
+}
+
+fn reported_index(binding: &Binding, status: &BindingStatus) -> Option<u64> {
+    let snapshot = status.observed_resource_snapshot_name.as_ref();
+    snapshot_index(binding, snapshot.filter(|_| status.kept_version.is_none())?)
+}
+
+fn only_compares(binding: &Binding) -> bool {
+    EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
+}
+
+fn has_started(status: &BindingStatus) -> bool {
+    let all = conditions(status);
+    let is_available = is_true(all, Stage::Available.as_str())
+        // A Job counts as available even if its Pods can't run.
+        && !is_true(all, WORKLOAD_FAILING)
+        && !is_true(all, condition_types::STATUS_PENDING);
+    is_available && !has_outdated_pods(status)
+}
+
+fn has_outdated_pods(status: &BindingStatus) -> bool {
+    find(conditions(status), condition_types::PODS_OUTDATED).is_some()
+}
+
+fn may_have_dropped_workloads(status: &BindingStatus) -> bool {
+    let mut leftovers = status.leftover_placements.iter().flatten();
+    is_true(conditions(status), condition_types::PRUNING)
+        || leftovers.any(|it| is_workload(&id_of(&it.identifier)))
+}
+
+const fn without_images(index: u64) -> RunningVersion {
+    RunningVersion {
+        index,
+        image_set: None,
+    }
+}
+
+/// What a binding's cluster runs. For a status that lacks the field, as those of earlier releases do, the images and
+/// the time are unknown.
+#[must_use]
+pub fn running_of<'a>(
+    binding: &Binding,
+    extension: &'a BindingExtension,
+) -> Option<Cow<'a, RunningStatus>> {
+    let status = binding
+        .status
+        .as_ref()
+        .filter(|_| !is_only_retaining_data(binding))?;
+    let stored = extension.running.as_ref().map(Cow::Borrowed);
+    let was_compared = find(conditions(status), Stage::DiffReported.as_str()).is_some();
+    if was_compared || only_compares(binding) {
+        return stored;
+    }
+    let index = reported_index(binding, status)?;
+    stored.filter(|it| it.version.index == index).or_else(|| {
+        let started =
+            has_started(status) || is_true(conditions(status), condition_types::WAS_AVAILABLE);
+        let before = LAST_AVAILABLE
+            .get(binding)
+            .and_then(|it| it.resource_snapshot_name);
+        let before = before.and_then(|it| snapshot_index(binding, &it));
+        let started = started || before == Some(index) && apply_or_diff_condition(status).is_none();
+        Some(Cow::Owned(RunningStatus {
+            version: without_images(index),
+            since: None,
+            started,
+            earlier: Vec::from_iter(before.filter(|_| !started).map(without_images)),
+        }))
+    })
+}
+
+/// Whether a cluster may run something that [`running_of`] doesn't name: an unknown version, or one whose delivery has
+/// no result yet.
+#[must_use]
+pub fn may_run_more(binding: &Binding) -> bool {
+    binding.status.as_ref().is_some_and(|status| {
+        let is_sent = is_true(conditions(status), Stage::WorkSynchronized.as_str());
+        let is_arriving =
+            is_sent && !only_compares(binding) && apply_or_diff_condition(status).is_none();
+        status.kept_version.is_some() || is_arriving
+    })
+}
+
+/// Sets `running` in the next status by the module's table. `extension` belongs to the binding's present status.
+pub fn complete_running(
+    binding: &Binding,
+    extension: &BindingExtension,
+    next: &mut Extended<BindingStatus>,
+    now: Timestamp,
+) {
+    let sent = next.extension.running.take().map(|it| it.version);
+    let previous = running_of(binding, extension).map(Cow::into_owned);
+    next.extension.running = match only_compares(binding) {
+        true => previous,
+        false => next_running(binding, previous, sent, &next.released, now),
+    };
+}
+
+fn next_running(
+    binding: &Binding,
+    previous: Option<RunningStatus>,
+    sent: Option<RunningVersion>,
+    status: &BindingStatus,
+    now: Timestamp,
+) -> Option<RunningStatus> {
+    let index = reported_index(binding, status)?;
+    let applied = sent.filter(|it| it.index == index && apply_or_diff_condition(status).is_some());
+    let is_applied = applied.is_some();
+    let digest_before = binding
+        .status
+        .as_ref()
+        .and_then(|it| it.observed_digest.as_ref());
+    let mut running = match (previous, applied) {
+        (Some(previous), None) if previous.version.index == index => previous,
+        (Some(previous), Some(version)) if previous.version == version => previous,
+        // An earlier release has delivered it.
+        (Some(previous), Some(version))
+            if previous.version == without_images(index)
+                && digest_before == status.observed_digest.as_ref()
+                && binding
+                    .status
+                    .as_ref()
+                    .and_then(apply_or_diff_condition)
+                    .is_some() =>
+        {
+            RunningStatus {
+                version,
+                ..previous
+            }
+        }
+        (previous, Some(version)) => RunningStatus {
+            since: Some(time(now)),
+            ..replace(previous, version)
+        },
+        (previous, None) => {
+            let mut earlier = previous.iter().flat_map(|it| &it.earlier);
+            let known = earlier.find(|it| it.index == index).cloned();
+            replace(previous, known.unwrap_or_else(|| without_images(index)))
+        }
+    };
+    if is_applied {
+        running.started = has_started(status) || running.started && !has_outdated_pods(status);
+        if running.started && !may_have_dropped_workloads(status) {
+            running.earlier.clear();
+        }
+    }
+    Some(running)
+}
+
+/// A version that has not started, after the previous ones.
+fn replace(previous: Option<RunningStatus>, version: RunningVersion) -> RunningStatus {
+    let before = previous
+        .into_iter()
+        .flat_map(|it| it.earlier.into_iter().chain([it.version]));
+    let mut earlier = Vec::from_iter(before.filter(|it| *it != version));
+    if earlier.len() > MOST_EARLIER {
+        earlier.remove(1);
+    }
+    RunningStatus {
+        version,
+        since: None,
+        started: false,
+        earlier,
+    }
+}
