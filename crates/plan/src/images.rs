@@ -1,5 +1,7 @@
 //! The images of a version, and how people are told which ones change.
 
+mod query;
+
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
@@ -9,6 +11,8 @@ use windlass_render::app_overrides::is_override;
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
+
+pub use self::query::ImageQuery;
 
 /// Kinds whose fields are a user's data or a schema, whatever they are called.
 const OPAQUE: [&str; 3] = ["Secret", "ConfigMap", "CustomResourceDefinition"];
@@ -71,6 +75,12 @@ pub fn image_set_of_cluster(
     let mut all = Images::new();
     all.extend(images.into_iter().map(general));
     image_set(all)
+}
+
+/// Whether an entry of an image set means another image on each cluster.
+#[must_use]
+pub fn depends_on_cluster(image: &str) -> bool {
+    image.contains(CLUSTER_NAME)
 }
 
 /// The image that an entry of an image set means on a cluster.

@@ -1,6 +1,6 @@
 //! The versions of a placement: when each was made, what it changes, where it runs, and how its update runs ended.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use jiff::Timestamp;
@@ -11,6 +11,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::gitops::remove_tracking_marks;
 use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
+use windlass_api::version::VersionName;
 use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
@@ -19,6 +20,8 @@ use windlass_status::runs::{emptied_clusters, has_succeeded, is};
 
 use crate::run::state::Phase;
 use crate::run::{has_ended, view};
+use crate::running::groups::{RunningGroup, groups};
+use crate::running::{PodState, RunningByCluster, describe_with_link};
 use crate::table::{age_or_dash, cells, line, table};
 
 /// How many clusters, images or objects a line names, unless the output is wide.
@@ -43,9 +46,12 @@ pub struct HistoryVersion {
     /// Name of the snapshot.
     pub snapshot: String,
     created: Option<Time>,
+    #[serde(flatten)]
+    name: VersionName,
     /// The first index with the same content, if this one is a revert.
     #[serde(skip_serializing_if = "Option::is_none")]
     same_as: Option<u64>,
+    /// Those in its objects, and those that its own overrides set.
     images: Images,
     changed_images: Vec<String>,
     added: Vec<String>,
@@ -53,6 +59,8 @@ pub struct HistoryVersion {
     removed: Vec<String>,
     /// The clusters that last reported this version.
     clusters: Vec<String>,
+    /// Where its Pods run or fail to start, with the images after overrides.
+    running: Vec<RunningGroup>,
     /// Oldest first. A change of overrides is another run of the same index.
     runs: Vec<HistoryRun>,
 }
@@ -127,6 +135,7 @@ impl History {
             let mut version = HistoryVersion {
                 index,
                 snapshot: master.name_any(),
+                name: VersionName::from_annotations(master.annotations()),
                 created: master.creation_timestamp(),
                 same_as: Some(*first_with.entry(hash.clone()).or_insert(index))
                     .filter(|it| *it != index),
@@ -144,6 +153,16 @@ impl History {
         }
     }
 
+    /// Adds what the clusters run.
+    pub fn add_running(&mut self, running: &RunningByCluster) {
+        for group in groups(running) {
+            let mut versions = self.versions.iter_mut();
+            if let Some(version) = versions.find(|it| it.index == group.version.index) {
+                version.running.push(group);
+            }
+        }
+    }
+
     /// A table with a row per version, each followed by its objects and runs.
     pub fn text(&self, wide: bool, now: Timestamp) -> String {
         if self.versions.is_empty() {
@@ -158,6 +177,13 @@ impl History {
             "CHANGED IMAGES",
         ])];
         rows.extend(self.versions.iter().map(|it| it.row(most, now)));
+        let labels = Vec::from_iter(self.versions.iter().map(|it| it.name.label()));
+        if labels.iter().any(Option::is_some) {
+            let column = labels.iter().map(|it| it.as_deref().unwrap_or("-"));
+            for (row, cell) in rows.iter_mut().zip(["VERSION"].into_iter().chain(column)) {
+                row.insert(row.len() - 1, line(cell));
+            }
+        }
         let table = table(&rows);
         let mut rows = table.lines();
         let mut all = format!("{}\n", rows.next().unwrap_or_default());
@@ -242,14 +268,63 @@ impl HistoryVersion {
         cells([
             &self.index.to_string(),
             &age_or_dash(self.created.as_ref(), now),
-            &some(&self.clusters),
+            &some(&self.clusters_with_pods()),
             self.runs.last().map_or("-", |run| run.state.text()),
             &some(&self.changed_images),
         ])
     }
 
+    /// The clusters on which it has started, and is not replaced yet.
+    fn clusters_with_pods(&self) -> Vec<String> {
+        let groups = self
+            .running
+            .iter()
+            .filter(|it| it.state != PodState::NotStarted);
+        Vec::from_iter(BTreeSet::from_iter(
+            groups.flat_map(|it| it.clusters.iter().cloned()),
+        ))
+    }
+
+    /// A line for each group of clusters, unless the row says it all.
+    fn running_lines(&self, most: usize) -> Vec<String> {
+        let is_plain = |it: &RunningGroup| {
+            let has_own_images = it
+                .version
+                .images
+                .iter()
+                .all(|all| all.iter().eq(&self.images));
+            it.state == PodState::Started && has_own_images
+        };
+        if self.running.iter().all(is_plain) {
+            return Vec::new();
+        }
+        let describe = |group: &RunningGroup| {
+            let place = format!(
+                "{} on {}",
+                group.state.text(),
+                text::some_of(&group.clusters, most)
+            );
+            match group.version.images.iter().flatten().next() {
+                Some(_) => format!("{place}: {}", group.images_text(most)),
+                None => place,
+            }
+        };
+        let shown = most.saturating_mul(NAMED);
+        let more = self.running.len().checked_sub(shown).filter(|it| *it > 0);
+        let more = more.map(|it| format!("and {it} more; add -o wide"));
+        self.running
+            .iter()
+            .take(shown)
+            .map(describe)
+            .chain(more)
+            .collect()
+    }
+
     fn detail_lines(&self, most: usize, now: Timestamp) -> Vec<String> {
-        let mut lines = Vec::from_iter(
+        let is_more_than_label = |it: &String| Some(it) != self.name.label().as_ref();
+        let mut lines = Vec::from_iter(describe_with_link(&self.name).filter(is_more_than_label));
+        lines.extend(self.running_lines(most));
+        lines.extend(
             self.same_as
                 .map(|index| format!("has the content of index {index}")),
         );

@@ -9,6 +9,8 @@
 pub mod addon;
 #[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
+pub mod image_search;
 mod legacy;
 #[doc(hidden)]
 pub mod log;
@@ -16,6 +18,8 @@ pub mod manifest;
 pub mod naming;
 pub mod object;
 pub mod placement;
+#[doc(hidden)]
+pub mod placement_list;
 pub mod reference;
 pub mod run;
 #[doc(hidden)]

@@ -1,5 +1,11 @@
 //! What each cluster runs. A binding only refers to a version and its images, which the placement's status has once.
 
+#[cfg(test)]
+pub(crate) mod example;
+pub mod groups;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -12,6 +18,8 @@ use windlass_api::scoped::Binding;
 use windlass_api::version::VersionName;
 use windlass_plan::binding_status::workloads::running_of;
 use windlass_plan::images::expand_cluster_name;
+
+use crate::table::line;
 
 /// What the clusters of one placement run, by their names.
 pub type RunningByCluster = BTreeMap<String, ClusterRunning>;
@@ -42,6 +50,35 @@ pub struct VersionOnCluster {
     pub images: Option<Vec<String>>,
 }
 
+/// The state of a version's Pods on a cluster.
+#[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PodState {
+    Started,
+    NotStarted,
+    /// A later version is applied, but these Pods may still run.
+    BeingReplaced,
+}
+
+impl PodState {
+    #[must_use]
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::Started => "started",
+            Self::NotStarted => "not started",
+            Self::BeingReplaced => "being replaced",
+        }
+    }
+}
+
+/// The whole name of a version on one line.
+pub(crate) fn describe_with_link(name: &VersionName) -> Option<String> {
+    let whole = match (name.describe(), &name.link) {
+        (Some(words), Some(link)) => format!("{words} ({link})"),
+        (words, link) => words.or_else(|| link.clone())?,
+    };
+    Some(line(&whole))
+}
+
 impl VersionOnCluster {
     fn of(placement: &PlacementExtension, cluster: &str, running: &RunningVersion) -> Self {
         let mut sets = placement.versions.iter().flat_map(|it| &it.image_sets);
@@ -57,6 +94,16 @@ impl VersionOnCluster {
 }
 
 impl ClusterRunning {
+    /// All versions whose Pods may run, oldest first.
+    pub fn versions(&self) -> impl DoubleEndedIterator<Item = (&VersionOnCluster, PodState)> {
+        let state = match self.started {
+            true => PodState::Started,
+            false => PodState::NotStarted,
+        };
+        let earlier = self.earlier.iter().map(|it| (it, PodState::BeingReplaced));
+        earlier.chain([(&self.version, state)])
+    }
+
     /// None if the cluster has applied no version that the hub knows.
     #[must_use]
     pub fn of(placement: &PlacementExtension, binding: &Extended<Binding>) -> Option<Self> {
@@ -82,5 +129,12 @@ pub fn by_cluster(
         let cluster = binding.released.spec.target_cluster.clone();
         Some((cluster, ClusterRunning::of(placement, binding)?))
     };
-    bindings.iter().filter_map(entry).collect_map()
+    // A cluster that was selected again has two bindings for a moment, and the newer one counts.
+    let is_deleted = |it: &&Extended<Binding>| it.released.metadata.deletion_timestamp.is_some();
+    let (deleted, others): (Vec<_>, Vec<_>) = bindings.iter().partition(is_deleted);
+    deleted
+        .into_iter()
+        .chain(others)
+        .filter_map(entry)
+        .collect_map()
 }

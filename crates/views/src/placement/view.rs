@@ -3,6 +3,7 @@
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::conditions::{Stage, placement_scheduled};
+use windlass_api::extension::placement::VersionStatus;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, Time};
@@ -14,6 +15,7 @@ use super::{
     cluster_summary_condition, conditions, count_available_and_selected, entries,
     has_failing_workload, not_ready_condition, observed_index, of_placement, sorted_entries,
 };
+use crate::running::{ClusterRunning, RunningByCluster};
 use crate::timeouts::{Clocks, Ends, Running};
 
 /// A placement's status in JSON and YAML output.
@@ -50,6 +52,9 @@ pub struct View<'a> {
     /// These objects, on each cluster. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     retained: Vec<retained::RetainedObjectRow>,
+    /// The names and images of its versions. Absent unless the caller has read them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    versions: Vec<VersionStatus>,
 }
 
 impl View<'_> {
@@ -57,6 +62,20 @@ impl View<'_> {
     #[must_use]
     pub fn with_replicas(self, replicas: Replicas) -> Self {
         Self { replicas, ..self }
+    }
+
+    /// Adds the versions, and what each cluster runs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_running(
+        mut self,
+        versions: Vec<VersionStatus>,
+        mut running: RunningByCluster,
+    ) -> Self {
+        for cluster in &mut self.clusters {
+            cluster.running = cluster.cluster.and_then(|it| running.remove(it));
+        }
+        Self { versions, ..self }
     }
 
     /// Adds the retained objects.
@@ -84,6 +103,9 @@ pub struct Cluster<'a> {
     /// The cluster's processing clock. Absent if the caller passed no clocks.
     #[serde(flatten)]
     pub clock: Option<Clock<'a>>,
+    /// What the cluster runs. Absent unless the caller has read the bindings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    running: Option<ClusterRunning>,
     /// The cluster's status entry, with its conditions and lists of objects.
     #[serde(skip)]
     pub entry: &'a PerClusterPlacementStatus,
@@ -99,6 +121,7 @@ impl<'a> Cluster<'a> {
             summary: cluster_summary_condition(entry).map(ConditionView::of),
             unreachable_since: mark_of(entry).map(|mark| &mark.last_transition_time),
             clock: clocks.map(|clocks| Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))),
+            running: None,
             entry,
         }
     }
@@ -176,6 +199,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         replicas: Replicas::default(),
         data_retained: retained::condition(placement).map(ConditionView::of),
         retained: Vec::new(),
+        versions: Vec::new(),
         clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }
 }

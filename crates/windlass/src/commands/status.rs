@@ -2,6 +2,7 @@
 //! since when, and when that times out.
 
 mod idle;
+mod image;
 mod missing;
 mod read;
 mod silence;
@@ -16,20 +17,24 @@ use kube::api::ApiResource;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
+use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_client::kubernetes::{connect, scoped_apis};
 use windlass_client::plan::left_out;
-use windlass_client::{Failure, api_failure, fleeting_marks, lease, objects};
+use windlass_client::{Failure, api_failure, fleeting_marks, lease};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
-use windlass_hub::caches::scoped::api_in;
-use windlass_views::addon;
+use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::images::ImageQuery;
 use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
-use windlass_views::placement::{self, of_clusters_with, of_placements, view};
+use windlass_views::placement::{self, of_clusters_with, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
+use windlass_views::running::{self, RunningByCluster};
 use windlass_views::table::line;
+use windlass_views::{addon, placement_list};
 
 use self::idle::PlacementCoverage;
 use self::target::{KindArgument, StatusTarget};
@@ -77,6 +82,10 @@ pub struct StatusArgs {
     /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = values::parse_positive_duration)]
     timeout: Option<Duration>,
+    /// Instead, list the clusters on which this image runs: `nginx` for any tag and registry, `nginx:1.27`, or
+    /// `sha256:DIGEST`.
+    #[arg(long, value_name = "IMAGE", conflicts_with_all = ["what", "watch"])]
+    image: Option<ImageQuery>,
     /// For the list of what is left out.
     #[command(
         flatten,
@@ -109,6 +118,9 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     {
         connect::require_hub_for(client, &kubeconfig, false).await?;
     }
+    if let Some(query) = &args.image {
+        return image::show(client, query, &args).await;
+    }
     match target {
         StatusTarget::Object(kind, name) => show_object(client, &kind, &name, &args).await,
         StatusTarget::Placement(reference) => {
@@ -127,9 +139,11 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
             }
             let summary = addon::summary(&addon, now())?;
             let clusters = read::clusters_of_variants(client, &addon).await;
+            let running = read::running_text(client, &addon, args.output.is_wide()).await;
             let warning = warning_text(fleeting_marks::of_addon(client, &addon).await, args.output);
             args.output.print(
                 &(addon::text(&addon, now())?
+                    + &running.unwrap_or_default()
                     + &addon::format_render_details(&addon, &clusters)
                     + &warning),
                 &summary.view(),
@@ -203,8 +217,14 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
 }
 
 async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
-    let mut found = list_placements(client, &args.namespace).await?;
-    silence::mark_unreachable_clusters(client, &mut found.objects).await;
+    let extended = list_placements::<Extended<Placement>>(client, &args.namespace).await?;
+    let (mut found, mut extensions) = (Found::default(), Vec::new());
+    found.unreadable = extended.unreadable;
+    for placement in extended.objects {
+        found.objects.push(placement.released);
+        extensions.push(placement.extension);
+    }
+    silence::mark_unreachable_clusters(client, found.objects.iter_mut().collect()).await;
     let list = &found.objects;
     let mut notes = String::new();
     if args.output.is_text() {
@@ -221,16 +241,24 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     }
     let views: Vec<_> = list
         .iter()
-        .map(|placement| view::of(placement, None))
+        .zip(&extensions)
+        .map(|(placement, extension)| view_with_versions(placement, extension))
         .collect();
     print_list(
         args.output,
-        &of_placements(list, args.output.is_wide(), now()),
+        &placement_list::text(list, &extensions, args.output.is_wide(), now()),
         &notes,
         &views,
         list.iter().map(placement::name),
         &UnreadableEntry::from_scoped_objects::<Placement>("placement", &found.unreadable),
     )
+}
+
+fn view_with_versions<'a>(
+    placement: &'a Placement,
+    extension: &PlacementExtension,
+) -> view::View<'a> {
+    view::of(placement, None).with_running(extension.versions.clone(), RunningByCluster::new())
 }
 
 async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
@@ -241,11 +269,14 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
         heading: placement::heading(args.output.is_wide()),
         name_field: "placement",
         describe: &|object, now| {
-            let placement: Placement = list_watch::decode_object(object)?;
+            let Extended::<Placement> {
+                released: placement,
+                extension,
+            } = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
                 cells: placement::list_row(&placement, args.output.is_wide(), now),
-                view: serde_json::to_value(view::of(&placement, None))?,
+                view: serde_json::to_value(view_with_versions(&placement, &extension))?,
             }))
         },
         output: args.output,
@@ -308,8 +339,7 @@ async fn show_placement(
     key: &ObjectKey,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let placement = objects::existing(client, key).await?;
-    let mut placement = placement.ok_or_else(|| {
+    let mut extended = read::placement(client, key).await?.ok_or_else(|| {
         format!(
             "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
             placement_text(key)
@@ -323,34 +353,14 @@ async fn show_placement(
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }
-    silence::mark_unreachable_clusters(client, std::slice::from_mut(&mut placement)).await;
-    let (clocks, mut unknown) = match read::clocks(client, &placement).await {
-        Ok(clocks) => (Some(clocks), String::new()),
-        // Users who can read only placements still see the status.
-        Err(error) => {
-            let why = format!(
-                "can't determine when clusters time out: {}\n",
-                error.message()
-            );
-            (None, why)
-        }
-    };
-    let replicas = read::replicas(client, &placement).await;
-    let replicas = replicas.unwrap_or_else(|error| {
-        unknown += &format!(
-            "can't read the replicas of each cluster: {}\n",
-            error.message()
-        );
-        placement::replicas::Replicas::default()
-    });
-    let retained = read::retained(client, &placement).await;
-    let retained = retained.unwrap_or_else(|error| {
-        unknown += &format!("can't list the retained objects: {}\n", error.message());
-        Vec::new()
-    });
-    let mut text = of_clusters_with(&placement, now(), None, clocks.as_ref(), &replicas)
-        + &placement::retained::text(&retained, args.output == Output::Wide)
-        + &unknown;
+    silence::mark_unreachable_clusters(client, vec![&mut extended.released]).await;
+    let details = read::details(client, &extended).await;
+    let (placement, versions) = (extended.released, extended.extension.versions);
+    let (clocks, wide) = (details.clocks.as_ref(), args.output.is_wide());
+    let mut text = of_clusters_with(&placement, now(), None, clocks, &details.replicas)
+        + &running::groups::text(&versions, &details.running, wide, now())
+        + &placement::retained::text(&details.retained, wide)
+        + &details.unknown;
     let fleeting = fleeting_marks::of_placement(client, &placement, BTreeSet::new()).await;
     text += &warning_text(fleeting, args.output);
     if args.output == Output::Wide {
@@ -372,9 +382,10 @@ async fn show_placement(
     }
     args.output.print(
         &text,
-        &view::of(&placement, clocks.as_ref())
-            .with_replicas(replicas)
-            .with_retained(retained),
+        &view::of(&placement, clocks)
+            .with_replicas(details.replicas)
+            .with_retained(details.retained)
+            .with_running(versions, details.running),
         [placement::name(&placement)],
     )
 }
@@ -392,9 +403,9 @@ fn warning_text(warning: Option<String>, output: Output) -> String {
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
 /// none.
-async fn list_placements(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
+async fn list_placements<K: Scoped>(client: &Client, namespace: &str) -> Result<Found<K>, Failure> {
     let mut all = Found::default();
-    for (scope, api) in scoped_apis::<Placement>(client, namespace) {
+    for (scope, api) in scoped_apis::<K>(client, namespace) {
         match once::list(&api, None).await {
             Ok(found) => all.extend(found),
             Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kube::Client;
+use kube::{Client, Resource};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_client::kubernetes::scoped_apis;
@@ -14,24 +14,26 @@ use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
 /// both scopes.
-pub async fn find_missing_placements(
+pub async fn find_missing_placements<K: Resource + Sync>(
     client: &Client,
     namespace: &str,
-    placements: &Found<Placement>,
+    placements: &Found<K>,
 ) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut missing =
         remove_existing_placements(count_bindings(client, namespace).await?, placements);
     if !missing.is_empty() {
         // List the placements again, because some may have been created since `placements` was read.
-        missing =
-            remove_existing_placements(missing, &super::list_placements(client, namespace).await?);
+        missing = remove_existing_placements(
+            missing,
+            &super::list_placements::<Placement>(client, namespace).await?,
+        );
     }
     Ok(missing)
 }
 
-fn remove_existing_placements(
+fn remove_existing_placements<K: Resource>(
     mut bound: BTreeMap<ObjectKey, usize>,
-    placements: &Found<Placement>,
+    placements: &Found<K>,
 ) -> BTreeMap<ObjectKey, usize> {
     for placement in &placements.objects {
         bound.remove(&ObjectKey::of(placement));

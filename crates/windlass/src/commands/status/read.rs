@@ -1,4 +1,4 @@
-//! Reads Addons, objects of other kinds, and the processing clocks and replica counts of a placement.
+//! Reads Addons, objects of other kinds, and placements with what their bindings tell.
 
 use std::sync::Arc;
 
@@ -16,15 +16,19 @@ use windlass_api::text::natural;
 use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, placement_selector};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
+use windlass_cluster::clock::now;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::placement::retained;
+use windlass_views::running::{self, RunningByCluster};
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindArgument;
+
+const NO_CLOCKS: &str = "can't determine when clusters time out";
 
 /// Lists the Addons, sorted by name.
 ///
@@ -62,43 +66,92 @@ pub async fn clusters_of_variants(client: &Client, addon: &ExtendedAddon) -> Vec
     found.map(|it| it.objects).unwrap_or_default()
 }
 
-/// Reads the replica counts of a placement's clusters, if it divides any.
-///
-/// # Errors
-/// The bindings can't be read.
-pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas, ApiError> {
-    if !is_divided(placement) {
-        return Ok(Replicas::default());
+/// Reads a placement with the further fields of its status.
+pub async fn placement(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<Option<Extended<Placement>>, Failure> {
+    let api: Api<Extended<Placement>> = api_in(client.clone(), &key.namespace);
+    objects::get(&api, &key.name)
+        .await
+        .context("reading the placement")
+}
+
+/// What only the bindings of a placement tell.
+#[derive(Default)]
+pub struct BindingDetails {
+    pub clocks: Option<Clocks>,
+    pub replicas: Replicas,
+    pub retained: Vec<retained::RetainedObjectRow>,
+    pub running: RunningByCluster,
+    /// One line for each part that can't be read. Users who can read only placements still see the status.
+    pub unknown: String,
+}
+
+pub async fn details(client: &Client, extended: &Extended<Placement>) -> BindingDetails {
+    let (placement, mut details) = (&extended.released, BindingDetails::default());
+    let found = match bindings::<Extended<Binding>>(client, placement).await {
+        Ok(found) => found,
+        Err(error) => {
+            let parts = [
+                (true, NO_CLOCKS),
+                (
+                    is_divided(placement),
+                    "can't read the replicas of each cluster",
+                ),
+                (
+                    retained::condition(placement).is_some(),
+                    "can't list the retained objects",
+                ),
+                (
+                    !extended.extension.versions.is_empty(),
+                    "can't read the images of each cluster",
+                ),
+            ];
+            let lacking = parts.iter().filter(|(is_needed, _)| *is_needed);
+            details
+                .unknown
+                .extend(lacking.map(|(_, what)| format!("{what}: {}\n", error.message())));
+            return details;
+        }
+    };
+    objects::warn_unreadable(&found.unreadable);
+    details.running = running::by_cluster(&extended.extension, &found.objects);
+    let released = Vec::from_iter(found.objects.iter().map(|it| it.released.clone()));
+    if retained::condition(placement).is_some() {
+        details.retained = retained::rows(&released);
     }
-    let found = bindings::<Extended<Binding>>(client, placement)
-        .await?
-        .objects;
-    let (bindings, extensions) =
-        BindingExtensions::split(found.into_iter().map(|it| it.map(Arc::new)));
-    Ok(Replicas::of_placement(
-        placement,
-        bindings.iter().map(Arc::as_ref),
-        &extensions,
+    if is_divided(placement) {
+        let (bindings, extensions) =
+            BindingExtensions::split(found.objects.into_iter().map(|it| it.map(Arc::new)));
+        details.replicas =
+            Replicas::of_placement(placement, bindings.iter().map(Arc::as_ref), &extensions);
+    }
+    match clocks(client, placement, released).await {
+        Ok(clocks) => details.clocks = Some(clocks),
+        Err(error) => details.unknown = format!("{NO_CLOCKS}: {}\n", error.message()),
+    }
+    details
+}
+
+/// What the clusters of an Addon run. Without the right to read that, the status only names its placement.
+pub async fn running_text(client: &Client, addon: &Addon, wide: bool) -> Option<String> {
+    let key = ObjectKey::cluster(addon.status.as_ref()?.placement.as_ref()?);
+    let placement = placement(client, &key).await.ok()??;
+    let bindings = bindings(client, &placement.released).await.ok()?.objects;
+    let running = running::by_cluster(&placement.extension, &bindings);
+    Some(running::groups::text(
+        &placement.extension.versions,
+        &running,
+        wide,
+        now(),
     ))
 }
 
-/// Reads the objects that a placement's clusters retain, if its status reports any.
-///
-/// # Errors
-/// The bindings can't be read.
-pub async fn retained(
+pub async fn bindings<K: Scoped>(
     client: &Client,
     placement: &Placement,
-) -> Result<Vec<retained::RetainedObjectRow>, ApiError> {
-    if retained::condition(placement).is_none() {
-        return Ok(Vec::new());
-    }
-    Ok(retained::rows(
-        &bindings::<Binding>(client, placement).await?.objects,
-    ))
-}
-
-async fn bindings<K: Scoped>(client: &Client, placement: &Placement) -> Result<Found<K>, ApiError> {
+) -> Result<Found<K>, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
     let api: Api<K> = api_in(client.clone(), &namespace);
     once::list(&api, Some(&placement_selector(&placement.name_any()))).await
@@ -107,11 +160,12 @@ async fn bindings<K: Scoped>(client: &Client, placement: &Placement) -> Result<F
 /// Reads the clocks of a placement's clusters.
 ///
 /// # Errors
-/// The bindings or clusters can't be read.
-pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
-    let found = bindings::<Binding>(client, placement).await?;
-    objects::warn_unreadable(&found.unreadable);
-    let mut bindings = found.objects;
+/// The clusters can't be read.
+async fn clocks(
+    client: &Client,
+    placement: &Placement,
+    mut bindings: Vec<Binding>,
+) -> Result<Clocks, ApiError> {
     if !timeouts::any_running(placement, &bindings) {
         return Ok(Clocks::new());
     }

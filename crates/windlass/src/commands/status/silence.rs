@@ -11,8 +11,8 @@ use windlass_client::objects;
 use windlass_cluster::cache::once;
 
 /// Marks the entries of unreachable clusters. Users who can't read the clusters see the statuses as they are.
-pub async fn mark_unreachable_clusters(client: &Client, placements: &mut [Placement]) {
-    let is_unmarked = |placement: &Placement| Readiness::reported(placement).is_none();
+pub async fn mark_unreachable_clusters(client: &Client, placements: Vec<&mut Placement>) {
+    let is_unmarked = |placement: &&mut Placement| Readiness::reported(placement).is_none();
     if !placements.iter().any(is_unmarked) {
         return;
     }

@@ -1,0 +1,49 @@
+//! `windlass status --image`: finds the clusters that run an image.
+
+use kube::{Client, Resource};
+use windlass_api::ObjectKey;
+use windlass_api::extension::Extended;
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_client::kubernetes::ApiErrorContext;
+use windlass_client::{Failure, lease};
+use windlass_cluster::cache::once::Found;
+use windlass_cluster::clock::now;
+use windlass_plan::images::ImageQuery;
+use windlass_views::image_search::{ImageSearch, may_run};
+use windlass_views::naming::fleet_name;
+
+use super::{StatusArgs, list_placements, missing, read, silence};
+
+/// An object that can't be read is an error, because the answer would lack its clusters.
+pub async fn show(client: &Client, query: &ImageQuery, args: &StatusArgs) -> Result<(), Failure> {
+    let found = list_placements::<Extended<Placement>>(client, &args.namespace).await?;
+    let gone = missing::find_missing_placements(client, &args.namespace, &found).await?;
+    let mut placements = found.complete().context("reading the placements")?;
+    silence::mark_unreachable_clusters(
+        client,
+        placements.iter_mut().map(|it| &mut it.released).collect(),
+    )
+    .await;
+    let mut search = ImageSearch::default();
+    for placement in placements.iter().filter(|it| may_run(it, query)) {
+        let bindings = read::bindings::<Extended<Binding>>(client, &placement.released).await;
+        let bindings = bindings
+            .and_then(Found::complete)
+            .context("reading the bindings")?;
+        search.add(query, placement, &bindings);
+    }
+    search.sort();
+    let notes = missing::format_missing_placements(&gone) + &lease::warning(client, now()).await;
+    if !args.output.is_text() && !notes.is_empty() {
+        eprintln!("windlass: {}", notes.trim());
+    }
+    let name = |key: ObjectKey| {
+        let scope = Scope::of_namespace(Some(&key.namespace));
+        fleet_name(&Placement::kind(&scope), &key.name)
+    };
+    args.output.print(
+        &(search.text(query, args.output.is_wide(), now()) + &notes),
+        &search,
+        search.placements().into_iter().map(name),
+    )
+}
