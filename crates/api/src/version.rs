@@ -15,6 +15,25 @@ use crate::text;
 const SHORT_HASH: usize = 7;
 /// Maximum number of characters of any other revision in a label.
 const LONGEST_LABEL: usize = 40;
+/// Maximum length of a revision, in bytes.
+pub const LONGEST_REVISION: usize = 128;
+/// Maximum length of an author, in bytes.
+pub const LONGEST_AUTHOR: usize = 128;
+/// Maximum length of a message, in bytes.
+pub const LONGEST_MESSAGE: usize = 256;
+/// Maximum length of a link, in bytes.
+pub const LONGEST_LINK: usize = 512;
+/// Ends the revision of content that has changed on the hub since that revision.
+pub const CHANGED: &str = "-changed";
+/// The annotations with which users and tools name a version.
+pub const SIGNATURE_KEYS: [&str; 6] = [
+    keys::REVISION,
+    keys::AUTHOR,
+    keys::MESSAGE,
+    keys::LINK,
+    keys::PLACED_BY,
+    keys::PLACED_CONTENT,
+];
 
 /// What people call a version. Authors write these texts, so nothing may depend on them.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
@@ -48,14 +67,14 @@ impl VersionName {
             (!line.is_empty()).then_some(line)
         };
         Self {
-            revision: line(keys::REVISION, 128),
-            author: line(keys::AUTHOR, 128),
-            message: line(keys::MESSAGE, 256),
+            revision: line(keys::REVISION, LONGEST_REVISION),
+            author: line(keys::AUTHOR, LONGEST_AUTHOR),
+            message: line(keys::MESSAGE, LONGEST_MESSAGE),
             link: annotations
                 .get(keys::LINK)
                 .filter(|it| is_link(it))
                 .cloned(),
-            chart_version: line(keys::CHART_VERSION, 128),
+            chart_version: line(keys::CHART_VERSION, 1024),
         }
     }
 
@@ -70,6 +89,31 @@ impl VersionName {
         ]
         .into_iter()
         .filter_map(|(key, value)| Some((key, value.as_deref()?)))
+    }
+
+    /// The name of content that was made from this version by a change that has no name.
+    #[must_use]
+    pub fn changed(&self) -> Self {
+        let marked = |revision: &String| {
+            let start = text::start(revision, LONGEST_REVISION - CHANGED.len());
+            format!("{start}{CHANGED}")
+        };
+        Self {
+            revision: self.revision.as_ref().map(marked),
+            ..Self::default()
+        }
+    }
+
+    /// The chart version of one of the placement's Addons.
+    #[must_use]
+    pub fn chart_version_of(&self, addon: &str) -> Option<&str> {
+        let all = self.chart_version.as_deref()?;
+        match all.contains(' ') {
+            true => all
+                .split(", ")
+                .find_map(|it| it.strip_prefix(addon)?.strip_prefix(' ')),
+            false => Some(all),
+        }
     }
 
     /// The name for a column: `3f2a9c1`, `chart 1.1.0` or `chart 1.1.0, 3f2a9c1`.
@@ -93,11 +137,69 @@ impl VersionName {
     }
 }
 
+/// The value of [`VersionName::chart_version`] for content with that many renders. `known` is by Addon.
+#[must_use]
+pub fn chart_versions(known: &BTreeMap<&str, &str>, renders: usize) -> Option<String> {
+    let entries = known.iter().map(|(addon, version)| match renders {
+        1 => (*version).to_owned(),
+        _ => format!("{addon} {version}"),
+    });
+    Some(Vec::from_iter(entries).join(", ")).filter(|it| !it.is_empty())
+}
+
+/// What users and tools say about a version. Only the hub knows its chart version.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Signature {
+    pub name: VersionName,
+    pub placed_by: Option<String>,
+}
+
+impl Signature {
+    #[must_use]
+    pub fn from_annotations(annotations: &BTreeMap<String, String>) -> Self {
+        let user = annotations.get(keys::PLACED_BY);
+        Self {
+            name: VersionName {
+                chart_version: None,
+                ..VersionName::from_annotations(annotations)
+            },
+            // A part of a name could be that of another user.
+            placed_by: user.filter(|it| (1..=1024).contains(&it.len())).cloned(),
+        }
+    }
+
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// What an Addon says about the render in its status.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddonRenderName {
+    pub addon: String,
+    /// The digest by which snapshots list the render.
+    pub render: Option<String>,
+    pub chart_version: Option<String>,
+    pub signature: Signature,
+    /// Whether the render is of the current spec, which the signature describes.
+    pub is_current: bool,
+}
+
+impl AddonRenderName {
+    /// Whether a snapshot's list of renders has this one.
+    #[must_use]
+    pub fn is_among(&self, renders: &str) -> bool {
+        let own = self.render.as_deref().map(|it| (self.addon.as_str(), it));
+        own.is_some() && renders.split(',').any(|it| it.split_once('=') == own)
+    }
+}
+
 /// Whether a text can be shown as a link. Other schemes can run code in a browser.
 #[must_use]
 pub fn is_link(text: &str) -> bool {
     (text.starts_with("https://") || text.starts_with("http://"))
-        && text.len() <= 512
+        && text.len() <= LONGEST_LINK
         && text.bytes().all(|it| it.is_ascii_graphic())
 }
 

@@ -47,6 +47,7 @@ use windlass_api::profile::ClusterProfile;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
+use windlass_api::version::SIGNATURE_KEYS;
 use windlass_api::{ObjectKey, decisions, labels};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::queue::Depth;
@@ -157,6 +158,7 @@ impl Triggers {
                 keys::RESTART_ON_CONFIG_CHANGE,
             ]
             .iter()
+            .chain(&SIGNATURE_KEYS)
             .chain(decisions::OF_PLACEMENT.into_iter().flatten())
             .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
             && is_confirmed(old) == is_confirmed(new)

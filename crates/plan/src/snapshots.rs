@@ -13,6 +13,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
+use windlass_api::version::AddonRenderName;
 use windlass_render::cluster_rules::ClusterRules;
 
 /// One version of a placement's resources.
@@ -67,7 +68,11 @@ impl Group {
 
 /// The groups of a placement, by index.
 #[derive(Clone, Debug, Default)]
-pub struct Groups(BTreeMap<u64, Group>);
+pub struct Groups {
+    by_index: BTreeMap<u64, Group>,
+    /// What names the next group. The observed state was released, and so can't have this field.
+    addon_names: Vec<AddonRenderName>,
+}
 
 impl Groups {
     /// Sorts the snapshots of one placement into groups.
@@ -86,13 +91,26 @@ impl Groups {
                 None => group.master = Some(Arc::clone(snapshot)),
             }
         }
-        Self(groups)
+        Self {
+            by_index: groups,
+            addon_names: Vec::new(),
+        }
+    }
+
+    /// Adds what the placement's Addons say about their renders.
+    #[doc(hidden)]
+    pub fn set_addon_names(&mut self, names: Vec<AddonRenderName>) {
+        self.addon_names = names;
+    }
+
+    pub(crate) fn addon_names(&self) -> &[AddonRenderName] {
+        &self.addon_names
     }
 
     /// The highest complete group.
     #[must_use]
     pub fn latest(&self) -> Option<(u64, &Group)> {
-        self.0
+        self.by_index
             .iter()
             .rev()
             .find(|(_, group)| group.is_complete())
@@ -120,7 +138,7 @@ impl Groups {
     /// The group whose master has that name.
     #[must_use]
     pub fn by_name(&self, master: &str) -> Option<(u64, &Group)> {
-        self.0
+        self.by_index
             .iter()
             .find(|(_, group)| group.name().as_deref() == Some(master))
             .map(|(index, group)| (*index, group))
@@ -129,14 +147,20 @@ impl Groups {
     /// Indexes of the complete groups, in order.
     #[must_use]
     pub fn complete(&self) -> Vec<u64> {
-        let complete = self.0.iter().filter(|(_, group)| group.is_complete());
+        let complete = self
+            .by_index
+            .iter()
+            .filter(|(_, group)| group.is_complete());
         complete.map(|(index, _)| *index).collect()
     }
 
     /// Hashes of the complete groups, by index.
     #[must_use]
     pub fn hashes(&self) -> BTreeMap<u64, String> {
-        let complete = self.0.iter().filter(|(_, group)| group.is_complete());
+        let complete = self
+            .by_index
+            .iter()
+            .filter(|(_, group)| group.is_complete());
         complete
             .map(|(index, group)| (*index, group.hash().unwrap_or_default().to_owned()))
             .collect_map()
@@ -144,12 +168,12 @@ impl Groups {
 
     /// The groups, by index.
     pub fn iter(&self) -> impl Iterator<Item = (&u64, &Group)> {
-        self.0.iter()
+        self.by_index.iter()
     }
 
     /// Every snapshot object.
     pub fn objects(&self) -> impl Iterator<Item = &Arc<SnapshotMeta>> {
-        self.0.values().flat_map(Group::objects)
+        self.by_index.values().flat_map(Group::objects)
     }
 }
 

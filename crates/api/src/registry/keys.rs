@@ -17,9 +17,16 @@ entries! {
             /// The user who has placed the content.
             PLACED_BY = "windlass.dev/placed-by", Annotation(Name);
         }
+        on "a placement" by "`place`" {
+            /// Digests of the content and the name that one run has written. The user counts only for that content.
+            PLACED_CONTENT = "windlass.dev/placed-content", Annotation(Text);
+        }
         on "a resource snapshot" by "the hub" {
-            /// The version of an Addon's chart. The snapshot also has a copy of the annotations above.
+            /// The version of an Addon's chart; with several Addons, `ADDON VERSION` for each. The snapshot also has
+            /// the rest of its name, and the user.
             CHART_VERSION = "windlass.dev/chart-version", Annotation(Text);
+            /// Digests of the name that was last seen with this content. Other content doesn't get that name.
+            LAST_NAME = "windlass.dev/last-name", Annotation(Text);
         }
     }
     "decisions": Setting {

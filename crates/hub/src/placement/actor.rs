@@ -15,6 +15,7 @@ use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::{Debounce, SyncWait};
 use super::deleted_overrides::DeletedOverrides;
+use super::naming::NameTimes;
 use super::pacing::StatusPacing;
 use super::secret_wait::SecretWait;
 use super::sync_inputs::SyncInputs;
@@ -42,6 +43,7 @@ pub(super) struct PlacementMemory {
     /// The sync that a tool may not have finished.
     pub(super) sync_wait: Option<SyncWait>,
     pub(super) sync_inputs: SyncInputs,
+    pub(super) naming: NameTimes,
     /// Since when an Addon's render has been incomplete.
     pub(super) unwritten_since: Option<Instant>,
     pub(super) secret_wait: Option<SecretWait>,

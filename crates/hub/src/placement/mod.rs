@@ -21,6 +21,7 @@ mod held_test;
 mod missing;
 mod moves;
 mod namespaces;
+mod naming;
 mod observed_state;
 mod overrides;
 mod pacing;

@@ -206,6 +206,7 @@ impl Actor {
 
     /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
+        self.add_addon_names(&mut state.observed);
         loop {
             let gates = self.read_gates(state, state.class.as_ref());
             let input = PlannerInput::new(&state.observed, &gates)
@@ -370,8 +371,9 @@ impl Actor {
         let mut runs = observed.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some());
-        let pause = self
-            .snapshot_debounce_delay(&key)
+        let pause = outdated
+            .and_then(|_| self.named_content_delay(observed, hash))
+            .max(self.snapshot_debounce_delay(&key))
             .filter(|_| outdated.is_some() && !is_due);
         // Preparing a snapshot costs requests, which each event during a sync would repeat.
         let is_syncing = self.is_syncing(&key);

@@ -209,6 +209,9 @@ impl Actor {
             {
                 state.record_failure("can't set the owner of the policy snapshot", error);
             }
+            if let Err(error) = self.record_name(state).await {
+                state.record_failure("can't record the name of the version", error);
+            }
         }
         if let Err(error) = self.record_managed_objects(&key).await {
             state.record_failure("can't record which objects Argo CD or Flux manages", error);

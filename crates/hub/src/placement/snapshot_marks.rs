@@ -1,6 +1,9 @@
 //! Marks on snapshots: which one is the latest, and which ones were rolled out.
 
+use std::collections::BTreeMap;
+
 use kube::ResourceExt;
+use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::raw::stored_size;
 use windlass_api::registry::keys;
@@ -82,6 +85,15 @@ pub(super) async fn note_managed_objects(
     .await
 }
 
+/// Replaces the annotations of a master.
+pub(super) async fn set_annotations(
+    writer: &Writer,
+    snapshot: &SnapshotMeta,
+    all: &BTreeMap<String, String>,
+) -> Result<SnapshotMeta, ApiError> {
+    patch_snapshot(writer, snapshot, "/metadata/annotations", json!(all)).await
+}
+
 async fn patch_snapshot_mark(
     writer: &Writer,
     snapshot: &SnapshotMeta,
@@ -89,9 +101,18 @@ async fn patch_snapshot_mark(
     key: &str,
     value: &str,
 ) -> Result<SnapshotMeta, ApiError> {
-    let kind = kube::core::ApiResource::erase::<Snapshot>(&Scope::of(snapshot));
     let path = format!("/metadata/{field}/{}", pointer::escape(key));
-    let patch = serde_json::from_value(serde_json::json!([
+    patch_snapshot(writer, snapshot, &path, json!(value)).await
+}
+
+async fn patch_snapshot(
+    writer: &Writer,
+    snapshot: &SnapshotMeta,
+    path: &str,
+    value: Value,
+) -> Result<SnapshotMeta, ApiError> {
+    let kind = kube::core::ApiResource::erase::<Snapshot>(&Scope::of(snapshot));
+    let patch = serde_json::from_value(json!([
         {"op": "test", "path": "/metadata/resourceVersion", "value": snapshot.resource_version()},
         {"op": "add", "path": path, "value": value},
     ]))

@@ -10,6 +10,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::Cache;
 use windlass_cluster::cache::OnChange;
 use windlass_plan::owner::placement_of;
+use windlass_plan::planner::resource_snapshots::naming::addon_render_name;
 use windlass_plan::selection::renders::Listing;
 use windlass_status::ready::pending_status;
 
@@ -51,9 +52,13 @@ impl caches::addons::Triggers for Triggers {
             // A placement that waits for a render may not select any of its envelopes, so their changes would not
             // trigger it. An edit of the Addon may be the first write of a sync.
             let listing = |addon: &Option<Arc<Addon>>| {
-                addon
-                    .as_deref()
-                    .map(|it| (Listing::of(it), it.metadata.generation))
+                addon.as_deref().map(|it| {
+                    (
+                        Listing::of(it),
+                        it.metadata.generation,
+                        addon_render_name(it),
+                    )
+                })
             };
             if listing(&change.old) != listing(&change.new) {
                 let both = [&change.old, &change.new].into_iter().flatten();

@@ -1,5 +1,7 @@
 //! Resource snapshots: what to write so that the latest one contains the current selection.
 
+pub mod naming;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -231,6 +233,8 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
             let unused = Some(first_unused_index(observed)).filter(|it| *it < index);
             annotations
                 .extend(unused.map(|it| (keys::FIRST_UNUSED_INDEX.to_owned(), it.to_string())));
+            let (placement, groups) = (&observed.placement, &observed.groups);
+            annotations.extend(naming::name_of_new_version(placement, groups, &annotations));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
