@@ -8,6 +8,7 @@
 //! | rendered, but the placement has failed or can't be created | True | False, `PlacementFailed` or the reason | Stalled |
 //! | rendered, but there is no placement yet | True | False, the reason | Reconciling |
 //! | rendered, but a gate holds the rollout back | True | False, the placement's reason | as the placement |
+//! | rendered, but a user has rolled it back | True | False, `RollingBack`, then `RolledBack` | Reconciling, then Stalled |
 //! | rendered, but a cluster has failed | True | False, `PlacementFailing` | Reconciling |
 //! | rendered, but not yet available everywhere | True | False, `PlacementProgressing` | Reconciling |
 //! | rendered and available everywhere | True | True, `Available` | none |

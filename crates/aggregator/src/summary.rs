@@ -48,6 +48,19 @@ pub struct Summary {
     /// An unreachable cluster uses up part of the rollout's budget, which other clusters need.
     takes_room: bool,
     has_timed_out: bool,
+    goal: Goal,
+}
+
+/// What the clusters of a summary are heading for.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Goal {
+    /// The version on the hub.
+    Latest,
+    /// The earlier resource snapshot that an update run rolls out.
+    Index(u64),
+    /// The target of a rollback.
+    Rollback,
 }
 
 /// How many selected clusters are in each state. Each is counted once.
@@ -126,6 +139,7 @@ pub fn summarize<'a>(
         unreachable: unreachable_group(&unreachable),
         takes_room,
         has_timed_out,
+        goal: Goal::Latest,
     }
 }
 
@@ -198,6 +212,24 @@ impl ClusterProblemGroup {
 }
 
 impl Summary {
+    /// Says which version the progress of the clusters was judged against.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn towards(mut self, goal: Goal) -> Self {
+        self.goal = goal;
+        self
+    }
+
+    /// The sentence "8 of 40 clusters rolled back, 32 waiting."
+    #[doc(hidden)]
+    #[must_use]
+    pub fn counts_sentence(&self) -> String {
+        let mut text = String::new();
+        self.write_counts(&mut text)
+            .map(|()| text)
+            .unwrap_or_default()
+    }
+
     /// How many clusters are in each state.
     #[must_use]
     pub const fn counts(&self) -> Counts {
@@ -300,9 +332,12 @@ impl Summary {
 
     fn write_counts(&self, out: &mut impl Write) -> fmt::Result {
         let counts = self.counts;
-        let done = match self.mode {
-            Mode::Apply => "updated",
-            Mode::ReportDiff => "compared",
+        let done = match (self.mode, self.goal) {
+            (_, Goal::Rollback) => "rolled back".to_owned(),
+            (Mode::Apply, Goal::Latest) => "updated".to_owned(),
+            (Mode::Apply, Goal::Index(index)) => format!("updated to index {index}"),
+            (Mode::ReportDiff, Goal::Latest) => "compared".to_owned(),
+            (Mode::ReportDiff, Goal::Index(index)) => format!("compared with index {index}"),
         };
         let total = text::count(counts.total, "cluster");
         write!(out, "{} of {total} {done}", counts.updated)?;
@@ -348,7 +383,10 @@ impl fmt::Display for Summary {
         }
         self.write_counts(out)?;
         if self.has_timed_out {
-            out.write_str(" The rollout has timed out.")?;
+            out.write_str(match self.goal {
+                Goal::Rollback => " The rollback has timed out.",
+                Goal::Latest | Goal::Index(_) => " The rollout has timed out.",
+            })?;
         }
         Ok(())
     }

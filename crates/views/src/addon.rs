@@ -10,7 +10,7 @@ use windlass_api::text;
 use windlass_render::Cluster;
 use windlass_render::variants::{VariantRule, matching_rule_names};
 use windlass_status::clock::deadline;
-use windlass_status::conditions::find;
+use windlass_status::conditions::{find, is_true};
 use windlass_status::duration;
 
 use crate::object::Summary;
@@ -31,6 +31,26 @@ pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     ))
 }
 
+/// The chart versions that clusters run. A hub of an earlier release says that only if the Addon is ready.
+#[doc(hidden)]
+#[must_use]
+pub fn running_version(addon: &ExtendedAddon) -> Option<&str> {
+    addon.details.running_version.as_deref().or_else(|| {
+        let status = addon.status.as_ref()?;
+        let is_ready = is_true(status.conditions.as_deref()?, condition_types::READY);
+        status.version.as_deref().filter(|_| is_ready)
+    })
+}
+
+/// As [`summary`], with the chart versions that run.
+///
+/// # Errors
+/// The Addon can't be serialized.
+#[doc(hidden)]
+pub fn extended_summary(addon: &ExtendedAddon, now: Timestamp) -> serde_json::Result<Summary> {
+    Ok(summary(addon, now)?.with_running_version(running_version(addon).map(str::to_owned)))
+}
+
 /// The Addon's processing clock, if it is running.
 pub fn clock(addon: &Addon) -> Option<Running> {
     let status = addon.status.as_ref()?;
@@ -48,15 +68,21 @@ pub fn clock(addon: &Addon) -> Option<Running> {
 /// # Errors
 /// The Addon can't be serialized.
 pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
-    let text = summary(addon, now)?.text(now);
+    Ok(text_of_summary(addon, &summary(addon, now)?, now))
+}
+
+/// As [`text`], for a summary that the caller has.
+#[doc(hidden)]
+#[must_use]
+pub fn text_of_summary(addon: &Addon, summary: &Summary, now: Timestamp) -> String {
+    let text = summary.text(now);
     let status = addon.status.as_ref();
-    let placement = status.and_then(|status| status.placement.as_deref());
-    Ok(match placement {
+    match status.and_then(|status| status.placement.as_deref()) {
         Some(placement) => {
             format!("{text}\nTo see its clusters: windlass status crp/{placement}\n")
         }
         None => text,
-    })
+    }
 }
 
 /// What the hub has rendered and left out, for the end of [`text`].
@@ -133,6 +159,32 @@ pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) 
 /// # Errors
 /// An Addon can't be serialized.
 pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
+    let rendered = addons.iter().map(|it| AddonRow {
+        addon: it,
+        version: it.status.as_ref().and_then(|it| it.version.as_deref()),
+    });
+    table_with_versions(&Vec::from_iter(rendered), now)
+}
+
+/// As [`texts`], with the chart versions that run instead of the rendered one.
+///
+/// # Errors
+/// An Addon can't be serialized.
+#[doc(hidden)]
+pub fn extended_texts(addons: &[ExtendedAddon], now: Timestamp) -> serde_json::Result<String> {
+    let running = addons.iter().map(|it| AddonRow {
+        addon: it,
+        version: running_version(it),
+    });
+    table_with_versions(&Vec::from_iter(running), now)
+}
+
+struct AddonRow<'a> {
+    addon: &'a Addon,
+    version: Option<&'a str>,
+}
+
+fn table_with_versions(addons: &[AddonRow<'_>], now: Timestamp) -> serde_json::Result<String> {
     if addons.is_empty() {
         return Ok("there are no Addons\n".to_owned());
     }
@@ -146,13 +198,12 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
         "TIMES OUT",
         "MESSAGE",
     ])];
-    for addon in addons {
+    for &AddonRow { addon, version } in addons {
         let [waiting, times_out] = summary(addon, now)?.clock_cells(now);
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
         let ready = conditions.and_then(|list| find(list, condition_types::READY));
         let problem = ready.filter(|ready| ready.status != "True");
-        let version = status.and_then(|status| status.version.as_deref());
         rows.push(cells([
             &addon.name_any(),
             &line(&addon.spec.chart.name),

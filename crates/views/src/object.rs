@@ -6,6 +6,7 @@
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::Value;
+use windlass_api::conditions::RunCondition;
 use windlass_api::{ObjectKey, Time};
 use windlass_status::health::{self, Health};
 use windlass_status::kstatus::Status;
@@ -29,6 +30,8 @@ pub struct Summary {
     state: Option<String>,
     ready: Option<ReadyCondition>,
     clock: Option<Running>,
+    /// The chart versions that the clusters of an Addon run.
+    running_version: Option<String>,
 }
 
 /// The Ready condition. Some controllers omit fields of it.
@@ -102,12 +105,20 @@ impl Summary {
             state: text("/status/state"),
             ready: ReadyCondition::of(object),
             clock,
+            running_version: None,
+        }
+    }
+
+    pub(crate) fn with_running_version(self, running_version: Option<String>) -> Self {
+        Self {
+            running_version,
+            ..self
         }
     }
 
     /// The status as text.
     pub fn text(&self, now: Timestamp) -> String {
-        let mut text = format!("{} {}: {}", self.kind, self.key, self.health.verdict.status);
+        let mut text = format!("{} {}: {}", self.kind, self.key, self.health_word());
         if let Some(state) = &self.state {
             text += &format!("; state {}", line(state));
         }
@@ -122,11 +133,16 @@ impl Summary {
             !detail.is_empty() && why.as_ref().is_none_or(|(_, why)| !why.contains(detail))
         });
         let mut lines: Vec<(&str, String)> = Vec::new();
+        lines.extend(
+            self.running_version
+                .as_deref()
+                .map(|it| ("version", line(it))),
+        );
         lines.extend(detail.map(|detail| ("message", detail)));
         lines.extend(why);
         match &self.clock {
             Some(clock) => lines.extend(clock_lines(clock, now)),
-            None if self.health.verdict.status == Status::Current => {}
+            None if self.health.verdict.status == Status::Current || self.is_rolled_back() => {}
             None => lines.push((
                 "times out",
                 "never: it has no processing clock, or the clock is stopped".to_owned(),
@@ -139,10 +155,29 @@ impl Summary {
         text
     }
 
+    /// For tools, an Addon that a user has rolled back has failed, because its spec doesn't run. People need to know that
+    /// the rollback has worked.
+    fn is_rolled_back(&self) -> bool {
+        self.kind == "Addon"
+            && self
+                .ready
+                .as_ref()
+                .is_some_and(|it| it.reason == RunCondition::RolledBack.as_str())
+            && self.health.verdict.status == Status::Failed
+    }
+
+    fn health_word(&self) -> &str {
+        match self.is_rolled_back() {
+            true => RunCondition::RolledBack.as_str(),
+            false => self.health.verdict.status.as_str(),
+        }
+    }
+
     /// Why the object is not Current, with a label for that line.
     fn not_current_reason(&self) -> Option<(&'static str, String)> {
         let what = match self.health.verdict.status {
             Status::Current => return None,
+            Status::Failed if self.is_rolled_back() => "message",
             Status::Failed => "failed",
             Status::InProgress | Status::Terminating | Status::Unknown => "waits for",
         };
@@ -161,7 +196,7 @@ impl Summary {
 
     /// The object's row in a table.
     pub fn row(&self, now: Timestamp) -> Vec<String> {
-        let mut cells = vec![self.key.to_string(), self.health.verdict.status.to_string()];
+        let mut cells = vec![self.key.to_string(), self.health_word().to_owned()];
         cells.extend(self.clock_cells(now));
         cells.extend(self.not_current_reason().map(|(_, why)| why));
         cells
@@ -181,6 +216,7 @@ impl Summary {
             health: self.health.verdict.status.as_str(),
             why: self.not_current_reason().map(|(_, why)| why),
             state: self.state.as_deref(),
+            running_version: self.running_version.as_deref(),
             ready: self.ready.as_ref(),
             clock: Clock::of(self.clock.as_ref()),
         }
@@ -216,6 +252,9 @@ pub struct View<'a> {
     why: Option<String>,
     /// The object's `status.state`; null if it has none.
     state: Option<&'a str>,
+    /// The chart versions that the clusters of an Addon run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    running_version: Option<&'a str>,
     #[serde(flatten)]
     ready: Option<&'a ReadyCondition>,
     #[serde(flatten)]

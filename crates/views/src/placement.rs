@@ -5,6 +5,8 @@ pub mod progress;
 pub mod replicas;
 #[doc(hidden)]
 pub mod retained;
+#[doc(hidden)]
+pub mod rollback;
 pub mod view;
 
 use std::iter::once;
@@ -63,7 +65,7 @@ pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String
     let (state, shown) = headline(placement);
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
-        index_cell(observed_index(placement)),
+        index_cell(rollback::shown_index(placement)),
         &available_cell(placement),
         &state,
         reason_cell(shown),
@@ -148,7 +150,7 @@ pub fn of_clusters_with(
     let mut text = format!(
         "{}: index {}, available on {}, {state} ({}) for {}\n",
         ObjectKey::of(placement),
-        index_cell(observed_index(placement)),
+        index_cell(rollback::shown_index(placement)),
         available_cell(placement),
         reason_cell(shown),
         age_cell(shown, now)
@@ -331,7 +333,10 @@ fn headline(placement: &Placement) -> (String, Option<&Condition>) {
         State::Reconciling if readiness.reason == READY_WHERE_REACHABLE => UNREACHABLE,
         state => state.as_str(),
     };
-    (word.to_owned(), Some(ready))
+    (
+        rollback::state(placement).unwrap_or(word).to_owned(),
+        Some(ready),
+    )
 }
 
 /// The Ready condition if it is False, unless it only repeats a scheduling problem.

@@ -6,6 +6,7 @@
 mod first_status;
 mod gates;
 mod replicas;
+pub mod rollback;
 mod tolerance;
 
 use std::collections::BTreeSet;
@@ -34,6 +35,7 @@ use windlass_status::conditions::find;
 use windlass_views::naming;
 use windlass_views::table::line;
 
+use self::rollback::{AcceptedRollbacks, RollbackFollower};
 use self::tolerance::{MaxUnreachable, UnreachableCount};
 use crate::exit::ExitError;
 use crate::flags::values;
@@ -75,31 +77,59 @@ impl WaitFlags {
         key: &ObjectKey,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
+        self.wait_accepting(hub, key, filter, AcceptedRollbacks::None)
+            .await
+    }
+
+    /// As [`Self::wait_until_ready`], but a complete rollback may end the wait, too.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn wait_accepting(
+        &self,
+        hub: &Client,
+        key: &ObjectKey,
+        filter: &ApiFilter,
+        rollbacks: AcceptedRollbacks,
+    ) -> Result<String, Failure> {
         let criteria = ReadinessCriteria {
             filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
+            rollbacks,
         };
-        let mut last = waiting_readiness("The API server has not answered");
-        let waited = tokio::time::timeout(
-            self.timeout,
-            wait_until_ready_or_stalled(hub, key, criteria, &mut last),
-        )
-        .await;
-        waited.unwrap_or(Ok(()))?;
-        let (name, why) = (naming::placement_text(key), line(&last.message));
-        let (code, problem) = match last.state {
-            State::Ready => return Ok(format!("{name} is ready: {why}")),
-            State::Stalled => (STALLED, "is stalled".to_owned()),
-            State::Reconciling => (
-                TIMED_OUT,
-                format!("is not ready after {} s", self.timeout.as_secs()),
-            ),
-        };
-        Err(ExitError::failure(
-            code,
-            Some(format!("{name} {problem}: {why}").into()),
-        ))
+        wait_for_result(hub, key, criteria, self.timeout).await
     }
+}
+
+async fn wait_for_result(
+    hub: &Client,
+    key: &ObjectKey,
+    criteria: ReadinessCriteria<'_>,
+    timeout: Duration,
+) -> Result<String, Failure> {
+    let mut last = waiting_readiness("The API server has not answered");
+    let waited = tokio::time::timeout(
+        timeout,
+        wait_until_ready_or_stalled(hub, key, criteria, &mut last),
+    )
+    .await;
+    waited.unwrap_or(Ok(()))?;
+    let (name, why) = (naming::placement_text(key), line(&last.message));
+    let (code, problem) = match last.state {
+        State::Ready if last.reason == rollback::ROLLED_BACK => {
+            return Ok(format!("{name} is rolled back: {why}"));
+        }
+        State::Ready => return Ok(format!("{name} is ready: {why}")),
+        State::Stalled => (STALLED, "is stalled".to_owned()),
+        State::Reconciling => (
+            TIMED_OUT,
+            format!("is not ready after {} s", timeout.as_secs()),
+        ),
+    };
+    Err(ExitError::failure(
+        code,
+        Some(format!("{name} {problem}: {why}").into()),
+    ))
 }
 
 /// The criteria for readiness.
@@ -108,6 +138,7 @@ struct ReadinessCriteria<'a> {
     /// The filter for reading the selected objects. If `None`, only statuses are read.
     filter: Option<&'a ApiFilter>,
     tolerance: MaxUnreachable,
+    rollbacks: AcceptedRollbacks,
 }
 
 /// Updates the readiness in `last` until it is Ready or Stalled.
@@ -128,6 +159,7 @@ async fn wait_until_ready_or_stalled(
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
     let (mut rechecks, mut warned) = (0, BTreeSet::new());
+    let mut follower = RollbackFollower::Undecided;
     let mut next_recheck = || {
         rechecks += 1;
         backoff::delay(RECHECK.0, rechecks - 1, RECHECK.1)
@@ -149,7 +181,9 @@ async fn wait_until_ready_or_stalled(
         // A status in KubeFleet's format does not say whether only unreachable clusters remain.
         let may_be_done = found.state != State::Reconciling
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
-        if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
+        if let Some(rollback) = follower.readiness(hub, &placement, criteria).await? {
+            (found, pause) = (rollback, next_recheck());
+        } else if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
             found = verify_readiness(hub, &placement, filter, criteria.tolerance, found).await?;
             pause = next_recheck();
         } else if first_status::may_be_hidden(&placement, &found) {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use windlass_api::addon::placed::AddonSpec;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::class::GateReason;
-use windlass_api::conditions::{BindingReason, Status};
+use windlass_api::conditions::{BindingReason, RunCondition, Status};
 use windlass_api::{Condition, Time};
 use windlass_status::clock::{Stored, deadline, is_over};
 use windlass_status::conditions::{find, is_true};
@@ -56,8 +56,13 @@ pub fn apply_timeout(
     now: Timestamp,
 ) -> Option<Timestamp> {
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    // As for placements, time spent waiting for an unreachable cluster or for a window doesn't count.
-    let pauses = [CLUSTER_UNREACHABLE, GateReason::WindowClosed.as_str()];
+    // As for placements, time spent waiting for an unreachable cluster or for a window doesn't count. After a
+    // rollback, nothing is on its way.
+    let pauses = [
+        CLUSTER_UNREACHABLE,
+        GateReason::WindowClosed.as_str(),
+        RunCondition::RolledBack.as_str(),
+    ];
     let is_done = is_true(conditions, READY)
         || find(conditions, READY).is_some_and(|ready| pauses.contains(&&*ready.reason));
     let stored = Stored {

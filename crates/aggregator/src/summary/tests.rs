@@ -263,3 +263,18 @@ fn binding_status_decides_the_progress_of_its_cluster() {
         assert_eq!(outdated, updating(""), "{conditions}");
     }
 }
+
+#[test]
+fn counts_name_what_the_clusters_are_heading_for() {
+    for (goal, expected) in [
+        (Goal::Latest, "8 of 40 clusters updated, 32 waiting."),
+        (
+            Goal::Index(2),
+            "8 of 40 clusters updated to index 2, 32 waiting.",
+        ),
+        (Goal::Rollback, "8 of 40 clusters rolled back, 32 waiting."),
+    ] {
+        let summary = summary(&[(8, Progress::Updated), (32, Progress::Waiting)]).towards(goal);
+        assert_eq!(summary.to_string(), expected);
+    }
+}

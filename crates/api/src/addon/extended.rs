@@ -107,6 +107,23 @@ pub struct AddonStatusExtension {
     /// What the hub could not check of the chart's `values.schema.json`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unchecked_schema: Option<String>,
+    /// The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running_version: Option<String>,
+    /// The same for each resource snapshot that clusters run. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub running: Vec<RunningChart>,
+}
+
+/// A version of the Addon that clusters run.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunningChart {
+    /// Index of the placement's resource snapshot.
+    pub index: u64,
+    /// The chart's version. Unset if an earlier release has made the snapshot without recording it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
 }
 
 /// The clusters that match the same rules of `spec.clusterValues`.

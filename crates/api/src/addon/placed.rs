@@ -25,7 +25,11 @@ use crate::schema;
     derive = "Default",
     crates(kube_core = "::kube_core"),
     printcolumn(name = "Chart", type_ = "string", json_path = ".spec.chart.name"),
-    printcolumn(name = "Version", type_ = "string", json_path = ".status.version"),
+    printcolumn(
+        name = "Version",
+        type_ = "string",
+        json_path = ".status.runningVersion"
+    ),
     printcolumn(
         name = "Ready",
         type_ = "string",
@@ -40,6 +44,12 @@ use crate::schema;
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp"
+    ),
+    printcolumn(
+        name = "Rendered Version",
+        type_ = "string",
+        json_path = ".status.version",
+        priority = 1
     ),
     printcolumn(
         name = "Available Version",

@@ -17,6 +17,9 @@ pub struct PlacementExtension {
     /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<VersionStatus>,
+    /// Extension: the rollback that the condition RolledBack is about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<RollbackStatus>,
 }
 
 impl PlacementExtension {
@@ -78,4 +81,34 @@ pub struct OmittedEntries {
     /// Number of selected resources without an entry.
     #[schemars(with = "u64")]
     pub resources: usize,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RollbackStatus {
+    /// Tells this rollback from others.
+    pub id: String,
+    /// Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+    /// takes each of its clusters back to what that had before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index: Option<u64>,
+    /// Number of selected clusters.
+    pub selected: u32,
+    /// How many of those have the target available, including those that never left it.
+    pub back: u32,
+    /// How many of those don't answer.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unreachable: u32,
+    /// The version on the hub that the rollback takes from the clusters. Unset once the hub has another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undoes: Option<UndoneVersion>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UndoneVersion {
+    /// Index of the resource snapshot.
+    pub index: u64,
+    /// Digest of the resources and the overrides.
+    pub digest: String,
 }

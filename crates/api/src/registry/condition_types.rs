@@ -234,6 +234,8 @@ entries! {
             PAUSED = "Paused", Condition;
             /// True while a version may pass windows or dependencies. Absent otherwise.
             GATES_SKIPPED = "GatesSkipped", Condition;
+            /// False while clusters [go back](#follow-a-rollback), and True once they are back. Absent otherwise.
+            ROLLBACK_COMPLETE = "RollbackComplete", Condition;
         }
         on "a run" by "the hub" {
             /// True with the reason `AbortedByUser`, or `VersionWithdrawn` after a revert on the hub.

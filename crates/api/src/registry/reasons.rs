@@ -54,6 +54,14 @@ entries! {
             /// The pause has ended.
             RESUMED = "Resumed", Reason;
         }
+        on "`RollbackComplete`, or an Addon's `Ready`" by "the hub" {
+            /// Clusters are going back, or wait to.
+            ROLLING_BACK = "RollingBack", Reason;
+            /// The rollback has ended without all clusters, or a cluster has timed out on its target.
+            ROLLBACK_FAILED = "RollbackFailed", Reason;
+            /// All clusters are back, and the hub has that version, too.
+            ON_LATEST_VERSION = "OnLatestVersion", Reason;
+        }
         on "`Reachable`, or an Addon's `Ready`" by "the hub" {
             /// A cluster doesn't answer. An Addon is available on all other clusters.
             CLUSTER_UNREACHABLE = "ClusterUnreachable", Reason;

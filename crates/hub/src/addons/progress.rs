@@ -1,20 +1,22 @@
 //! Whether the render of an Addon has reached the clusters.
 
+pub(super) mod running;
+
 use kube::ResourceExt;
 use windlass_addons::placed::{CLUSTER_UNREACHABLE, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, is_summary};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::Addon;
-use windlass_api::cause::Cause;
+use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
-use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
+use windlass_api::placement::{PerClusterPlacementStatus, PlacementStatus, RolloutStrategyType};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_plan::removal::selected;
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::rollout_type;
 use windlass_status::processing::is_timeout;
 use windlass_status::ready::pending_status;
@@ -39,6 +41,11 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
         ));
     };
     let latest = latest_snapshot_state(world, addon, render, &key);
+    if let Some((index, true)) = latest
+        && let Some(placed) = running::rollback_state(&placement, &extension, index)
+    {
+        return gates::append_obstacle_messages(&placement, placed);
+    }
     let lacks_status = || selected(&world.bindings_of(&key)).any(|it| pending_status(it).is_some());
     let reported = match progress_from_status(&placement, latest) {
         Placed::Available(_) if lacks_status() => Placed::Progressing(format!(
@@ -137,7 +144,37 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions))
+    blocked_state(placement)
+        .or_else(|| applying_state(placement, conditions))
+        .unwrap_or_else(|| summarize_conditions(&name, conditions))
+}
+
+/// The placement's Applied is False, with one reason, both after a failure and while a pre hook runs. Only the entries
+/// tell which it is. A large status keeps those that fail.
+fn applying_state(placement: &Placement, conditions: &[Condition]) -> Option<Placed> {
+    let first = conditions
+        .iter()
+        .find(|it| is_rollout_step(it) && status(it) != Status::True)?;
+    let entries = placement.status.as_ref()?.placement_statuses.as_deref()?;
+    let is_applying = first.type_ == Stage::Applied.placement_type(Scope::Cluster)
+        && status(first) == Status::False
+        && !is_timeout(first)
+        && entries
+            .iter()
+            .all(|it| failing_entry(it).is_none() && !has_failing_workload(it));
+    is_applying.then(|| {
+        let name = placement.name_any();
+        Placed::Progressing(format!(
+            "ClusterResourcePlacement {name}: clusters are applying this render, or running its hooks; see windlass status {name}"
+        ))
+    })
+}
+
+fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
+    is_true(
+        entry.conditions.as_deref().unwrap_or_default(),
+        WORKLOAD_FAILING,
+    )
 }
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.
@@ -381,6 +418,28 @@ mod tests {
             progress_from_status(&refused, None),
             Placed::Failed(_)
         ));
+    }
+
+    #[test]
+    fn only_a_cluster_that_has_failed_makes_the_render_fail() {
+        for (reason, fails) in [
+            ("ApplyInProgress", false),
+            ("NotAllWorkHaveBeenApplied", true),
+            ("Timeout", true),
+        ] {
+            let mut applying = placement("3", &[("Scheduled", "True", 2), ("Applied", "False", 2)]);
+            let applied = json!({"type": "Applied", "status": "False", "reason": reason, "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            applying.status.as_mut().unwrap().placement_statuses =
+                serde_json::from_value(json!([{"clusterName": "a", "conditions": [applied]}]))
+                    .unwrap();
+            let placed = progress_from_status(&applying, Some((3, true)));
+            assert_eq!(
+                matches!(placed, Placed::Failing(_)),
+                fails,
+                "{reason}: {placed:?}"
+            );
+        }
     }
 
     #[test]

@@ -29,6 +29,7 @@ use windlass_status::digest::Digest;
 use super::addon::AddonActor;
 use super::choice::{self, ChosenVersion};
 use super::progress::render_progress;
+use super::progress::running::update_running_charts;
 use super::rendering::{AddonRenderJob, LoadedArchive, PackedRender};
 use super::status::FullAddonStatus;
 use super::{envelopes, placement, rendering};
@@ -81,6 +82,7 @@ impl AddonActor {
             }
         };
         let mut known = FullAddonStatus::of(&addon);
+        update_running_charts(&self.world, &addon, &mut known.details);
         let ungated = placement::ensure_gates(&self.world, &self.writer, &addon).await?;
         let now = clock::now();
         if let Some(left) = remaining_backoff(&addon, &known, now).filter(|_| ungated.is_none()) {
@@ -109,6 +111,8 @@ impl AddonActor {
         {
             return Ok(Next::After(left));
         }
+        // A render takes time, and the conditions have read the placement after it.
+        update_running_charts(&self.world, &live, &mut known.details);
         let poll = poll_interval(&outcome);
         let again = known
             .update_conditions(&live, outcome)

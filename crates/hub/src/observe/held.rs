@@ -1,4 +1,4 @@
-//! The metric about placements that a gate holds back. It comes from the conditions in their statuses.
+//! The metric about placements that a gate or a pause holds back. It comes from the conditions in their statuses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use prometheus::{IntGaugeVec, Registry};
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_api::scoped::Placement;
+use windlass_status::decisions::paused_condition;
 
 use super::collector::{new_gauge_vec, set_gauge};
 use super::tally::blocking_gate_reasons;
@@ -31,7 +32,7 @@ impl HeldPlacementMetrics {
             leads,
             series: new_gauge_vec(
                 "windlass_placement_held",
-                "1 for each reason why a placement's class or dependencies hold it back.",
+                "1 for each reason why a placement's class, its dependencies or a pause hold it back.",
                 &["placement", "reason"],
             )?,
         };
@@ -42,7 +43,12 @@ impl HeldPlacementMetrics {
     /// Records the current state of a placement; none if it was deleted.
     pub fn record(&self, key: &ObjectKey, placement: Option<&Placement>) {
         let conditions = placement.and_then(|it| it.status.as_ref()?.conditions.as_deref());
-        let reasons: Vec<_> = blocking_gate_reasons(conditions.unwrap_or_default()).collect();
+        let mut reasons: Vec<_> = blocking_gate_reasons(conditions.unwrap_or_default()).collect();
+        reasons.extend(
+            placement
+                .and_then(paused_condition)
+                .map(|_| GateReason::Paused),
+        );
         let mut all = self.reasons.lock();
         match reasons.is_empty() {
             true => all.remove(key),

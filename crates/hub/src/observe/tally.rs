@@ -11,6 +11,7 @@ use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::clock::Instant;
 use windlass_status::conditions::{is_true, status};
+use windlass_status::decisions::paused_condition;
 use windlass_status::defaults::rollout_type;
 
 use super::summary::Summary;
@@ -29,7 +30,7 @@ pub struct PlacementFacts {
     /// The snapshot index that the placement's status describes.
     pub index: Option<u64>,
     /// Index that every cluster should have; none under External, where each can have its own, and while clusters wait
-    /// for a window.
+    /// for a window or for the end of a pause.
     pub latest: Option<u64>,
     /// Whether the scheduler found all required clusters.
     pub is_scheduled: bool,
@@ -52,8 +53,9 @@ impl PlacementFacts {
         let scope = Scope::of(placement);
         let conditions = stated.conditions.as_deref().unwrap_or_default();
         let is_true = |type_: &str| is_true(conditions, type_);
-        let is_closed =
-            blocking_gate_reasons(conditions).any(|reason| reason == GateReason::WindowClosed);
+        let is_closed = blocking_gate_reasons(conditions)
+            .any(|reason| reason == GateReason::WindowClosed)
+            || paused_condition(placement).is_some();
         Self {
             index,
             latest: index.filter(|_| strategy == RolloutStrategyType::RollingUpdate && !is_closed),

@@ -25,7 +25,7 @@ use windlass_cluster::clock::{self};
 use windlass_plan::planner::bindings;
 use windlass_plan::planner::observed_state::{ObservedState, Writes};
 use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
-use windlass_plan::planner::{readiness_after_writes, summary_after};
+use windlass_plan::planner::readiness_after_writes;
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, duration_until};
@@ -350,7 +350,10 @@ impl Actor {
         let (observer, observed) = (&self.world.observer, &state.observed);
         let result = || readiness_after_writes(observed, plan, &state.gated);
         observer.traces.end_if_finished(&observed.key(), result);
-        let (placement, summary) = (&observed.placement, summary_after(observed, plan));
+        let (placement, summary) = (
+            &observed.placement,
+            state.gated.summary_after(observed, plan),
+        );
         if observer.report_rollout_blockers(placement, status, &summary) {
             self.notifier
                 .notify_rollout_blocked(placement, &summary.to_string());

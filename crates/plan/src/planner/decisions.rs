@@ -8,6 +8,8 @@
 //! | the version of a skip is replaced, or all clusters have it | say that the skip has ended |
 //! | a user's rollback is about to start, and an automatic run could undo it | pause the placement |
 
+pub(super) mod target;
+
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate, by_user_suffix};

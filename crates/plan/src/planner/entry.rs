@@ -154,6 +154,19 @@ pub fn summary_after(observed: &ObservedState, plan: &PlacementPlan) -> Summary 
     summary::summarize_selected_clusters(&after, &plan.latest, &outdated)
 }
 
+impl GatePlan {
+    /// As [`summary_after`], but during a rollback it counts the clusters that are back.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn summary_after(&self, observed: &ObservedState, plan: &PlacementPlan) -> Summary {
+        let towards = self.report.target.as_ref().and_then(|_| {
+            let after = observed_after_writes(Cow::Borrowed(observed), &plan.bindings);
+            readiness::summary_towards_target(&after, &plan.latest, &self.report)
+        });
+        towards.unwrap_or_else(|| summary_after(observed, plan))
+    }
+}
+
 /// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
 #[must_use]
 pub fn readiness_after_writes(

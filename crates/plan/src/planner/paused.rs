@@ -166,6 +166,20 @@ impl<'a> PausedRollout<'a> {
         })
     }
 
+    /// Whether a cluster has what a user's rollback leaves it with; none if its target doesn't exist.
+    pub fn is_rolled_back(&self, cluster: &str, has: &ResolvedVersion) -> Option<bool> {
+        let target = self.target.as_ref()?;
+        if target.only_back && target.is_later_than(self.context.observed, has) {
+            return Some(true);
+        }
+        let wanted = target.version_for_cluster(self.context, cluster, has);
+        Some(wanted.matches_ignoring_labels(has))
+    }
+
+    pub const fn has_rollback_target(&self) -> bool {
+        self.target.is_some()
+    }
+
     fn is_before_target(&self, has: &ResolvedVersion) -> bool {
         let own = index_of(self.context.observed, &has.snapshot);
         own < self.target.as_ref().and_then(|it| it.index)

@@ -17,13 +17,17 @@
 //! | a reachable cluster is not updated | Reconciling | Progressing, Baking, or RolloutPending if it waits for an update run |
 //! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
 //! | otherwise | as the other conditions say | theirs |
+//!
+//! Only the message counts towards another target, such as that of a rollback.
+
+mod rollback;
 
 use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_aggregator::readiness::{Readiness, State, clear};
-use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
+use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE, Summary};
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
@@ -40,6 +44,7 @@ use windlass_status::runs::stages;
 use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
+use super::gates::report::target::TargetKind;
 use super::observed_state::{ObservedState, Writes};
 use super::output::{PlacementPlan, RunsPlan};
 use super::removals::removals_by_runs_message;
@@ -104,7 +109,9 @@ fn compute_readiness(
     let reported = Readiness::of(&observed.placement, status);
     let outdated = summary::outdated_clusters(observed, latest, held);
     let summary = summary::summarize_selected_clusters(observed, latest, &outdated);
-    let problems = summary.problems();
+    let towards = summary_towards_target(observed, latest, gates).filter(|_| !outdated.is_empty());
+    let shown = towards.as_ref().unwrap_or(&summary);
+    let problems = shown.problems();
     if let Some(hold) = selection_hold(observed, gates, &reported) {
         return with_problems(hold, problems.as_deref());
     }
@@ -125,9 +132,9 @@ fn compute_readiness(
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
     let mut message = match &gates.baking {
-        Some(wait) if problems.is_some() => format!("{summary} {wait}."),
-        Some(wait) => format!("{wait}. {summary}"),
-        None => summary.to_string(),
+        Some(wait) if problems.is_some() => format!("{shown} {wait}."),
+        Some(wait) => format!("{wait}. {shown}"),
+        None => shown.to_string(),
     };
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
@@ -141,11 +148,16 @@ fn compute_readiness(
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
         message = match gate.map(|gate| gate.reason) {
-            _ if gate.is_none() || problems.is_some() => {
+            _ if gate.is_none()
+                || problems.is_some()
+                || towards.is_some() && is_requested_rollback(gates) =>
+            {
                 format!("{message} {pause}.")
             }
             Some(GateReason::VersionNotRolledOut)
-                if unfulfilled.is_none() && counts.updating + counts.unreachable == 0 =>
+                if towards.is_none()
+                    && unfulfilled.is_none()
+                    && counts.updating + counts.unreachable == 0 =>
             {
                 pause.clone()
             }
@@ -180,6 +192,25 @@ fn compute_readiness(
         },
     };
     Readiness::new(State::Reconciling, reason, &message)
+}
+
+/// The summary if the clusters are heading for another version than the one on the hub.
+pub(super) fn summary_towards_target(
+    observed: &ObservedState,
+    latest: &LatestSnapshot,
+    gates: &Report,
+) -> Option<Summary> {
+    Some(summary::summarize_towards(
+        observed,
+        latest,
+        gates.target.as_ref()?,
+    ))
+}
+
+/// Whether a user has asked for the rollback, and so knows its cause.
+fn is_requested_rollback(gates: &Report) -> bool {
+    let kind = gates.target.as_ref().map(|it| &it.kind);
+    matches!(kind, Some(TargetKind::Rollback(it)) if it.index.is_some())
 }
 
 /// The readiness while the selected objects can't become a version.
@@ -329,6 +360,7 @@ pub(super) fn add_gate_and_ready_conditions(
 ) {
     gates.write_to(observed, &mut status.released);
     report_failed_index(observed, &plan.latest, gates, status);
+    rollback::report_rollback(observed, &plan.latest, gates, status);
     let status = &mut status.released;
     gates.division.write_to(observed, status);
     super::health_rules::report_ignored_health_rules(observed, status);

@@ -1,18 +1,26 @@
 //! What the hub and `windlass rollback` must agree on.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_api::conditions::Stage;
+use windlass_api::conditions::{RunCondition, Stage};
 use windlass_api::decisions::{RollbackTarget, is_pausing_value};
+use windlass_api::extension::placement::UndoneVersion;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
+use windlass_api::run::RunState;
 use windlass_api::scoped::{Binding, Placement, SnapshotMeta, UpdateRun};
 use windlass_api::{ObjectKey, labels};
+use windlass_rollout::run::{holder, is_initialized, is_over};
 use windlass_status::conditions::is_true;
-use windlass_status::runs::index_used;
+use windlass_status::runs::{self, index_used};
 
+use super::gates::auto_run_record::{RecordedVersion, digest, is_automatic, is_catch_up};
+use super::gates::is_rollback;
+use super::observed_state::ObservedState;
 use crate::owner::placement_of;
+use crate::snapshots::LatestSnapshot;
 
 /// The version that a rolling update goes back to, according to the placement's own annotations.
 #[must_use]
@@ -20,6 +28,72 @@ pub fn rollback_target_of(placement: &Placement) -> Option<RollbackTarget> {
     let all = placement.annotations();
     let is_paused = is_pausing_value(all.get(keys::PAUSE)?);
     serde_json::from_str(all.get(keys::ROLLBACK_TO).filter(|_| is_paused)?).ok()
+}
+
+/// The id of a rolling update's rollback in the status.
+#[must_use]
+pub fn rolling_rollback_id(target: &RollbackTarget) -> String {
+    digest(&serde_json::json!(target))
+}
+
+/// The version on the hub, as the status of a rollback names it.
+#[must_use]
+pub fn undone_version(observed: &ObservedState, latest: &LatestSnapshot) -> UndoneVersion {
+    UndoneVersion {
+        index: latest.index,
+        digest: RecordedVersion::latest(observed, latest).digest,
+    }
+}
+
+/// The run that says which version the clusters should have: the one that controls the placement or is about to, or
+/// else the last one that has ended. A catch-up run only follows the others.
+#[must_use]
+pub fn deciding_run<'a>(
+    placement: &Placement,
+    all: impl IntoIterator<Item = &'a UpdateRun>,
+) -> Option<&'a UpdateRun> {
+    let counts = |run: &&UpdateRun| {
+        run.metadata.deletion_timestamp.is_none()
+            && !is_catch_up(run)
+            && run.spec.state.unwrap_or_default() != RunState::Initialize
+    };
+    let all = Vec::from_iter(all.into_iter().filter(counts));
+    let coming = all.iter().copied().filter(|run| {
+        !is_initialized(run) && !is_over(run) && run.spec.state == Some(RunState::Run)
+    });
+    // Times have whole seconds, and a run can end in the second in which it has taken over.
+    let end = |run: &&UpdateRun| {
+        let list = &run.status.as_ref()?.conditions;
+        let end = runs::find(list, RunCondition::Succeeded)
+            .or_else(|| runs::find(list, RunCondition::Initialized))?;
+        let written = run.resource_version().and_then(|it| it.parse::<u64>().ok());
+        let is_last = !runs::is(list, RunCondition::Superseded);
+        Some((
+            end.last_transition_time.0,
+            is_last,
+            run.creation_timestamp(),
+            written,
+        ))
+    };
+    // An earlier placement may have had the same name.
+    let ended = all
+        .iter()
+        .copied()
+        .filter(|run| is_over(run) && run.creation_timestamp() >= placement.creation_timestamp());
+    coming
+        .max_by_key(|run| run.creation_timestamp())
+        .or_else(|| holder(&all))
+        .or_else(|| ended.max_by_key(end))
+}
+
+/// Whether a user has created a run to go back, and it still heads there.
+#[must_use]
+pub fn is_users_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
+    let has = |key| run.annotations().contains_key(key);
+    !is_automatic(run)
+        && !has(keys::RETRY_OF)
+        && !runs::has_started_rollback(run)
+        && (has(keys::OVERRIDES_BEFORE) || has(keys::ONLY_BACK) || is_rollback(run, bindings))
 }
 
 /// Orders the snapshots of one override.

@@ -43,6 +43,8 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
         division::divide_replicas,
         // Corrects the report of a failover that has not worked.
         moves::verify_failovers,
+        // Notes what progress counts towards during a rollback, or a run of an earlier index.
+        decisions::target::report_current_target,
     ],
 ];
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_aggregator::summary::{Report, Summary, summarize};
+use windlass_aggregator::summary::{Goal, Report, Summary, summarize};
 use windlass_aggregator::{Mode, reachable};
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::ClusterStatus;
@@ -13,6 +13,7 @@ use windlass_status::defaults::rollout_type;
 use windlass_status::runs;
 
 use super::bindings::{Digests, behind};
+use super::gates::report::target::{CurrentTarget, TargetKind};
 use super::observed_state::ObservedState;
 use crate::removal::selected;
 use crate::snapshots::LatestSnapshot;
@@ -44,6 +45,19 @@ pub(super) fn summarize_selected_clusters(
     outdated: &HashSet<&str>,
 ) -> Summary {
     summarize_bindings(observed, latest, selected(&observed.bindings), outdated)
+}
+
+/// Summarizes the selected clusters on their way to another version than the one on the hub.
+pub(super) fn summarize_towards(
+    observed: &ObservedState,
+    latest: &LatestSnapshot,
+    target: &CurrentTarget,
+) -> Summary {
+    let outdated = target.outdated.iter().map(String::as_str).collect();
+    summarize_selected_clusters(observed, latest, &outdated).towards(match target.kind {
+        TargetKind::Index(index) => Goal::Index(index),
+        TargetKind::Rollback(_) => Goal::Rollback,
+    })
 }
 
 /// What blocks the clusters that a run is updating or rolling back.

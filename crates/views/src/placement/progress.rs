@@ -35,6 +35,15 @@ pub(crate) fn why_unfinished(
 /// The progress of a placement's rollout, in one line.
 pub fn progress(placement: &Placement) -> String {
     let (available, total) = count_available_and_selected(placement);
+    if let Some(rollback) = super::rollback::condition(placement) {
+        let ready = not_ready_condition(placement).map(|(_, ready)| ready);
+        let message = Gates::of(placement).append_blockers_to(&ready.unwrap_or(rollback).message);
+        return format!(
+            "{} available {available}/{total}; {}",
+            ObjectKey::of(placement),
+            line(&message)
+        );
+    }
     let latest = rollout_index(placement);
     let (on, rest) = if is_complete(placement) {
         // The total includes the clusters that a large status omits.

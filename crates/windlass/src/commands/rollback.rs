@@ -17,6 +17,7 @@ use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, is_under_way, view};
 
 use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
+use crate::ready::rollback::RollbackWaitFlags;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
 
@@ -38,32 +39,47 @@ pub struct RollbackArgs {
     /// approve.
     #[arg(long)]
     now: bool,
+    #[command(flatten)]
+    patience: RollbackWaitFlags,
 }
 
 pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read(FIELD_MANAGER).await?;
-    let (key, flags) = (ObjectKey::of(&placement), args.of.at.suggested_flags());
+    start(&hub, &placement, &args).await?;
+    if args.patience.wait {
+        print_line(
+            &args
+                .patience
+                .wait_until_back(hub.client(), &ObjectKey::of(&placement))
+                .await?,
+        );
+    }
+    Ok(())
+}
+
+async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Result<(), Failure> {
+    let (key, flags) = (ObjectKey::of(placement), args.of.at.suggested_flags());
     let mut request = Request::new(key.clone());
-    (request.to, request.strategy) = (args.to, args.strategy);
+    (request.to, request.strategy) = (args.to, args.strategy.clone());
     request.current_overrides = args.current_overrides;
-    if !is_external(&placement) {
+    if !is_external(placement) {
         if args.now {
             print_line(
                 "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",
             );
         }
-        return roll_back_rolling_update(&hub, &placement, &request, &flags).await;
+        return roll_back_rolling_update(hub, placement, &request, &flags).await;
     }
     if args.now {
-        decisions::require_approver(&hub, &key.namespace).await?;
+        decisions::require_approver(hub, &key.namespace).await?;
     }
-    let name = match plan(&hub, &request).await? {
+    let name = match plan(hub, &request).await? {
         Ok(mut rollback) => {
             rollback
                 .run
                 .annotations_mut()
                 .extend(args.now.then(|| (keys::NOW.to_owned(), "true".to_owned())));
-            create_run(&hub, &key, rollback).await?
+            create_run(hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {
             print_line(&format!("{name} already goes back to index {index}"));
@@ -72,10 +88,10 @@ pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
     };
     let run = ObjectKey::namespaced(&key.namespace, &name);
     if args.now {
-        decisions::expedite_rollback(&hub, &run).await?;
+        decisions::expedite_rollback(hub, &run).await?;
         print_line("It skips all waiting times and approvals");
     }
-    report_start(&hub, &placement, &run, &flags).await;
+    report_start(hub, placement, &run, &flags).await;
     print_line(&format!("To follow it: windlass run watch {name}{flags}"));
     Ok(())
 }

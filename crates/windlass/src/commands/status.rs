@@ -137,12 +137,12 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
             if args.watch {
                 return watch_addons(client, Some(&name), &args).await;
             }
-            let summary = addon::summary(&addon, now())?;
+            let summary = addon::extended_summary(&addon, now())?;
             let clusters = read::clusters_of_variants(client, &addon).await;
             let running = read::running_text(client, &addon, args.output.is_wide()).await;
             let warning = warning_text(fleeting_marks::of_addon(client, &addon).await, args.output);
             args.output.print(
-                &(addon::text(&addon, now())?
+                &(addon::text_of_summary(&addon, &summary, now())
                     + &running.unwrap_or_default()
                     + &addon::format_render_details(&addon, &clusters)
                     + &warning),
@@ -206,13 +206,13 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
     let summaries = found
         .objects
         .iter()
-        .map(|addon| addon::summary(addon, now()));
+        .map(|addon| addon::extended_summary(addon, now()));
     let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
     let views: Vec<_> = summaries.iter().map(Summary::view).collect();
     let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
     let entry = |addon| UnreadableEntry::of(ApiResource::erase::<Addon>(&()), "name", addon);
     let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
-    let table = addon::texts(&found.objects, now())?;
+    let table = addon::extended_texts(&found.objects, now())?;
     print_list(args.output, &table, "", &views, names, &unreadable)
 }
 
@@ -297,7 +297,7 @@ async fn watch_addons(
         name_field: "name",
         describe: &|object, now| {
             row(
-                &addon::summary(&list_watch::decode_object(object)?, now)?,
+                &addon::extended_summary(&list_watch::decode_object(object)?, now)?,
                 ADDON_GROUP,
                 now,
             )

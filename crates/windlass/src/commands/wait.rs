@@ -1,4 +1,5 @@
-//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster.
+//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster, or until their
+//! rollback is complete.
 
 use futures::TryStreamExt;
 use futures::stream::FuturesUnordered;
@@ -9,12 +10,15 @@ use crate::flags::connection::ConnectionFlags;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
 use crate::ready::WaitFlags;
+use crate::ready::rollback::AcceptedRollbacks;
 
 #[derive(clap::Args)]
 #[command(after_help = "Example:
   kubectl apply -f app.yaml && windlass wait web --timeout 10m
 
-Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
+After windlass rollback, it waits until the clusters are back, unless the hub has a newer version.
+
+Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
 pub struct WaitArgs {
     /// The placements: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     #[arg(required = true)]
@@ -40,7 +44,13 @@ pub async fn run(args: WaitArgs) -> Result<(), Failure> {
     let filter = args.selection.filter()?;
     let hub = args.connection.client().await?;
     let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
-        stdio::print_line(&args.patience.wait_until_ready(&hub, &key, &filter).await?);
+        let rollbacks = AcceptedRollbacks::OfLatestVersion;
+        stdio::print_line(
+            &args
+                .patience
+                .wait_accepting(&hub, &key, &filter, rollbacks)
+                .await?,
+        );
         Ok(())
     };
     let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();

@@ -54,6 +54,7 @@ impl Gates {
         let needs_runs = observed.is_external()
             && (has_dependents
                 || goes_back
+                || has_rolled_back(observed, source)
                 || auto_run.is_some()
                 || has_failover
                 || is_moving(observed));
@@ -118,6 +119,15 @@ impl Gates {
         }
         gates
     }
+}
+
+/// Whether the last run that has ended may have taken clusters back.
+fn has_rolled_back(observed: &ObservedState, source: &dyn GateSource) -> bool {
+    observed
+        .bindings
+        .iter()
+        .any(|it| crate::record::ROLLED_BACK.is_set(it))
+        || source.placement_extension().rollback.is_some()
 }
 
 fn clusters_with_orphan(observed: &ObservedState, source: &dyn GateSource) -> BTreeSet<String> {

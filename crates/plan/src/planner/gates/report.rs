@@ -1,5 +1,7 @@
 //! The conditions of a placement that report its gates.
 
+pub(crate) mod target;
+
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
@@ -13,6 +15,7 @@ use windlass_api::{Condition, text};
 use windlass_gates::Problem;
 use windlass_status::conditions::{NewCondition, remove, set};
 
+use self::target::CurrentTarget;
 use super::Gates;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
@@ -90,6 +93,8 @@ pub struct Report {
     pub baking: Option<String>,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
+    /// What progress counts towards, unless that is the version on the hub.
+    pub(crate) target: Option<CurrentTarget>,
     window: Option<GateNote>,
     dependencies: Option<GateNote>,
     /// Conditions that stay as they are, because the plan could not decide them.

@@ -34,8 +34,8 @@ const NO_CLOCKS: &str = "can't determine when clusters time out";
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
-    let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
+pub async fn addons(client: &Client) -> Result<Found<ExtendedAddon>, Failure> {
+    let found = once::list::<ExtendedAddon>(&Api::all(client.clone()), None).await;
     let mut found = found.context("reading the Addons")?;
     found
         .objects
