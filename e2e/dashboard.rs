@@ -2,6 +2,7 @@
 //!
 //! The screenshots go to `target/tmp/screenshots`. `docs/images` has copies of some.
 
+mod glance;
 mod guards;
 mod outages;
 mod pages;
@@ -50,6 +51,7 @@ pub(crate) fn tests() -> Vec<Group> {
             pages::addons_page_shows_the_state_of_addons_and_repositories,
             pages::pages_can_be_navigated_by_keyboard after [placement_list_shows_rollout_progress_live],
             runs::a_run_is_started_stopped_approved_and_rolled_back,
+            glance::a_failing_app_is_rolled_back_resumed_and_paused,
             guards::cross_site_and_oversized_requests_are_rejected after [
                 a_run_is_started_stopped_approved_and_rolled_back,
             ],
@@ -134,6 +136,21 @@ impl Bed {
         assert_eq!(browser.eval("!!window.injected"), false, "{name}");
     }
 
+    /// Checks that each element is visible without scrolling, on a laptop and on a phone.
+    fn fits_on_screen(&self, selectors: &[&str]) {
+        for width in [PHONE, WIDE] {
+            self.browser.emulate("light", width);
+            for selector in selectors {
+                let place = self.browser.eval(&format!(
+                    "(box => box.width > 0 && box.right <= innerWidth && box.bottom + scrollY <= innerHeight || box)\
+                     (document.querySelector({}).getBoundingClientRect())",
+                    json!(selector)
+                ));
+                assert_eq!(place, true, "{selector} at {width} pixels");
+            }
+        }
+    }
+
     fn source(&self) -> String {
         self.browser
             .eval("document.documentElement.outerHTML")
@@ -158,18 +175,4 @@ fn opens_a_browser(fleet: &Fleet) -> Dashboard {
         std::fs::read_to_string(&opened).is_ok_and(|url| url == dashboard.http.url("/"))
     });
     dashboard
-}
-
-/// The hidden fields of a page's last form, encoded.
-fn hidden_fields(page: &str) -> String {
-    let form = page.rsplit("<form").next().unwrap();
-    let fields = form.split("type=\"hidden\" name=\"").skip(1);
-    let pairs = fields.map(|field| {
-        field
-            .split("\">")
-            .next()
-            .unwrap()
-            .replace("\" value=\"", "=")
-    });
-    pairs.collect::<Vec<_>>().join("&")
 }

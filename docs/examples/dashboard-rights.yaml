@@ -19,7 +19,7 @@ rules:
       - stagedupdateruns
     verbs: [get, list, watch]
   - apiGroups: [placement.windlass.dev]
-    resources: [clustermetricchecks, metricchecks]
+    resources: [clustermetricchecks, metricchecks, clusterplacementlogs, placementlogs]
     verbs: [get, list, watch]
   - apiGroups: [addons.windlass.dev]
     resources: [addons, addonrepositories, addoncharts]
@@ -46,7 +46,7 @@ rules:
       - resourceoverridesnapshots
     verbs: [get, list, watch]
 ---
-# Approve, stop, resume and roll back. A rollback also needs windlass-dashboard-inspect.
+# Approve, stop, resume and roll back update runs. A rollback also needs windlass-dashboard-inspect.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -60,4 +60,14 @@ rules:
     verbs: [get]
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterapprovalrequests/status, approvalrequests/status]
+    verbs: [patch]
+---
+# Pause and resume placements, and roll back rolling updates. With kubectl, this role can change all of a placement.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: windlass-dashboard-pause
+rules:
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources: [clusterresourceplacements, resourceplacements]
     verbs: [patch]

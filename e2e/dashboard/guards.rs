@@ -1,6 +1,8 @@
 //! Requests that the dashboard refuses.
 
-use super::{Bed, hidden_fields, runs};
+use windlass_tests::dashboard::hidden_fields;
+
+use super::{Bed, runs};
 
 pub fn cross_site_and_oversized_requests_are_rejected(bed: &mut Bed) {
     let http = &bed.local.http;

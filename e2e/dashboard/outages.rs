@@ -19,7 +19,8 @@ pub fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
     browser.shows("main", "3 healthy");
     bed.fleet.control("stop", "member-3");
     browser.shows("main", "2 healthy 1 unhealthy");
-    browser.shows("tbody tr:first-child", "member-3 Unhealthy");
+    browser.shows("#news", "1 cluster is lost: member-3");
+    browser.shows("#table-Clusters tbody tr:first-child", "member-3 Unhealthy");
     bed.inspect("unhealthy");
     bed.open("/placements/shop/clusters/member-3/object?kind=ConfigMap&in=shop&name=settings")
         .shows("main", "this is its last report");
@@ -68,4 +69,5 @@ pub fn dashboard_warns_when_no_hub_is_running(bed: &mut Bed) {
     bed.open("/placements");
     bed.hub = None;
     bed.browser.shows("#warnings", "No hub is running");
+    bed.browser.shows("#news", "Some states are not known");
 }

@@ -55,7 +55,10 @@ pub fn cluster_list_can_be_filtered_and_sorted(bed: &mut Bed) {
     browser.shows("main", "member-2");
     browser.click("Cluster");
     browser.shows("[aria-sort]", "Cluster");
-    assert_eq!(browser.text("tbody th"), "member-2 member-3");
+    assert_eq!(
+        browser.text("#table-Clusters tbody th"),
+        "member-2 member-3"
+    );
     assert_eq!(
         browser.eval("location.search"),
         "?selector=stage+in+%28prod%29&sort=name"
@@ -88,7 +91,7 @@ pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
 }
 
 /// Makes member-2 reject the greeting `bad`, with markup in its message.
-fn reject_bad_greetings(bed: &Bed) {
+pub fn reject_bad_greetings(bed: &Bed) {
     let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"] });
     let check = json!({ "expression": "object == null || object.?data.?greeting.orValue('') != 'bad'", "message": MARKUP });
     for (kind, spec) in [
@@ -125,7 +128,7 @@ pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     browser.shows("#summary", "1 ready 1 behind 1 failed");
     browser.shows("#summary", "v2 on 2 v1 on 1");
     browser.shows("#summary", "Failed member-2 1 of 4 objects is not applied");
-    browser.shows("#c-member-2", "Failed v2 True True True False");
+    browser.shows("#c-member-2", "Failed v2");
     browser.shows("#c-member-2", "s ago, timeout in ");
     bed.inspect("failure");
     browser.click("ConfigMap shop/settings");
@@ -142,7 +145,7 @@ pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     browser.shows("#p-shop", "Behind v1 v2");
     bed.inspect("cluster");
     greet(bed, "hi");
-    browser.shows("#p-shop", "Ready v3 v3");
+    browser.shows("#p-shop", "Ready v3 v3 none Started");
 }
 
 pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
@@ -309,8 +312,11 @@ pub fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
 
 pub fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
     let browser = bed.open("/placements?search=shop");
-    // The first tab stop skips the header. The next are two fields, their button, the table and its first link.
-    browser.press(&[TAB, ENTER, TAB, TAB, TAB, TAB, TAB, ENTER]);
+    // The first tab stop skips the header. The next are the news, two fields, their button, the table and its first link.
+    let links = browser.eval("document.querySelectorAll('#news a').length");
+    browser.press(&[TAB, ENTER]);
+    browser.press(&vec![TAB; links.as_u64().unwrap() as usize]);
+    browser.press(&[TAB, TAB, TAB, TAB, TAB, ENTER]);
     browser.shows("h1", "shop");
     browser.shows("#c-member-1 time", " ago");
     browser.click_on("#exact");

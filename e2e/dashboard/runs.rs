@@ -46,15 +46,33 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     browser.shows("h1", "Succeeded");
     browser.shows(".stages", "member-2 Updated member-3 Updated");
 
+    let name = json!({ "metadata": { "annotations": { "windlass.dev/revision": "3f2a9c1",
+        "windlass.dev/author": "Demo", "windlass.dev/message": "Add a replica", "windlass.dev/link": "https://example.com/3f2a9c1" } } });
+    let name = name.to_string().replace(' ', "\\u0020");
+    bed.kubectl(&format!("patch crp web --type=merge -p {name}"));
     bed.kubectl("-n web scale deployment app --replicas=4");
     bed.open("/placements/web").shows("h1", "Reconciling");
     create(bed, "web-2", "Run");
     browser.shows("#summary", "1 ready 2 behind");
     browser.shows("#summary", "web-2 Waiting Stage prod waits for approval");
+    bed.fits_on_screen(&["#approvals a"]);
     bed.inspect("placement");
     bed.open("/runs/web-2")
         .shows(".stages", "Waits for approval");
+    browser.shows("#change", "3f2a9c1 v1 Add a replica by Demo");
+    browser.shows("#change", "Compare with v0");
+    browser.shows("#stage-line", "prod Waiting");
+    bed.fits_on_screen(&["#stage-line", "#change", "#actions .primary"]);
     bed.inspect("run");
+    bed.open("/")
+        .shows("#news", "1 approval waits: web in prod");
+    browser.shows("#g-web [data-column=canary]", "3f2a9c1 v1 1 ready");
+    browser.shows(
+        "#g-web [data-column=prod]",
+        "v0 2 behind prod waits for approval",
+    );
+    bed.fits_on_screen(&["#news a", "#g-web [data-column=prod] a"]);
+    bed.inspect("approval");
     bed.open("/placements").shows("#p-web", "v1 on 1 v0 on 2");
     bed.inspect("placements");
     bed.open("/runs").shows("#r-web-2", "Waiting for approval");

@@ -14,6 +14,7 @@ pub fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
         ("/", "c-store", 1000),
         ("/placements/app-000", "c-store", 1000),
         ("/placements", "p-app", 500),
+        ("/grid?by=region", "g-app", 500),
     ] {
         assert_eq!(bed.local.http.get(path, &[]).0, 200);
         let browser = bed.open(path);
@@ -33,6 +34,7 @@ pub fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
             )) == count
         });
     }
+    bed.open("/placements?rows=1000");
     let mut updates = bed.local.http.follow("/placements%3Frows=1000", &[]);
     updates.until("p-app-499");
     store::<ClusterResourcePlacement>(&bed.fleet, [placement(499, 0..10, 7)]);
@@ -42,6 +44,9 @@ pub fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
         update.len() < 2000,
         "only the changed row is sent: {update}"
     );
+    bed.open("/grid?by=region")
+        .shows("thead", "14 other values");
+    bed.inspect("large-grid");
     bed.open("/placements/app-000");
     bed.inspect("large");
 }

@@ -122,6 +122,13 @@ pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     bed.inspect("tenant");
     browser.click("Events");
     browser.shows("tbody", "Normal");
+    browser.open(&bed.served.url("/grid?namespace=cache&by=stage"));
+    browser.shows("#table-Grid", "cache/of-cache");
+    browser.shows("#news", "Some states are not known");
+    assert!(!bed.source().contains("of-shop"));
+    browser.open(&bed.served.url("/placements/of-cache/pause?namespace=cache"));
+    browser.click_on("#confirm");
+    browser.shows("#problem", "cannot patch");
     browser.open(&bed.served.url("/placements?namespace=shop"));
     browser.shows("h1", "Missing permission");
 

@@ -32,7 +32,14 @@ fn main() {
         seed(&fleet, clusters, placements);
         seed_bindings(&fleet, clusters, placements);
         println!("{clusters} clusters, {placements} placements");
-        for path in ["/", "/placements", "/placements/app-000"] {
+        for path in [
+            "/",
+            "/grid",
+            "/grid?by=region",
+            "/grid?by=region&rows=500",
+            "/placements",
+            "/placements/app-000",
+        ] {
             first_view(&fleet, &browser, path);
         }
         latency(&fleet, &browser);

@@ -234,9 +234,22 @@ pub fn placement(number: usize, clusters: Range<usize>, index: usize) -> Value {
         "status": {
             "observedResourceIndex": index.to_string(),
             "conditions": stages.map(|stage| condition(&format!("ClusterResourcePlacement{stage}"))),
+            "versions": [{ "index": index, "clusters": clusters.len(), "started": clusters.len(),
+                "revision": format!("{number:04x}{index:03x}"), "author": "Release bot", "message": "Update the dependencies",
+                "imageSets": [{ "id": "a", "images": [format!("registry.example.com/app-{number:03}:{index}")] }] }],
             "placementStatuses": clusters.map(entry).collect::<Vec<_>>(),
         },
     })
+}
+
+/// The hidden fields of a page's last form, encoded.
+#[must_use]
+pub fn hidden_fields(page: &str) -> String {
+    let form = page.rsplit("<form").next().unwrap_or_default();
+    let fields = form.split("type=\"hidden\" name=\"").skip(1);
+    let pairs =
+        fields.filter_map(|field| Some(field.split("\">").next()?.replace("\" value=\"", "=")));
+    pairs.collect::<Vec<_>>().join("&")
 }
 
 /// Stores clusters and placements with their statuses, for a hub API server on which no hub runs. The first placement
@@ -266,7 +279,8 @@ pub fn seed_bindings(fleet: &Fleet, clusters: usize, placements: usize) {
                 "resourceSnapshotName": format!("{placement}-0-snapshot"),
                 "schedulingPolicySnapshotName": format!("{placement}-0"),
                 "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "It matches the policy" } },
-            "status": { "conditions": Stage::APPLY.map(|stage| condition(stage.as_str())) },
+            "status": { "conditions": Stage::APPLY.map(|stage| condition(stage.as_str())),
+                "running": { "index": 0, "imageSet": "a", "started": true, "since": "2026-01-01T00:00:00Z" } },
         })
     };
     let of = |number| clusters_of(number, clusters).map(move |cluster| binding(number, cluster));

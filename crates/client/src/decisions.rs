@@ -82,13 +82,17 @@ pub async fn wait_for_placement(
     key: &ObjectKey,
     is_so: impl Fn(&Placement) -> bool,
 ) -> Option<Placement> {
-    poll_for_confirmation(async || {
-        objects::existing(hub.client(), key)
-            .await
-            .ok()?
-            .filter(&is_so)
-    })
-    .await
+    // Not `poll_for_confirmation`: the compiler can't prove that an async closure is Send, as the dashboard needs.
+    let (until, mut pause) = (clock::monotonic() + PATIENCE, POLL);
+    loop {
+        let found = objects::existing(hub.client(), key).await.ok().flatten();
+        let found = found.filter(&is_so);
+        if found.is_some() || clock::monotonic() >= until {
+            return found;
+        }
+        clock::sleep(pause).await;
+        pause = (pause * 2).min(10 * POLL);
+    }
 }
 
 /// Whether a placement's annotation pauses it.

@@ -1,49 +1,89 @@
-//! Approves, stops, resumes and rolls back, with the same code as the commands.
+//! Approves, stops, pauses, resumes and rolls back, with the same code as the commands.
 //!
 //! A confirmation page carries a digest of its question. The action runs only if the question is still the same, so
 //! a page that stayed open can't approve another stage or roll back to another version.
 
-use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::decisions::RollbackTarget;
 use windlass_api::run::RunState;
-use windlass_api::scoped::UpdateRun;
-use windlass_client::{Failure, checks, rollback, runs};
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_client::rollback::{self, Rollback, rolling};
+use windlass_client::{Failure, checks, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
+use windlass_status::decisions::paused_condition;
+use windlass_views::placement::is_external;
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view;
 
+use crate::model::decisions as prompts;
 use crate::model::run::Confirmation;
-use crate::route::RunControlAction;
+use crate::route::{DashboardPage, PageRoute, PlacementAction, RunControlAction, Tab};
 
-/// A user action that is possible in the run's current state.
+/// A user action that is possible in the object's current state.
 pub struct PreparedAction {
     pub question: Confirmation,
-    run: UpdateRun,
+    subject: ObjectKey,
     write: ActionWrite,
 }
 
 enum ActionWrite {
-    Approval(String),
-    State(RunState),
+    Run(Box<UpdateRun>, RunWrite),
+    Placement(Box<Placement>, PlacementWrite),
     Create(Box<UpdateRun>),
 }
 
-/// Reads the run, and finds out what the action would do.
-pub async fn prepare(
+enum RunWrite {
+    Approval(String),
+    State(RunState),
+}
+
+enum PlacementWrite {
+    Pause,
+    RollBack(RollbackTarget),
+    Resume,
+}
+
+/// Reads the run or placement of a confirmation page, and finds out what the action would do.
+pub async fn prepare(hub: &Writer, route: &PageRoute) -> Result<PreparedAction, Failure> {
+    let (subject, (question, write)) = match &route.page {
+        DashboardPage::Confirm(name, action) => {
+            let key = route.key(name);
+            (key.clone(), prepare_for_run(hub, &key, action).await?)
+        }
+        DashboardPage::Decide(name, action) => {
+            let key = route.key(name);
+            (
+                key.clone(),
+                prepare_for_placement(hub, &key, *action).await?,
+            )
+        }
+        _ => return Err("this page has no action".into()),
+    };
+    Ok(PreparedAction {
+        question,
+        subject,
+        write,
+    })
+}
+
+async fn prepare_for_run(
     hub: &Writer,
     key: &ObjectKey,
-    action: RunControlAction,
-) -> Result<PreparedAction, Failure> {
+    action: &RunControlAction,
+) -> Result<(Confirmation, ActionWrite), Failure> {
     let run = runs::read(hub, key).await?;
-    let state = |step: Step| step.into_state().map(ActionWrite::State);
+    let state = |step: Step| step.into_state().map(RunWrite::State);
     let (question, write) = match action {
         RunControlAction::Approve(request) => {
             // The right to approve doesn't depend on the right to read checks.
             let checks = checks::list(hub.client(), &run).await.unwrap_or_default();
-            let question = Confirmation::approve(&run, &view::with_checks(&run, &checks), &request);
+            let question = Confirmation::approve(&run, &view::with_checks(&run, &checks), request);
             let late = || format!("{key} does not wait for approval request {request}");
-            (question.ok_or_else(late)?, ActionWrite::Approval(request))
+            (
+                question.ok_or_else(late)?,
+                RunWrite::Approval(request.clone()),
+            )
         }
         RunControlAction::Stop => (Confirmation::stop(&run), state(step::stopping(&run)?)?),
         RunControlAction::Resume => {
@@ -54,43 +94,108 @@ pub async fn prepare(
             )
         }
         RunControlAction::Rollback => {
-            let request = rollback::Request::new(placement_of_run(&run));
-            let plan = rollback::plan(hub, &request).await?.map_err(|same| {
-                format!("{} already rolls back to version {}", same.name, same.index)
-            })?;
-            (
-                Confirmation::rollback(&run, &plan),
-                ActionWrite::Create(Box::new(plan.run)),
-            )
+            let plan = plan_rollback_run(hub, placement_of_run(&run)).await?;
+            let question = Confirmation::rollback(&run, &plan);
+            return Ok((question, ActionWrite::Create(Box::new(plan.run))));
         }
     };
-    Ok(PreparedAction {
-        question,
-        run,
-        write,
+    Ok((question, ActionWrite::Run(Box::new(run), write)))
+}
+
+async fn plan_rollback_run(hub: &Writer, placement: ObjectKey) -> Result<Rollback, Failure> {
+    let plan = rollback::plan(hub, &rollback::Request::new(placement)).await?;
+    plan.map_err(|same| {
+        format!("{} already rolls back to version {}", same.name, same.index).into()
     })
 }
 
-impl PreparedAction {
-    /// Performs the action, and returns the update run that shows its result.
-    pub async fn execute(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
-        if self.question.digest() != confirmed {
-            return Err(format!(
-                "{} has changed since you were asked; check it and try again",
-                self.run.name_any()
+async fn prepare_for_placement(
+    hub: &Writer,
+    key: &ObjectKey,
+    action: PlacementAction,
+) -> Result<(Confirmation, ActionWrite), Failure> {
+    let placement = rollback::read_placement(hub, key).await?;
+    let is_paused = decisions::is_paused(&placement);
+    let (question, write) = match action {
+        PlacementAction::Rollback if is_external(&placement) => {
+            let plan = plan_rollback_run(hub, key.clone()).await?;
+            let question = Confirmation::rollback(&placement, &plan);
+            return Ok((question, ActionWrite::Create(Box::new(plan.run))));
+        }
+        PlacementAction::Rollback => {
+            let plan = rolling::plan(hub, &placement, &rollback::Request::new(key.clone())).await?;
+            if plan.is_under_way {
+                return Err(
+                    format!("{key} already rolls back to version {}", plan.target.index).into(),
+                );
+            }
+            (
+                prompts::roll_back(&placement, &plan),
+                PlacementWrite::RollBack(plan.target),
             )
-            .into());
+        }
+        // A second pause would end a rollback, and replace the first one's reason.
+        PlacementAction::Pause if is_paused => {
+            return Err(format!("{key} is already paused").into());
+        }
+        PlacementAction::Pause => (prompts::pause(&placement), PlacementWrite::Pause),
+        // If a tool has just replaced the placement, only its status shows the pause.
+        PlacementAction::Resume if !is_paused && paused_condition(&placement).is_none() => {
+            return Err(format!("{key} is not paused").into());
+        }
+        PlacementAction::Resume => (prompts::resume(&placement), PlacementWrite::Resume),
+    };
+    Ok((question, ActionWrite::Placement(Box::new(placement), write)))
+}
+
+impl PreparedAction {
+    /// Performs the action, and returns the page that shows its result. Only a pause has a reason.
+    pub async fn execute(
+        self,
+        hub: &Writer,
+        confirmed: &str,
+        reason: &str,
+    ) -> Result<PageRoute, Failure> {
+        let key = &self.subject;
+        if self.question.digest() != confirmed {
+            let name = &key.name;
+            return Err(
+                format!("{name} has changed since you were asked; check it and try again").into(),
+            );
         }
         match &self.write {
-            ActionWrite::Approval(request) => {
-                runs::approve_request(hub, &self.run, request, "the dashboard").await?;
+            ActionWrite::Run(run, RunWrite::Approval(request)) => {
+                runs::approve_request(hub, run, request, "the dashboard").await?;
             }
-            ActionWrite::State(state) => runs::set_state(hub, &self.run, *state).await?,
+            ActionWrite::Run(run, RunWrite::State(state)) => {
+                runs::set_state(hub, run, *state).await?;
+            }
             ActionWrite::Create(new) => {
                 rollback::create(hub, new).await?;
-                return Ok(ObjectKey::of(&**new));
+                return Ok(PageRoute::run(&ObjectKey::of(&**new)));
+            }
+            ActionWrite::Placement(placement, write) => {
+                write.send(hub, placement, reason).await?;
+                return Ok(PageRoute::placement(key, Tab::Clusters));
             }
         }
-        Ok(ObjectKey::of(&self.run))
+        Ok(PageRoute::run(key))
+    }
+}
+
+impl PlacementWrite {
+    async fn send(&self, hub: &Writer, placement: &Placement, reason: &str) -> Result<(), Failure> {
+        match self {
+            Self::Pause => decisions::pause(hub, placement, reason, None).await?,
+            Self::RollBack(target) => {
+                let reason = format!("rollback to index {}", target.index);
+                decisions::pause(hub, placement, &reason, Some(target)).await?;
+            }
+            Self::Resume => decisions::resume(hub, placement).await?,
+        }
+        // The placement's page warns if no hub is running, so an unconfirmed decision needs no message.
+        let is_paused = !matches!(self, Self::Resume);
+        decisions::confirm_pause(hub, &ObjectKey::of(placement), is_paused).await;
+        Ok(())
     }
 }

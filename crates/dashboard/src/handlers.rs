@@ -13,7 +13,6 @@ use axum::response::{Html, IntoResponse, Redirect, Response, Sse};
 use axum::routing::{get, post};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, SET_COOKIE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
-use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 
@@ -22,7 +21,7 @@ use crate::html::layout::{ASSETS, PageLayout, User};
 use crate::html::{PageContent, forms, preview, problem};
 use crate::live::{Renderer, signed_out_event};
 use crate::model::notice::Problem;
-use crate::route::{DashboardPage, PageRoute, RunControlAction, UrlEncodedFields};
+use crate::route::{DashboardPage, PageRoute, UrlEncodedFields};
 use crate::viewer::{TOKEN_COOKIE, Viewer, ViewerAuth, ViewerCredentialSource};
 use crate::{actions, fetch};
 
@@ -219,11 +218,10 @@ async fn show_page(
     let visit = PageRequest::begin(&app, &uri, &headers).await?;
     let (route, viewer) = (&visit.route, &visit.viewer);
     Ok(match &route.page {
-        DashboardPage::Confirm(name, action) => {
-            let key = route.key(name);
-            let prepared = actions::prepare(&viewer.writer(), &key, action.clone()).await;
+        DashboardPage::Confirm(..) | DashboardPage::Decide(..) => {
+            let prepared = actions::prepare(&viewer.writer(), route).await;
             let ask = |prepared: actions::PreparedAction| {
-                forms::confirmation_form(route, &key, &prepared.question, &viewer.form_token)
+                forms::confirmation_form(route, &prepared.question, &viewer.form_token)
             };
             visit.respond_or_show_error(prepared.map(ask).map_err(Problem::failed))
         }
@@ -289,9 +287,9 @@ async fn submit_form(
 ) -> Result<Response, Response> {
     let visit = PageRequest::begin(&app, &uri, &headers).await?;
     Ok(match &visit.route.page {
-        DashboardPage::Confirm(name, action) => {
-            match execute_action(&visit, &visit.route.key(name), action.clone(), body).await {
-                Ok(run) => Redirect::to(&PageRoute::run(&run).to_string()).into_response(),
+        DashboardPage::Confirm(..) | DashboardPage::Decide(..) => {
+            match execute_action(&visit, body).await {
+                Ok(next) => Redirect::to(&next.to_string()).into_response(),
                 Err(problem) => visit.respond_or_show_error(Err(problem)),
             }
         }
@@ -300,24 +298,19 @@ async fn submit_form(
     })
 }
 
-async fn execute_action(
-    visit: &PageRequest,
-    key: &ObjectKey,
-    action: RunControlAction,
-    body: Body,
-) -> Result<ObjectKey, Problem> {
+async fn execute_action(visit: &PageRequest, body: Body) -> Result<PageRoute, Problem> {
     let fields = read_verified_form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
     // Bypass `Renderer::run_detached`, because stopping a run must not wait for previews.
-    let prepared = actions::prepare(&hub, key, action)
+    let prepared = actions::prepare(&hub, &visit.route)
         .await
         .map_err(Problem::failed)?;
-    let run = prepared
-        .execute(&hub, fields.get("question"))
+    let next = prepared
+        .execute(&hub, fields.get("question"), fields.get("reason").trim())
         .await
         .map_err(Problem::failed)?;
-    tracing::info!(user = visit.name, url = %visit.route, "a user has changed an update run in the dashboard");
-    Ok(run)
+    tracing::info!(user = visit.name, url = %visit.route, "a user has changed a rollout in the dashboard");
+    Ok(next)
 }
 
 async fn preview(

@@ -5,12 +5,13 @@ use k8s_openapi::api::core::v1::Event;
 use kube::Api;
 use kube::ResourceExt;
 use kube::runtime::watcher;
-use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::{AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{
-    Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
+    Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{Cache, CacheOptions};
@@ -37,6 +38,14 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
 }
 
 impl FeedKind for Placement {
+    fn start_cache(
+        api: Api<Self>,
+        config: watcher::Config,
+        options: CacheOptions<Self>,
+    ) -> Cache<Self> {
+        Cache::start_extended("dashboard", api, config, options, None)
+    }
+
     fn trim(&mut self) {
         self.metadata
             .annotations
@@ -138,8 +147,10 @@ impl FeedKind for AddonChart {
 
 impl FeedKind for MemberCluster {}
 
+impl FeedKind for PlacementLog {}
+
 impl FeedKind for Lease {}
 
-impl FeedKind for Addon {}
+impl FeedKind for ExtendedAddon {}
 
 impl FeedKind for AddonRepository {}

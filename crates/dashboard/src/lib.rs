@@ -14,7 +14,7 @@
 //! | `fetch` | on-demand reads |
 //! | `pages` | the reads and the template of each page |
 //! | `live` | draws a page again when something changes |
-//! | `actions` | approve, stop, resume, roll back |
+//! | `actions` | approve, stop, pause, resume, roll back |
 //! | `guard` | checks of the host, the origin and the form token; pure |
 //! | `handlers`, `server` | HTTP |
 //!

@@ -2,9 +2,14 @@
 //! show` and `windlass plan`, so the commands and the pages agree.
 
 pub mod addons;
+pub mod app;
+pub mod change;
 pub mod chart;
+pub mod decisions;
 pub mod events;
 pub mod fleet;
+pub mod grid;
+pub mod news;
 pub mod notice;
 pub mod object;
 pub mod placement;

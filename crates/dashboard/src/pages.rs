@@ -1,36 +1,44 @@
 //! Reads the data for each page, and chooses its template.
 
-use std::collections::{BTreeSet, HashMap};
+mod fleet;
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::{AddonChart, AddonRepository};
+use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{
-    Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
+    Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
 use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
 use windlass_plan::binding_status::extensions::BindingExtensions;
+use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
+use windlass_status::runs::index_used;
+use windlass_views::log::Log;
 use windlass_views::naming::placement_text;
-use windlass_views::placement::is_external;
 use windlass_views::run::may_have_checks;
 
 use crate::delta::hash;
 use crate::feed::{BY_PARENT, FeedKind};
 use crate::fetch::{self, Delivery};
 use crate::html::{self, PageContent};
+use crate::model::app::App;
 use crate::model::notice::Problem;
 use crate::model::placement::{ClusterContext, PlacementWithEntries, unhealthy_condition};
-use crate::model::{addons, events, fleet, object, run, scheduling, versions};
+use crate::model::{addons, events, object, run, scheduling, versions};
 use crate::reader::FeedReader;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
@@ -55,43 +63,38 @@ pub async fn prepare_page(
     filter: &ApiFilter,
 ) -> Result<DrawJob, Problem> {
     match route.page.clone() {
-        DashboardPage::Fleet => prepare_fleet_page(route, None, reader).await,
-        DashboardPage::Cluster(name) => prepare_fleet_page(route, Some(name), reader).await,
-        DashboardPage::Placements => {
-            let placed = read_all_placements(&route, reader).await?;
-            let clusters = clusters_for_health(reader).await;
-            shared_draw_job(move || {
-                html::placements::list_page(
-                    &route,
-                    &fleet::placement_rows(&placed(), &clusters, &route),
-                )
-            })
-        }
+        DashboardPage::Fleet => fleet::prepare_fleet_page(route, reader).await,
+        DashboardPage::Grid => fleet::prepare_grid_page(route, reader).await,
+        DashboardPage::Cluster(name) => fleet::prepare_cluster_page(route, &name, reader).await,
+        DashboardPage::Placements => fleet::prepare_placements_page(route, reader).await,
         DashboardPage::Placement(name, tab) => {
             prepare_placement_page(route.key(&name), tab, route, reader, filter).await
         }
-        DashboardPage::Runs => {
-            let kinds = ["ClusterStagedUpdateRuns", "StagedUpdateRuns"];
-            let runs = list_for_route::<UpdateRun>(&route, reader, kinds).await?;
-            shared_draw_job(move || html::run::list_page(&route, &run::list(&runs, &route.search)))
-        }
+        DashboardPage::Runs => prepare_runs_page(route, reader).await,
         DashboardPage::Run(name) => prepare_run_page(route.key(&name), route, reader).await,
         DashboardPage::Addons => prepare_addons_page(route, reader).await,
-        DashboardPage::Confirm(..) | DashboardPage::Preview(_) => Err(Problem::page_not_found()),
+        DashboardPage::Confirm(..) | DashboardPage::Decide(..) | DashboardPage::Preview(_) => {
+            Err(Problem::page_not_found())
+        }
     }
 }
 
-/// The objects of both scopes, or of the route's namespace. `kinds` are the plurals of the two kinds.
-async fn list_for_route<K: FeedKind + Scoped>(
+/// The objects in the route's namespace, or all.
+fn list_for_route<K: FeedKind>(route: &PageRoute, cache: &Cache<K>) -> Vec<Arc<K>> {
+    match route.namespace.as_str() {
+        "" => cache.list(),
+        namespace => cache.in_namespace(namespace),
+    }
+}
+
+/// The caches of both scopes, or one with the route's namespace. `kinds` are the plurals of the two kinds.
+async fn caches_for_route<K: FeedKind + Scoped>(
     route: &PageRoute,
     reader: &mut FeedReader,
     kinds: [&'static str; 2],
-) -> Result<Vec<Arc<K>>, Problem> {
+) -> Result<Vec<Cache<K>>, Problem> {
     if !route.namespace.is_empty() {
-        return Ok(reader
-            .read_scoped::<K>(&route.namespace)
-            .await?
-            .in_namespace(&route.namespace));
+        return Ok(vec![reader.read_scoped::<K>(&route.namespace).await?]);
     }
     let own = reader.viewer.namespace.clone();
     let of_cluster = reader.read_scoped::<K>("").await;
@@ -109,7 +112,7 @@ async fn list_for_route<K: FeedKind + Scoped>(
         reader.ok_or_add_notice(kinds[0], of_cluster),
         reader.ok_or_add_notice(kinds[1], namespaced),
     ];
-    Ok(caches.iter().flatten().flat_map(Cache::list).collect())
+    Ok(caches.into_iter().flatten().collect())
 }
 
 /// The object that a page is about, if it exists.
@@ -122,65 +125,6 @@ fn require_cluster(all: &Cache<MemberCluster>, name: &str) -> Result<Arc<MemberC
     found.ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))
 }
 
-/// The placements of a list page. The returned closure does the expensive part, so call it while drawing.
-async fn read_all_placements(
-    route: &PageRoute,
-    reader: &mut FeedReader,
-) -> Result<impl FnOnce() -> Vec<PlacementWithEntries> + use<>, Problem> {
-    let kinds = ["ClusterResourcePlacements", "ResourcePlacements"];
-    let placements = list_for_route::<Placement>(route, reader, kinds).await?;
-    let needing = |needs: fn(&Placement) -> bool| -> BTreeSet<String> {
-        let found = placements.iter().filter(|placement| needs(placement));
-        found
-            .map(|placement| placement.namespace().unwrap_or_default())
-            .collect()
-    };
-    // Only its binding shows that a cluster still has the objects after it is no longer selected.
-    let (with_bindings, with_runs) = (needing(|_| true), needing(is_external));
-    let bindings =
-        caches_by_namespace::<Binding>(with_bindings, reader, "Clusters that a status omits").await;
-    let runs = caches_by_namespace::<UpdateRun>(with_runs, reader, "Target versions").await;
-    let placed = move |placement: Arc<Placement>| {
-        let bindings = objects_of_placement(&bindings, &placement);
-        let runs = match is_external(&placement) {
-            true => objects_of_placement(&runs, &placement),
-            false => Vec::new(),
-        };
-        PlacementWithEntries::new(placement, &bindings, &runs)
-    };
-    Ok(move || placements.into_iter().map(placed).collect())
-}
-
-/// The cache of a kind for each of these namespaces in which the viewer can read it.
-async fn caches_by_namespace<K: FeedKind + Scoped>(
-    namespaces: BTreeSet<String>,
-    reader: &mut FeedReader,
-    missing: &'static str,
-) -> HashMap<String, Cache<K>> {
-    let mut all = HashMap::new();
-    for namespace in namespaces {
-        let cache = reader.read_scoped_or_loading::<K>(&namespace).await;
-        all.extend(
-            reader
-                .ok_or_add_notice(missing, cache)
-                .map(|cache| (namespace, cache)),
-        );
-    }
-    all
-}
-
-/// The objects that belong to a placement.
-fn objects_of_placement<K: FeedKind>(
-    caches: &HashMap<String, Cache<K>>,
-    placement: &Placement,
-) -> Vec<Arc<K>> {
-    let key = ObjectKey::of(placement);
-    let cache = caches.get(&key.namespace);
-    cache
-        .map(|cache| cache.by_index(BY_PARENT, &key.to_string()))
-        .unwrap_or_default()
-}
-
 /// The clusters, for a page that only needs their health.
 async fn clusters_for_health(reader: &mut FeedReader) -> Vec<Arc<MemberCluster>> {
     let clusters = reader.read_all::<MemberCluster>().await;
@@ -191,30 +135,6 @@ async fn clusters_for_health(reader: &mut FeedReader) -> Vec<Arc<MemberCluster>>
         .unwrap_or_default()
 }
 
-async fn prepare_fleet_page(
-    route: PageRoute,
-    name: Option<String>,
-    reader: &mut FeedReader,
-) -> Result<DrawJob, Problem> {
-    let clusters = reader.read_all::<MemberCluster>().await?;
-    let placed = read_all_placements(&route, reader).await;
-    let placed = reader.ok_or_add_notice("Placements", placed);
-    let Some(name) = name else {
-        return shared_draw_job(move || {
-            let (clusters, placed) = (clusters.list(), placed.map(|placed| placed()));
-            html::fleet::fleet_page(
-                &route,
-                &fleet::fleet_view(&clusters, placed.as_deref(), &route),
-            )
-        });
-    };
-    let cluster = require_cluster(&clusters, &name)?;
-    shared_draw_job(move || {
-        let placed = placed.map(|placed| placed());
-        html::fleet::cluster_page(&route, &fleet::cluster_view(&cluster, placed.as_deref()))
-    })
-}
-
 async fn prepare_placement_page(
     key: ObjectKey,
     tab: Tab,
@@ -222,14 +142,13 @@ async fn prepare_placement_page(
     reader: &mut FeedReader,
     filter: &ApiFilter,
 ) -> Result<DrawJob, Problem> {
-    let placement = get_cached(
-        &reader.read_scoped::<Placement>(&key.namespace).await?,
-        &key,
-    )?;
+    let placements = reader.read_scoped::<Placement>(&key.namespace).await?;
+    let placement = get_cached(&placements, &key)?;
     let placement = placement.ok_or_else(|| Problem::placement_not_found(&key))?;
     match tab {
-        Tab::Clusters | Tab::Scheduling | Tab::Versions | Tab::Events => {
-            prepare_placement_tab(placement, tab, route, reader).await
+        Tab::Clusters | Tab::Scheduling | Tab::Versions | Tab::Log | Tab::Events => {
+            let names = placements.extension_of(&placement);
+            prepare_placement_tab(placement, names, tab, route, reader).await
         }
         Tab::Diff { from, to } => prepare_diff_page(key, [from, to], reader, filter.clone()).await,
         Tab::Objects(cluster) => {
@@ -243,6 +162,7 @@ async fn prepare_placement_page(
 
 async fn prepare_placement_tab(
     placement: Arc<Placement>,
+    names: PlacementExtension,
     tab: Tab,
     route: PageRoute,
     reader: &mut FeedReader,
@@ -266,14 +186,14 @@ async fn prepare_placement_tab(
     let runs = reader
         .ok_or_add_notice("Update runs", runs)
         .unwrap_or_default();
-    let mut reported = Vec::new();
+    let (mut reported, mut log) = (Vec::new(), Log::default());
     match tab {
         Tab::Scheduling => observed.policies = reader.read_owned_by::<PolicySnapshot>(&key).await?,
         Tab::Versions => {
             observed.groups = Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?);
         }
         Tab::Events => reported = reader.read_events(&key).await?,
-        _ => {}
+        _ => log = read_log(&key, reader).await,
     }
     (observed.clusters, observed.bindings) = (clusters, bindings);
     shared_draw_job(move || {
@@ -282,10 +202,12 @@ async fn prepare_placement_tab(
             &observed.bindings,
             &extensions,
             &runs,
-        );
+        )
+        .with_names(names);
         let context =
             ClusterContext::of(&observed.placement, &observed.bindings, &observed.clusters);
-        let overview = placed.overview(&context);
+        let app = App::of(placed.overview(&context));
+        let overview = &app.overview;
         let body = match tab {
             Tab::Scheduling => html::placement::scheduling_tab(
                 &route,
@@ -293,16 +215,28 @@ async fn prepare_placement_tab(
             ),
             Tab::Versions => html::placement::versions_tab(
                 &route,
-                &key,
-                &versions::history(&observed.groups, &overview),
+                overview,
+                &versions::history(&observed.groups, overview),
             ),
             Tab::Events => {
                 html::placement::events_tab(&route, &events::event_rows(&reported, &observed.uid()))
             }
-            _ => html::placement::clusters_tab(&route, &overview),
+            Tab::Log => html::log::tab(&route, &log),
+            _ => html::placement::clusters_tab(&route, overview, &html::log::latest(&key, &log)),
         };
-        html::placement::page(&overview, &run::list(&runs, ""), &tab, &body)
+        html::placement::page(&app, &run::list(&runs, ""), &tab, &body)
     })
+}
+
+/// A missing right is no warning, because the roles of earlier releases lack it.
+async fn read_log(key: &ObjectKey, reader: &mut FeedReader) -> Log {
+    let logs = reader
+        .read_scoped_or_loading::<PlacementLog>(&key.namespace)
+        .await;
+    match logs.and_then(|all| get_cached(&all, key)) {
+        Ok(log) => log.as_deref().map(Log::of).unwrap_or_default(),
+        Err(problem) => Log::unavailable(&problem.to_string()),
+    }
 }
 
 async fn prepare_diff_page(
@@ -406,6 +340,56 @@ async fn draw_objects(
     Ok(content)
 }
 
+async fn prepare_runs_page(route: PageRoute, reader: &mut FeedReader) -> Result<DrawJob, Problem> {
+    let kinds = ["ClusterStagedUpdateRuns", "StagedUpdateRuns"];
+    let caches = caches_for_route::<UpdateRun>(&route, reader, kinds).await?;
+    let runs = Vec::from_iter(caches.iter().flat_map(|it| list_for_route(&route, it)));
+    let mut placements = HashMap::new();
+    for namespace in runs.iter().map(|run| run.namespace().unwrap_or_default()) {
+        // Without the placements, the list has only the indexes of versions.
+        if let Entry::Vacant(unread) = placements.entry(namespace) {
+            let cache = reader
+                .read_scoped_or_loading::<Placement>(unread.key())
+                .await;
+            unread.insert(cache.ok());
+        }
+    }
+    shared_draw_job(move || {
+        let names = |key: &ObjectKey| {
+            let found = placements
+                .get(&key.namespace)
+                .and_then(|it| it.as_ref()?.get_extended(key));
+            found.map(|it| it.extension).unwrap_or_default()
+        };
+        html::run::list_page(&route, &run::list(&runs, &route.search), &names)
+    })
+}
+
+/// Adds the name of a run's version, if no cluster has it any more and the viewer can read snapshots.
+async fn add_name_from_snapshot(
+    run: &UpdateRun,
+    names: &mut PlacementExtension,
+    reader: &mut FeedReader,
+) {
+    let Some(index) = index_used(run).filter(|it| names.version(*it).is_none()) else {
+        return;
+    };
+    let key = placement_of_run(run);
+    let Ok(all) = reader
+        .read_scoped_or_loading::<SnapshotMeta>(&key.namespace)
+        .await
+    else {
+        return;
+    };
+    let groups = Groups::of(&all.by_index(BY_PARENT, &key.to_string()));
+    let group = groups.iter().find(|(known, _)| **known == index);
+    names.versions.extend(group.map(|(_, group)| VersionStatus {
+        index,
+        name: versions::name_of(group),
+        ..VersionStatus::default()
+    }));
+}
+
 async fn prepare_run_page(
     key: ObjectKey,
     route: PageRoute,
@@ -418,7 +402,10 @@ async fn prepare_run_page(
     let found = found.ok_or_else(|| Problem::Absent(format!("There is no update run {key}.")))?;
     let placements = reader.read_scoped::<Placement>(&key.namespace).await;
     let placements = reader.ok_or_add_notice("Errors on clusters", placements);
-    let placement = placements.and_then(|all| all.get(&route.key(&found.spec.placement_name)));
+    let placement = placements.and_then(|all| all.get_extended(&placement_of_run(&found)));
+    let (placement, names) = placement.map(|it| (it.released, it.extension)).unzip();
+    let mut names = names.unwrap_or_default();
+    add_name_from_snapshot(&found, &mut names, reader).await;
     let checks = match may_have_checks(&found, placement.as_deref()) {
         true => read_metric_checks(&found, reader).await,
         false => Ok(Vec::new()),
@@ -426,7 +413,7 @@ async fn prepare_run_page(
     shared_draw_job(move || {
         let known = checks.as_deref().unwrap_or_default();
         let shown = run::run_page_view(&found, placement.as_deref(), known, route.rows);
-        html::run::page(&route, &shown, checks.as_ref().err())
+        html::run::page(&route, &shown, &names, checks.as_ref().err())
     })
 }
 
@@ -447,7 +434,7 @@ async fn prepare_addons_page(
     route: PageRoute,
     reader: &mut FeedReader,
 ) -> Result<DrawJob, Problem> {
-    let installed = reader.read_all::<Addon>().await;
+    let installed = reader.read_all::<ExtendedAddon>().await;
     let repositories = reader.read_all::<AddonRepository>().await;
     if let (Err(problem), Err(_)) = (&installed, &repositories) {
         return Err(problem.clone());

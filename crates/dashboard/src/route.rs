@@ -21,6 +21,10 @@ pub struct PageRoute {
     pub search: String,
     /// Shows only the clusters that match this label selector.
     pub selector: String,
+    /// The cluster label whose values are the grid's columns. Empty means stages.
+    pub by: String,
+    /// How many of the grid's columns to pass over.
+    pub skip: usize,
     pub sort: Sort,
     pub rows: usize,
 }
@@ -28,9 +32,12 @@ pub struct PageRoute {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum DashboardPage {
     Fleet,
+    Grid,
     Cluster(String),
     Placements,
     Placement(String, Tab),
+    /// Asks the user to confirm an action on a placement.
+    Decide(String, PlacementAction),
     Runs,
     Run(String),
     /// Asks the user to confirm an action on a run.
@@ -46,6 +53,7 @@ pub enum Tab {
     Clusters,
     Scheduling,
     Versions,
+    Log,
     Events,
     Diff {
         from: u64,
@@ -64,6 +72,36 @@ pub enum RunControlAction {
     Stop,
     Resume,
     Rollback,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum PlacementAction {
+    Rollback,
+    Pause,
+    Resume,
+}
+
+impl PlacementAction {
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Rollback => "rollback",
+            Self::Pause => "pause",
+            Self::Resume => "resume",
+        }
+    }
+
+    pub const fn button(self) -> &'static str {
+        match self {
+            Self::Rollback => "Roll back",
+            Self::Pause => "Pause",
+            Self::Resume => "Resume",
+        }
+    }
+
+    fn parse(step: &str) -> Option<Self> {
+        let all = [Self::Rollback, Self::Pause, Self::Resume];
+        all.into_iter().find(|it| it.as_str() == step)
+    }
 }
 
 /// The order of the fleet's clusters.
@@ -139,6 +177,8 @@ impl PageRoute {
             namespace: String::new(),
             search: String::new(),
             selector: String::new(),
+            by: String::new(),
+            skip: 0,
             sort: Sort::default(),
             rows: FIRST_ROWS,
         }
@@ -160,6 +200,15 @@ impl PageRoute {
     /// The key of an object that the page names.
     pub fn key(&self, name: &str) -> ObjectKey {
         ObjectKey::namespaced(&self.namespace, name)
+    }
+
+    /// The page of the run or placement that a confirmation is about.
+    pub fn subject(&self) -> Option<Self> {
+        match &self.page {
+            DashboardPage::Confirm(run, _) => Some(Self::run(&self.key(run))),
+            DashboardPage::Decide(name, _) => Some(Self::placement(&self.key(name), Tab::Clusters)),
+            _ => None,
+        }
     }
 
     /// The route of the same page with more rows. `None` at the row limit.
@@ -185,6 +234,8 @@ impl PageRoute {
             namespace: namespace.to_owned(),
             search: fields.get("search").trim().to_lowercase(),
             selector: fields.get("selector").trim().to_owned(),
+            by: fields.get("by").trim().to_owned(),
+            skip: fields.get("skip").parse().unwrap_or_default(),
             sort: sort.unwrap_or_default(),
             rows: fields
                 .get("rows")
@@ -199,8 +250,12 @@ impl DashboardPage {
     fn parse(steps: &[&str], fields: &UrlEncodedFields) -> Option<Self> {
         Some(match steps {
             [] => Self::Fleet,
+            ["grid"] => Self::Grid,
             ["clusters", cluster] => Self::Cluster(parse_object_name(cluster)?),
             ["placements"] => Self::Placements,
+            ["placements", placement, step] if PlacementAction::parse(step).is_some() => {
+                Self::Decide(parse_object_name(placement)?, PlacementAction::parse(step)?)
+            }
             ["placements", placement, rest @ ..] => {
                 Self::Placement(parse_object_name(placement)?, Tab::parse(rest, fields)?)
             }
@@ -231,6 +286,8 @@ impl DashboardPage {
             Self::Cluster(name) => format!("/clusters/{name}"),
             Self::Placements => "/placements".to_owned(),
             Self::Placement(name, tab) => format!("/placements/{name}{}", tab.path()),
+            Self::Decide(name, action) => format!("/placements/{name}/{}", action.as_str()),
+            Self::Grid => "/grid".to_owned(),
             Self::Runs => "/runs".to_owned(),
             Self::Run(name) => format!("/runs/{name}"),
             Self::Confirm(run, RunControlAction::Approve(request)) => {
@@ -252,6 +309,7 @@ impl Tab {
             [] => Self::Clusters,
             ["scheduling"] => Self::Scheduling,
             ["versions"] => Self::Versions,
+            ["log"] => Self::Log,
             ["events"] => Self::Events,
             ["diff"] => Self::Diff {
                 from: fields.get("from").parse().ok()?,
@@ -278,6 +336,7 @@ impl Tab {
             Self::Clusters => String::new(),
             Self::Scheduling => "/scheduling".to_owned(),
             Self::Versions => "/versions".to_owned(),
+            Self::Log => "/log".to_owned(),
             Self::Events => "/events".to_owned(),
             Self::Diff { .. } => "/diff".to_owned(),
             Self::Objects(cluster) => format!("/clusters/{cluster}"),
@@ -310,6 +369,10 @@ impl fmt::Display for PageRoute {
         }
         add("search", &self.search);
         add("selector", &self.selector);
+        add("by", &self.by);
+        if self.skip > 0 {
+            add("skip", &self.skip.to_string());
+        }
         if self.sort != Sort::default() {
             add("sort", self.sort.as_str());
         }
@@ -332,6 +395,11 @@ mod tests {
         for url in [
             "/",
             "/?search=eu&selector=env%3Dprod&sort=cpu&rows=180",
+            "/grid?namespace=team&by=example.com%2Fregion&skip=6",
+            "/placements/web/log",
+            "/placements/web/rollback?namespace=team",
+            "/placements/web/pause",
+            "/placements/web/resume",
             "/clusters/east",
             "/placements?namespace=team",
             "/placements/web.v2",

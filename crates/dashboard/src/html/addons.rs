@@ -72,7 +72,10 @@ fn addon_row(one: &AddonRow<'_>) -> Markup {
             td { (one.state) }
             td { (spec.chart.repository) "/" (spec.chart.name) }
             td {
-                (or_dash(status.and_then(|status| status.version.as_ref())))
+                (or_dash(one.running))
+                @if let Some(rendered) = status.and_then(|status| status.version.as_deref()).filter(|it| Some(*it) != one.running) {
+                    small { (rendered) " is rendered" }
+                }
                 @if let Some(newer) = status.and_then(|status| status.available_version.as_ref()) { small { (newer) " is available" } }
             }
             td { (or_dash(status.and_then(|status| status.placement.as_ref()).map(|name| placement_link(&ObjectKey::cluster(name))))) }

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use windlass_api::class::{Measurement, Outcome};
+use windlass_api::collections::StableSort;
 use windlass_api::text;
 use windlass_views::run::check::{Check, describe};
 use windlass_views::run::view::View;
@@ -10,6 +11,9 @@ use super::parts::{or_dash, relative_time, truncate_brief};
 use crate::model::chart::{self, BOTTOM, HEIGHT, LEFT, Point, PointKind, STRIP, TOP, WIDTH};
 use crate::model::notice::Problem;
 use crate::model::run;
+
+/// How many results the top of a run's page lists.
+const RESULTS: usize = 6;
 
 /// How each outcome is drawn: its CSS class, its shape around the origin, and its name. The shapes differ, so that
 /// colour is never the only sign.
@@ -34,6 +38,27 @@ pub fn chip(stage: &str, check: &Check) -> Markup {
     html! {
         p.task {
             (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) }
+        }
+    }
+}
+
+/// A line for each check, the worst first.
+pub fn results(view: &View) -> Markup {
+    let mut all = Vec::from_iter(view.checks());
+    all.stable_sort_by_key(|(_, check)| run::check_badge(check.state).0);
+    html! {
+        @if !all.is_empty() {
+            div #results {
+                h2 { "Results of checks" }
+                @for (stage, check) in all.iter().take(RESULTS) {
+                    p {
+                        (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { (check.name) }
+                        " in " (stage) @if check.dry_run { ", dry run" }
+                        small { (truncate_brief(&check.message)) }
+                    }
+                }
+                @if all.len() > RESULTS { p { a href="#Checks" { "and " (all.len() - RESULTS) " more" } } }
+            }
         }
     }
 }

@@ -1,20 +1,29 @@
 //! The pages for the fleet and for one cluster.
 
 use maud::{Markup, html};
+use windlass_api::extension::placement::PlacementExtension;
 
-use super::PageContent;
+use super::names::{images_on_cluster, named, started, version_on_cluster};
 use super::parts::{
     cluster_link, filter_form, hidden_namespace_field, or_dash, placement_link, relative_time,
     status_text, table, table_footer, table_with_heading_markup, truncate_brief, truncate_long,
-    version,
 };
-use crate::model::fleet::{Capacity, Cluster, ClusterPlacementSummary, Fleet};
+use super::{PageContent, news};
+use crate::model::fleet::{Capacity, Cluster, ClusterPlacementSummary, Fleet, PlacementOnCluster};
+use crate::model::news::Headline;
 use crate::route::{DashboardPage, PageRoute, Sort, Tab};
 
 /// How many labels and placements a row shows. The cluster's own page has all.
 const MAX_PER_ROW: usize = 3;
+/// How many images of a placement the cluster's own page shows.
+const MAX_IMAGES: usize = 20;
 
-pub fn fleet_page(route: &PageRoute, fleet: &Fleet) -> PageContent {
+pub fn fleet_page(
+    route: &PageRoute,
+    headlines: &[Headline],
+    apps: &Markup,
+    fleet: &Fleet,
+) -> PageContent {
     let fields = html! {
         label { "Labels" input name="selector" value=(route.selector) placeholder="env=prod,region!=eu"; }
         @if route.sort != Sort::default() { input type="hidden" name="sort" value=(route.sort.as_str()); }
@@ -29,9 +38,14 @@ pub fn fleet_page(route: &PageRoute, fleet: &Fleet) -> PageContent {
     };
     let body = html! {
         h1 { "Fleet" }
-        p.legend.large {
-            @for (badge, count) in fleet.health.iter().rev() {
-                (status_text(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " "
+        (news::line(route, headlines))
+        (apps)
+        div.heading #clusters {
+            h2 { "Clusters" }
+            p.legend {
+                @for (badge, count) in fleet.health.iter().rev() {
+                    (status_text(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " "
+                }
             }
         }
         (filter_form(route, &fields))
@@ -57,8 +71,9 @@ fn headings(route: &PageRoute) -> Markup {
             th scope="col" aria-sort=[(route.sort == sort).then_some(order)] {
                 a href=(PageRoute { sort, rows: first_rows, ..route.clone() }) { (heading) }
             }
+            // Failures come early, so that a phone shows them.
+            @if sort == Sort::Health { th scope="col" { "Placements" } }
         }
-        th scope="col" { "Placements" }
         th scope="col" { "Labels" }
     }
 }
@@ -74,11 +89,11 @@ fn row(cluster: &Cluster) -> Markup {
                     " " (relative_time(cluster.since)) small { (truncate_brief(problem)) }
                 }
             }
+            td { (or_dash(cluster.placements.as_ref().map(placements))) }
             td { (or_dash(cluster.version.as_deref().map(truncate_brief))) }
             td { (or_dash(cluster.nodes)) }
             td { (capacity(cluster.cpu, "")) }
             td { (capacity(cluster.memory, " GiB")) }
-            td { (or_dash(cluster.placements.as_ref().map(placements))) }
             td { (labels(&cluster.labels, MAX_PER_ROW)) }
         }
     }
@@ -131,23 +146,28 @@ pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
             @if !cluster.labels.is_empty() { div { dt { "Labels" } dd { (labels(&cluster.labels, usize::MAX)) } } }
         }
         @if let Some(placements) = &cluster.placements {
-            (table("Placements", &["Placement", "State", "Version", "Target version", "Details"], &html! {
-                @for here in placements.listed.iter().take(route.rows) {
-                    tr id={ "p-" (here.placement) } {
-                        th scope="row" { (placement_link(&here.placement)) }
-                        td { (here.state.badge()) }
-                        td { (version(here.version)) }
-                        td { (version(here.target)) }
-                        td {
-                            a href=(PageRoute::placement(&here.placement, Tab::Objects(cluster.name.clone()))) {
-                                "Objects"
-                            }
-                        }
-                    }
-                }
+            (table("Placements", &["Placement", "State", "Version", "Target version", "Images", "Started", "Details"], &html! {
+                @for here in placements.listed.iter().take(route.rows) { (placement_row(&cluster.name, here)) }
             }))
             (table_footer(route, placements.listed.len(), "No placement selects this cluster."))
         }
     };
     PageContent::new(&cluster.name, body)
+}
+
+fn placement_row(cluster: &str, here: &PlacementOnCluster) -> Markup {
+    let unknown = (PlacementExtension::default(), None);
+    let (names, running) = here.details.as_ref().unwrap_or(&unknown);
+    let running = running.as_ref();
+    html! {
+        tr id={ "p-" (here.placement) } {
+            th scope="row" { (placement_link(&here.placement)) }
+            td { (here.state.badge()) }
+            td { (version_on_cluster(running, here.version, names)) }
+            td { (named(here.target, names)) }
+            td.images { (images_on_cluster(running, MAX_IMAGES)) }
+            td { (started(running)) }
+            td { a href=(PageRoute::placement(&here.placement, Tab::Objects(cluster.to_owned()))) { "Objects" } }
+        }
+    }
 }

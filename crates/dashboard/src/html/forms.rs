@@ -2,7 +2,6 @@
 
 use http::StatusCode;
 use maud::html;
-use windlass_api::ObjectKey;
 
 use super::PageContent;
 use crate::model::run::Confirmation;
@@ -29,7 +28,6 @@ pub fn sign_in_form(next: &PageRoute, error: Option<&str>, form_token: &str) -> 
 
 pub fn confirmation_form(
     route: &PageRoute,
-    run: &ObjectKey,
     question: &Confirmation,
     form_token: &str,
 ) -> PageContent {
@@ -37,9 +35,10 @@ pub fn confirmation_form(
         form.card.narrow method="post" action=(route) {
             h1 { (question.title) }
             @for effect in &question.effects { p { (effect) } }
+            @if question.asks_for_reason { label { "Reason" input name="reason" maxlength="200" autocomplete="off"; } }
             input type="hidden" name="form-token" value=(form_token);
             input type="hidden" name="question" value=(question.digest());
-            p.actions { button.primary #confirm { (question.button) } a.button href=(PageRoute::run(run)) { "Cancel" } }
+            p.actions { button.primary #confirm { (question.button) } a.button href=[route.subject()] { "Cancel" } }
         }
     };
     PageContent::new(&question.title, body)

@@ -84,6 +84,7 @@ impl PageLayout<'_> {
         let current = self.route.map(|route| navigation_section(&route.page));
         let sections = [
             (DashboardPage::Fleet, "Fleet", ""),
+            (DashboardPage::Grid, "Grid", namespace),
             (DashboardPage::Placements, "Placements", namespace),
             (DashboardPage::Runs, "Update runs", namespace),
             (DashboardPage::Addons, "Add-ons", ""),
@@ -118,7 +119,10 @@ impl PageLayout<'_> {
 const fn navigation_section(page: &DashboardPage) -> DashboardPage {
     match page {
         DashboardPage::Fleet | DashboardPage::Cluster(_) => DashboardPage::Fleet,
-        DashboardPage::Placements | DashboardPage::Placement(..) => DashboardPage::Placements,
+        DashboardPage::Grid => DashboardPage::Grid,
+        DashboardPage::Placements | DashboardPage::Placement(..) | DashboardPage::Decide(..) => {
+            DashboardPage::Placements
+        }
         DashboardPage::Runs | DashboardPage::Run(_) | DashboardPage::Confirm(..) => {
             DashboardPage::Runs
         }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use maud::{Markup, Render, html};
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::{ObjectKey, text};
 use windlass_views::tone::Tone;
 
+use super::names::named;
 use crate::model::Badge;
 use crate::model::placement::CopyState;
 use crate::route::{DashboardPage, PageRoute, Tab};
@@ -142,30 +144,38 @@ pub fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
     html! {
         (stacked_bar(&parts.collect::<Vec<_>>()))
         div.legend {
-            @for (state, count) in states.iter().rev() {
-                (status_text(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
-            }
+            (state_counts(states))
             @if states.is_empty() { "no clusters" }
         }
     }
 }
 
-pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>) -> Markup {
-    let class = |index: Option<u64>| {
-        index.map_or_else(
-            || "none".to_owned(),
-            |index| format!("v{}", index % COLOURS),
-        )
-    };
+pub fn state_counts(states: &BTreeMap<CopyState, usize>) -> Markup {
+    html! {
+        @for (state, count) in states.iter().rev() {
+            (status_text(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
+        }
+    }
+}
+
+/// The CSS class with a version's colour.
+pub fn colour_class(index: Option<u64>) -> String {
+    index.map_or_else(
+        || "none".to_owned(),
+        |index| format!("v{}", index % COLOURS),
+    )
+}
+
+pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>, names: &PlacementExtension) -> Markup {
     let parts = versions
         .iter()
         .rev()
-        .map(|(index, count)| (class(*index), *count));
+        .map(|(index, count)| (colour_class(*index), *count));
     html! {
         (stacked_bar(&parts.collect::<Vec<_>>()))
         div.legend {
             @for (index, count) in versions.iter().rev() {
-                span { @if index.is_some() { (version(*index)) } @else { "none" } " on " (count) } " "
+                span { @if index.is_some() { (named(*index, names)) } @else { "none" } " on " (count) } " "
             }
         }
     }

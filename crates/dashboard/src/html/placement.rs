@@ -2,23 +2,24 @@
 
 use maud::{Markup, html};
 use windlass_aggregator::{is_change_pending, unlisted_objects};
-use windlass_api::conditions::Stage;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
 
-use super::PageContent;
+use super::names::{self, IMAGES_PER_ROW};
 use super::parts::{
     cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar,
-    status_text, table, table_footer, truncate_brief, truncate_long, version, version_bar,
+    status_text, table, table_footer, truncate_brief, truncate_long, version_bar,
 };
-use crate::model::placement::{ClusterCopyView, CopyState, Overview, condition_badge};
+use super::{PageContent, grid};
+use crate::model::app::App;
+use crate::model::placement::{ClusterCopyView, CopyState, Overview};
 use crate::model::scheduling::SchedulingTabView;
 use crate::model::versions::VersionRow;
-use crate::model::{Badge, events, object, run};
-use crate::route::{DashboardPage, PageRoute, Tab};
+use crate::model::{Badge, decisions, events, object, run};
+use crate::route::{DashboardPage, PageRoute, PlacementAction, Tab};
 
 /// How many failed objects are listed. Each cluster's own page has all of its objects.
 const FAILURES: usize = 10;
@@ -29,16 +30,22 @@ const RETAINED: usize = 20;
 /// How many update runs are listed.
 const RUNS: usize = 3;
 
-pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
+pub fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
+    let overview = &app.overview;
     let key = &overview.key;
     let tabs = [
         (Tab::Clusters, "Clusters"),
         (Tab::Scheduling, "Scheduling"),
         (Tab::Versions, "Versions"),
+        (Tab::Log, "Log"),
         (Tab::Events, "Events"),
     ];
     let body = html! {
-        h1 { (key) " " span role="status" { (overview.state) } }
+        div.heading {
+            h1 { (key) " " span role="status" { (overview.state) } }
+            (actions(app))
+        }
+        @if !app.approvals.is_empty() { p #approvals { @for one in &app.approvals { (grid::approval(one)) " " } } }
         p.muted {
             (overview.kind) " · " (overview.policy) " · " (overview.strategy) " · "
             @if let Some(class) = overview.gates.class { "class " (truncate_brief(class)) " · " }
@@ -50,12 +57,40 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             }
         }
         (retained_objects_section(overview))
+        (summary(overview, runs))
+        nav.tabs #tabs aria-label="Placement" {
+            @for (tab, name) in tabs {
+                a aria-current=[(*current == tab).then_some("page")] href=(PageRoute::placement(key, tab)) { (name) }
+            }
+        }
+        (tab)
+    };
+    PageContent::new(key.to_string(), body)
+}
+
+fn actions(app: &App<'_>) -> Markup {
+    let key = &app.overview.key;
+    html! {
+        p.actions #actions {
+            @for action in decisions::offered(app) {
+                // Give the link an id, so that a live update never turns the focused link into another action.
+                @let target = PageRoute::to(DashboardPage::Decide(key.name.clone(), action)).with_namespace(&key.namespace);
+                a.button.primary[action == PlacementAction::Rollback && app.failed_clusters() > 0]
+                    id=(target.page.path()) href=(target) { (action.button()) }
+            }
+        }
+    }
+}
+
+fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
+    let key = &overview.key;
+    html! {
         section.card #summary {
             div.columns {
                 div {
                     h2 { (text::count(overview.cluster_count(), "cluster")) " by state" } (state_bar(&overview.states))
                 }
-                div { h2 { "By version" } (version_bar(&overview.versions)) }
+                div { h2 { "By version" } (version_bar(&overview.versions, overview.names)) }
             }
             @if let Some(why) = &overview.waits_for {
                 p #waits {
@@ -100,15 +135,9 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
                     @if !view.ended { " " (truncate_brief(&view.message)) }
                 }
             }
+            (names::versions_in_use(overview.names))
         }
-        nav.tabs #tabs aria-label="Placement" {
-            @for (tab, name) in tabs {
-                a aria-current=[(*current == tab).then_some("page")] href=(PageRoute::placement(key, tab)) { (name) }
-            }
-        }
-        (tab)
-    };
-    PageContent::new(key.to_string(), body)
+    }
 }
 
 /// The objects that are deleted with their data unless somebody acts.
@@ -135,23 +164,22 @@ fn retained_objects_section(overview: &Overview<'_>) -> Markup {
     }
 }
 
-pub fn clusters_tab(route: &PageRoute, overview: &Overview<'_>) -> Markup {
-    let stages = overview.stages();
-    let conditions = stages.iter().map(|stage| stage.as_str());
+pub fn clusters_tab(route: &PageRoute, overview: &Overview<'_>, log: &Markup) -> Markup {
     let replicas = overview.replicas.heading("Replicas");
     let headings: Vec<&str> = ["Cluster", "State", "Version"]
         .into_iter()
         .chain((!overview.replicas.is_empty()).then_some(replicas.as_str()))
-        .chain(conditions)
-        .chain(["Details"])
+        .chain(["Images", "Started", "Details"])
         .collect();
     let matching: Vec<_> = overview
         .clusters
         .iter()
         .filter(|on| on.name.contains(&route.search))
         .collect();
-    let rows = html! { @for on in matching.iter().take(route.rows) { (cluster_row(overview, on, &stages)) } };
+    let rows =
+        html! { @for on in matching.iter().take(route.rows) { (cluster_row(overview, on)) } };
     html! {
+        (log)
         (failures_section(&overview.key, &matching))
         (filter_form(route, &hidden_namespace_field(route)))
         (table("Clusters", &headings, &rows))
@@ -159,15 +187,18 @@ pub fn clusters_tab(route: &PageRoute, overview: &Overview<'_>) -> Markup {
     }
 }
 
-fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>, stages: &[Stage]) -> Markup {
+fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
+    let running = overview.running(on.name);
+    let running = running.as_ref();
     let (key, replicas) = (&overview.key, overview.replicas);
     html! {
         tr id={ "c-" (on.name) } {
             th scope="row" { a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
             td { (on.state.badge()) }
-            td { (version(on.version)) }
+            td { (names::version_on_cluster(running, on.version, overview.names)) }
             @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
-            @for stage in stages { td { (or_dash(condition_badge(on.view.entry, *stage))) } }
+            td.images { (names::images_on_cluster(running, IMAGES_PER_ROW)) }
+            td { (names::started(running)) }
             td { (wait_details(on)) }
         }
     }
@@ -198,7 +229,7 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
-            @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Started " }
+            @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Began " }
             (relative_time(since.map(|since| since.0)))
             @if let Some(ends) = clock.and_then(|clock| clock.ends) {
                 ", " (ends.label()) (relative_time(ends.deadline()))
@@ -263,18 +294,23 @@ pub fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) -> Mark
     }
 }
 
-pub fn versions_tab(route: &PageRoute, key: &ObjectKey, history: &[VersionRow]) -> Markup {
+pub fn versions_tab(route: &PageRoute, overview: &Overview<'_>, history: &[VersionRow]) -> Markup {
+    let key = &overview.key;
     let choice = |name: &str, chosen: usize| {
         html! {
             select name=(name) {
-                @for (at, of) in history.iter().enumerate() { option id={ (name) (of.index) } value=(of.index) selected[at == chosen] { "v" (of.index) } }
+                @for (at, of) in history.iter().enumerate() { option id={ (name) (of.index) } value=(of.index) selected[at == chosen] {
+                    "v" (of.index) @if let Some(label) = of.name.label() { ", " (label) }
+                } }
             }
         }
     };
     let rows = html! {
         @for of in history.iter().take(route.rows) {
             tr id={ "v-" (of.index) } {
-                th scope="row" { (version(Some(of.index))) }
+                th scope="row" { (names::labelled(of.index, &of.name)) }
+                td { (names::authorship(&of.name)) }
+                td.images { (version_images(of, overview)) }
                 td { (relative_time(of.created)) }
                 td { (of.clusters) }
                 td {
@@ -295,8 +331,20 @@ pub fn versions_tab(route: &PageRoute, key: &ObjectKey, history: &[VersionRow]) 
                 button { "Compare" }
             }
         }
-        (table("Versions", &["Version", "Created", "Clusters", "Changes"], &rows))
+        (table("Versions", &["Version", "Message", "Images", "Created", "Clusters", "Changes"], &rows))
         (table_footer(route, history.len(), "The placement has no version yet."))
+    }
+}
+
+/// The images on the clusters, or else those in the manifests.
+fn version_images(row: &VersionRow, overview: &Overview<'_>) -> Markup {
+    let in_use = overview.names.version(row.index).map(names::images_in_use);
+    html! {
+        @match in_use.filter(|it| !it.is_empty()) {
+            Some(all) => (names::images(&all, IMAGES_PER_ROW)),
+            None if row.images.is_empty() => "–",
+            None => { (names::images(&row.images, IMAGES_PER_ROW)) small { "before overrides" } },
+        }
     }
 }
 

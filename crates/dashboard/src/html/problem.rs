@@ -14,14 +14,13 @@ pub fn page_without_advice(problem: &Problem) -> PageContent {
 
 /// The error page for a route, with advice on what to do next.
 pub fn page(route: &PageRoute, problem: &Problem) -> PageContent {
-    let list = if route.page == DashboardPage::Runs {
-        DashboardPage::Runs
-    } else {
-        DashboardPage::Placements
+    let list = match route.page {
+        DashboardPage::Runs | DashboardPage::Grid => route.page.clone(),
+        _ => DashboardPage::Placements,
     };
     let advice = html! {
-        @if let DashboardPage::Confirm(run, _) = &route.page {
-            p { a href=(PageRoute::run(&route.key(run))) { "Back to the run" } }
+        @if let Some(subject) = route.subject() {
+            p { a href=(subject) { "Back to the " @if matches!(subject.page, DashboardPage::Run(_)) { "run" } @else { "placement" } } }
         } @else if matches!(problem, Problem::Forbidden { .. }) {
             p { "If your permissions are for one namespace, enter it here. After you get a permission, reload the page." }
             form.filter action=(list.path()) { (namespace_field(route)) button { "Show" } }

@@ -1,6 +1,7 @@
 //! The pages for update runs.
 
 use maud::{Markup, html};
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::{ObjectKey, Time, text};
 use windlass_views::run::state::Phase;
 use windlass_views::run::text::reported;
@@ -9,9 +10,9 @@ use windlass_views::tone::Tone;
 
 use super::parts::{
     filter_form, more_link, namespace_field, placement_link, relative_time, table, table_footer,
-    truncate_brief, truncate_long, version,
+    truncate_brief, truncate_long,
 };
-use super::{PageContent, checks};
+use super::{PageContent, checks, names};
 use crate::model::notice::Problem;
 use crate::model::run::{self, RunPageView};
 use crate::route::{DashboardPage, PageRoute, RunControlAction, Tab};
@@ -20,8 +21,8 @@ fn placement_key(view: &View) -> ObjectKey {
     ObjectKey::namespaced(view.key().namespace, &view.placement)
 }
 
-fn version_label(view: &View) -> Markup {
-    version(view.index.as_ref().and_then(|index| index.parse().ok()))
+fn index_of(view: &View) -> Option<u64> {
+    view.index.as_ref()?.parse().ok()
 }
 
 fn time_since(at: Option<&Time>) -> Markup {
@@ -32,7 +33,11 @@ fn origin(view: &View) -> Markup {
     html! { @if let Some(origin) = view.auto_run { " " span.tag { (origin.text()) } } }
 }
 
-pub fn list_page(route: &PageRoute, runs: &[View]) -> PageContent {
+pub fn list_page(
+    route: &PageRoute,
+    runs: &[View],
+    names_of: &dyn Fn(&ObjectKey) -> PlacementExtension,
+) -> PageContent {
     let rows = html! {
         @for view in runs.iter().take(route.rows) {
             @let key = view.key();
@@ -45,7 +50,7 @@ pub fn list_page(route: &PageRoute, runs: &[View]) -> PageContent {
                     }
                 }
                 td { (placement_link(&placement_key(view))) }
-                td { (version_label(view)) }
+                td { (names::named(index_of(view), &names_of(&placement_key(view)))) }
                 td { (view.stage) " of " (view.stages_total) }
                 td { (reported(view.counts)) }
                 td { (time_since(view.since.as_ref())) }
@@ -65,6 +70,7 @@ pub fn list_page(route: &PageRoute, runs: &[View]) -> PageContent {
 pub fn page(
     route: &PageRoute,
     shown: &RunPageView,
+    names: &PlacementExtension,
     hidden_checks: Option<&Problem>,
 ) -> PageContent {
     let (view, key) = (&shown.view, shown.view.key());
@@ -72,12 +78,12 @@ pub fn page(
     let body = html! {
         h1 { (key) " " span role="status" { (run::phase_badge(view.state)) } }
         p.muted {
-            "Brings " (version_label(view)) " of " (placement_link(&placement))
+            "Brings " (names::named(index_of(view), names)) " of " (placement_link(&placement))
             " · strategy " (view.strategy) " · " (reported(view.counts))
             (origin(view))
         }
         p #message { (truncate_long(&view.message)) " " span.muted { (time_since(view.since.as_ref())) } }
-        div #notes { @for note in view.notes_for_approvers() { p { (truncate_long(note)) } } }
+        (stage_line(&view.stages))
         p.actions #actions {
             @for (action, label) in &shown.actions {
                 // Give the link an id, so that a live update never turns the focused link into another action.
@@ -86,6 +92,10 @@ pub fn page(
                 a.button.primary[matches!(action, RunControlAction::Approve(_))]
                     id=(target.page.path()) href=(target) { (label) }
             }
+        }
+        section.card.columns #change {
+            div { h2 { "The change" } (change(shown, names)) }
+            (checks::results(view))
         }
         (stages("Stages", &view.stages, &placement))
         (checks::section(view, hidden_checks))
@@ -99,6 +109,31 @@ pub fn page(
         @if shown.is_truncated { (more_link(route, "Some clusters are not shown.")) }
     };
     PageContent::new(key.to_string(), body)
+}
+
+/// All stages in a line, because their cards are long and don't fit on a phone.
+fn stage_line(stages: &[Stage]) -> Markup {
+    html! {
+        p.legend #stage-line { @for one in stages { span { (one.name) " " (run::stage_badge(one.state)) } " " } }
+    }
+}
+
+fn change(shown: &RunPageView, names: &PlacementExtension) -> Markup {
+    let (view, index) = (&shown.view, index_of(&shown.view));
+    let version = index.and_then(|it| names.version(it));
+    html! {
+        p { (names::named(index, names)) @if let Some(version) = version { " " (names::authorship(&version.name)) } }
+        div #notes { @for note in view.notes_for_approvers() { p { (truncate_long(note)) } } }
+        @if let Some(to) = index {
+            @for from in shown.replaced.iter().copied() {
+                p {
+                    a href=(PageRoute::placement(&placement_key(view), Tab::Diff { from, to })) {
+                        "Compare with " (names::named(Some(from), names))
+                    }
+                }
+            }
+        }
+    }
 }
 
 fn stages(title: &str, stages: &[Stage], placement: &ObjectKey) -> Markup {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::collections::StableSort;
 use windlass_api::registry::condition_types;
@@ -23,6 +24,8 @@ pub struct Addons<'a> {
 
 pub struct AddonRow<'a> {
     pub addon: &'a Addon,
+    /// The chart versions that clusters run.
+    pub running: Option<&'a str>,
     pub state: Badge,
     pub message: &'a str,
     pub clock: Option<Running>,
@@ -72,12 +75,14 @@ fn readiness_badge<'a>(
     }
 }
 
-pub fn addon_row(addon: &Addon) -> AddonRow<'_> {
+pub fn addon_row(extended: &ExtendedAddon) -> AddonRow<'_> {
+    let addon = &extended.addon;
     let status = addon.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
     let (state, message) = readiness_badge(addon, conditions);
     AddonRow {
         addon,
+        running: extended.details.running_version.as_deref(),
         state,
         message,
         clock: clock(addon),

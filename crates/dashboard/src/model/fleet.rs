@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::collections::StableSort;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::member::MemberCluster;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
@@ -14,10 +15,12 @@ use windlass_hub::members::status::{NODE_COUNT, VERSION};
 use windlass_plan::cluster::is_push;
 use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
+use windlass_views::running::ClusterRunning;
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
 use super::Badge;
+use super::app::App;
 use super::placement::{ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition};
 use crate::route::{PageRoute, Sort};
 
@@ -71,6 +74,8 @@ pub struct PlacementOnCluster {
     pub state: CopyState,
     pub version: Option<u64>,
     pub target: Option<u64>,
+    /// Only the page of one cluster has these.
+    pub details: Option<(PlacementExtension, Option<ClusterRunning>)>,
 }
 
 pub fn fleet_view(
@@ -79,9 +84,7 @@ pub fn fleet_view(
     route: &PageRoute,
 ) -> Fleet {
     let context = ClusterContext::of_clusters(clusters);
-    // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
-    let is_listed = |_: &str, state| !matches!(state, CopyState::Ready | CopyState::Unreachable);
-    let mut placements = placed.map(|placed| placements_by_cluster(placed, &context, is_listed));
+    let mut placements = placed.map(|placed| placements_by_cluster(placed, &context, None));
     let mut counts = BTreeMap::new();
     for cluster in clusters {
         *counts.entry(health(cluster)).or_default() += 1;
@@ -119,16 +122,21 @@ pub fn cluster_view(
 ) -> Cluster {
     let own = cluster.name_any();
     let context = ClusterContext::of_clusters(std::slice::from_ref(cluster));
-    let mut placements =
-        placed.map(|placed| placements_by_cluster(placed, &context, |name, _| name == own));
+    let mut placements = placed.map(|placed| placements_by_cluster(placed, &context, Some(&own)));
     row(cluster, placements.as_mut())
 }
 
+/// Lists all placements of the cluster `only`, or else those that are not ready.
 fn placements_by_cluster<'a>(
     placed: &'a [PlacementWithEntries],
     context: &'a ClusterContext,
-    is_listed: impl Fn(&str, CopyState) -> bool,
+    only: Option<&str>,
 ) -> HashMap<&'a str, ClusterPlacementSummary> {
+    let is_listed = |name: &str, state| match only {
+        Some(only) => name == only,
+        // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
+        None => !matches!(state, CopyState::Ready | CopyState::Unreachable),
+    };
     let mut all: HashMap<&str, ClusterPlacementSummary> = HashMap::new();
     for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
@@ -137,11 +145,15 @@ fn placements_by_cluster<'a>(
             placements.ready += usize::from(on.state == CopyState::Ready);
             placements
                 .listed
-                .extend(is_listed(on.name, on.state).then(|| PlacementOnCluster {
-                    placement: overview.key.clone(),
-                    state: on.state,
-                    version: on.version,
-                    target: overview.target,
+                .extend(is_listed(on.name, on.state).then(|| {
+                    PlacementOnCluster {
+                        placement: overview.key.clone(),
+                        state: on.state,
+                        version: on.version,
+                        target: overview.target,
+                        details: (only == Some(on.name))
+                            .then(|| (overview.names.clone(), overview.running(on.name))),
+                    }
                 }));
         }
     }
@@ -240,7 +252,8 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
 }
 
 /// A line in the list of placements.
-pub struct PlacementRow {
+pub struct PlacementRow<'a> {
+    pub names: &'a PlacementExtension,
     pub key: ObjectKey,
     pub state: Badge,
     pub waits_for: Option<String>,
@@ -250,22 +263,18 @@ pub struct PlacementRow {
 }
 
 /// Builds the list of placements. Placements with failures come first.
-pub fn placement_rows(
-    placed: &[PlacementWithEntries],
-    clusters: &[Arc<MemberCluster>],
-    route: &PageRoute,
-) -> Vec<PlacementRow> {
-    let context = ClusterContext::of_clusters(clusters);
-    let overviews = placed.iter().map(|placed| placed.overview(&context));
+pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementRow<'a>> {
+    let overviews = apps.iter().map(|app| &app.overview);
     let matching = overviews.filter(|overview| overview.key.to_string().contains(&route.search));
-    let mut lines: Vec<PlacementRow> = matching
+    let mut lines: Vec<PlacementRow<'a>> = matching
         .map(|overview| PlacementRow {
-            key: overview.key,
+            names: overview.names,
+            key: overview.key.clone(),
             state: overview.state,
-            waits_for: overview.waits_for,
-            since: overview.summary.map(|summary| summary.since.0),
-            states: overview.states,
-            versions: overview.versions,
+            waits_for: overview.waits_for.clone(),
+            since: overview.summary.as_ref().map(|summary| summary.since.0),
+            states: overview.states.clone(),
+            versions: overview.versions.clone(),
         })
         .collect();
     lines.stable_sort_by_key(|line| {
@@ -377,9 +386,9 @@ mod tests {
 
     #[test]
     fn placements_with_failures_come_first() {
+        let (placed, context) = (placed(), ClusterContext::of_clusters(&clusters()));
         let lines = placement_rows(
-            &placed(),
-            &clusters(),
+            &App::all(&placed, &context),
             &PageRoute::parse("/placements").unwrap(),
         );
         assert_eq!([&lines[0].key.name, &lines[1].key.name], ["web", "db"]);

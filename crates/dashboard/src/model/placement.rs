@@ -9,8 +9,11 @@ use windlass_aggregator::readiness::{self, Readiness};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
+use windlass_api::class::GateReason;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::registry::condition_types;
@@ -18,6 +21,7 @@ use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::running;
+use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
 use windlass_status::freshness::{Freshness, lag};
@@ -28,9 +32,10 @@ use windlass_views::placement::replicas::Replicas;
 use windlass_views::placement::retained;
 use windlass_views::placement::view::{self, ConditionView};
 use windlass_views::placement::{
-    cluster_summary_condition, entries, has_failing_workload, notes, observed_index, of_placement,
-    policy_and_strategy,
+    cluster_summary_condition, entries, has_failing_workload, is_external, notes, observed_index,
+    of_placement, policy_and_strategy,
 };
+use windlass_views::running::ClusterRunning;
 use windlass_views::timeouts::{self, Clocks};
 use windlass_views::tone::Tone;
 
@@ -78,6 +83,10 @@ pub struct ClusterContext {
 }
 
 impl ClusterContext {
+    pub fn unreachable(&self) -> impl Iterator<Item = &str> {
+        self.unreachable.keys().map(String::as_str)
+    }
+
     pub fn of_clusters(clusters: &[Arc<MemberCluster>]) -> Self {
         let down = |cluster: &Arc<MemberCluster>| {
             Some((
@@ -117,6 +126,17 @@ pub fn unhealthy_condition(cluster: &MemberCluster) -> Option<&Condition> {
     find(conditions, condition_types::HEALTHY).filter(|_| reachable_since(cluster).is_none())
 }
 
+/// Whether the placement may be on clusters for which its status has no entry.
+pub fn has_unlisted_clusters(placement: &Placement, names: &PlacementExtension) -> bool {
+    let running: u64 = names.versions.iter().map(|it| u64::from(it.clusters)).sum();
+    let has_version =
+        |entry: &&Entry| parse_index(entry.observed_resource_index.as_deref()).is_some();
+    let listed = status_entries(placement).iter().filter(has_version).count();
+    placement.metadata.deletion_timestamp.is_some()
+        || omitted_cluster_count(placement) > 0
+        || running > listed as u64
+}
+
 /// How many clusters the status omits to limit its size.
 fn omitted_cluster_count(placement: &Placement) -> usize {
     let status = placement
@@ -134,6 +154,10 @@ pub struct PlacementWithEntries {
     replicas: Replicas,
     retained: Vec<retained::RetainedObjectRow>,
     target: Option<u64>,
+    runs: Vec<Arc<UpdateRun>>,
+    names: PlacementExtension,
+    /// The bindings that say what their cluster runs, by cluster.
+    reporting: HashMap<String, Extended<Arc<Binding>>>,
 }
 
 /// The placement on one cluster.
@@ -148,6 +172,13 @@ pub struct ClusterCopyView<'a> {
 }
 
 pub struct Overview<'a> {
+    pub placement: &'a Placement,
+    pub runs: &'a [Arc<UpdateRun>],
+    /// The names and images of the versions.
+    pub names: &'a PlacementExtension,
+    reporting: &'a HashMap<String, Extended<Arc<Binding>>>,
+    /// The clusters that are only counted.
+    pub unlisted: UnlistedClusters,
     pub key: ObjectKey,
     pub kind: &'static str,
     pub state: Badge,
@@ -174,7 +205,21 @@ pub struct Overview<'a> {
     pub versions: BTreeMap<Option<u64>, usize>,
 }
 
+/// The clusters that the status omits, and for which no binding was read.
+#[derive(Clone, Copy)]
+pub struct UnlistedClusters {
+    pub count: usize,
+    pub state: CopyState,
+    pub version: Option<u64>,
+}
+
 impl Overview<'_> {
+    /// What a cluster runs. None without its binding, or if it has applied no version that the hub knows.
+    pub fn running(&self, cluster: &str) -> Option<ClusterRunning> {
+        let binding = self.reporting.get(cluster)?.clone();
+        ClusterRunning::of(self.names, &binding.map(Arc::unwrap_or_clone))
+    }
+
     /// The most urgent of the clusters that the rollout waits for.
     pub fn blocking_cluster(&self) -> Option<&ClusterCopyView<'_>> {
         let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
@@ -188,32 +233,6 @@ impl Overview<'_> {
     pub fn cluster_count(&self) -> usize {
         self.states.values().sum()
     }
-
-    /// The condition types that the placement's clusters go through.
-    pub fn stages(&self) -> Vec<Stage> {
-        let has =
-            |on: &ClusterCopyView<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
-        match self.clusters.iter().any(has) {
-            true => Stage::REPORT_DIFF.to_vec(),
-            false => Stage::APPLY.to_vec(),
-        }
-    }
-}
-
-/// Returns the condition of one stage from a cluster's status entry.
-pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
-    find(entry.conditions.as_deref()?, stage.as_str())
-}
-
-/// The badge of a condition. False often only means "not yet".
-pub fn condition_badge(entry: &Entry, stage: Stage) -> Option<Badge> {
-    let found = condition(entry, stage)?;
-    Some(match found.status.as_str() {
-        "True" => Badge(Tone::Good, "True"),
-        "False" if has_failed(entry, stage, found) => Badge(Tone::Bad, "False"),
-        "False" => Badge(Tone::Busy, "False"),
-        _ => Badge(Tone::Unknown, "Unknown"),
-    })
 }
 
 fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
@@ -237,7 +256,12 @@ impl PlacementWithEntries {
         Self::extended(placement, bindings, &BindingExtensions::default(), runs)
     }
 
-    /// As [`Self::new`], for a page that shows available replicas.
+    /// Adds the names and images of the versions.
+    pub fn with_names(self, names: PlacementExtension) -> Self {
+        Self { names, ..self }
+    }
+
+    /// As [`Self::new`], for a page that shows available replicas, or what each cluster runs.
     pub fn extended(
         placement: Arc<Placement>,
         bindings: &[Arc<Binding>],
@@ -251,6 +275,13 @@ impl PlacementWithEntries {
                 || binding.metadata.deletion_timestamp.is_some()
                 || binding.spec.state == BindingState::Unscheduled
         });
+        // A cluster that is selected again has two bindings, and the later entry wins.
+        let reporting = leaving.iter().chain(&staying).filter_map(|binding| {
+            let extension = Some(extensions.of(binding)).filter(|it| it.running.is_some())?;
+            let extended = Extended::new(Arc::clone(binding), extension.clone());
+            Some((binding.spec.target_cluster.clone(), extended))
+        });
+        let reporting = reporting.collect_map();
         let mut known: HashSet<&str> = status_entries(&placement)
             .iter()
             .filter_map(|entry| entry.cluster_name.as_deref())
@@ -275,7 +306,7 @@ impl PlacementWithEntries {
             .map(|binding| entry_of(&name, binding, true))
             .collect();
         Self {
-            target: run::target_version(runs, parse_index(observed_index(&placement))),
+            target: target_version(&placement, runs),
             replicas: Replicas::of_placement(
                 &placement,
                 bindings.iter().map(Arc::as_ref),
@@ -284,6 +315,9 @@ impl PlacementWithEntries {
             placement,
             restored,
             leaving,
+            reporting,
+            runs: runs.to_vec(),
+            names: PlacementExtension::default(),
             retained: retained::rows(bindings.iter().map(Arc::as_ref)),
         }
     }
@@ -324,6 +358,15 @@ impl PlacementWithEntries {
         let (state, waits_for) = placement_badge(placement);
         let [policy, strategy] = policy_and_strategy(placement);
         Overview {
+            placement,
+            runs: &self.runs,
+            names: &self.names,
+            reporting: &self.reporting,
+            unlisted: UnlistedClusters {
+                count: missing,
+                state: unlisted.0,
+                version: unlisted.1,
+            },
             key: ObjectKey::of(placement),
             kind: placement.kind_text(),
             state,
@@ -344,6 +387,15 @@ impl PlacementWithEntries {
     }
 }
 
+/// The version that the clusters should have. After a revert on the hub, a rollback's target has a new index.
+fn target_version(placement: &Placement, runs: &[Arc<UpdateRun>]) -> Option<u64> {
+    let is_ready =
+        || Readiness::reported(placement).is_some_and(|it| it.state == readiness::State::Ready);
+    let back = rollback_target_of(placement).filter(|_| !is_external(placement) && !is_ready());
+    let latest = || run::target_version(runs, parse_index(observed_index(placement)));
+    back.map(|it| it.index).or_else(latest)
+}
+
 /// The state of the whole placement, and why it is not ready or its class doesn't apply.
 fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
     if placement.metadata.deletion_timestamp.is_some() {
@@ -360,6 +412,7 @@ fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
             Badge(Tone::Waiting, "Ready")
         }
         readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
+        _ if found.reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
         readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
         readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),
         readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {

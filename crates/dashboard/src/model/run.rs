@@ -27,7 +27,7 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     all
 }
 
-fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
+pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
     let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
     all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
     all
@@ -55,6 +55,8 @@ pub struct RunPageView {
     /// The actions that a user can take now, with their button labels.
     pub actions: Vec<(RunControlAction, String)>,
     pub is_truncated: bool,
+    /// The versions that the run replaces.
+    pub replaced: Vec<u64>,
 }
 
 /// Shows about `3 * rows` clusters, divided among the stages. Clusters that need attention are kept.
@@ -103,6 +105,7 @@ pub fn run_page_view(
         view,
         actions,
         is_truncated,
+        replaced: super::change::replaced_versions(run, placement),
     }
 }
 
@@ -146,18 +149,25 @@ pub struct Confirmation {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
-    /// Values that must not change before the user confirms: the run's UID, the runs that would end, and the overrides
+    pub asks_for_reason: bool,
+    /// Values that must not change before the user confirms: the object's UID, the runs that would end, and the overrides
     /// that are restored.
-    terms: Vec<String>,
+    pub(super) terms: Vec<String>,
 }
 
 impl Confirmation {
-    fn new(run: &UpdateRun, button: &'static str, what: &str, effects: Vec<String>) -> Self {
+    pub(super) fn new(
+        about: &impl ResourceExt,
+        button: &'static str,
+        what: &str,
+        effects: Vec<String>,
+    ) -> Self {
         Self {
             title: format!("{button} {what}?"),
             effects,
             button,
-            terms: Vec::from_iter(run.metadata.uid.clone()),
+            asks_for_reason: false,
+            terms: Vec::from_iter(about.uid()),
         }
     }
 
@@ -189,6 +199,13 @@ impl Confirmation {
                 .iter()
                 .map(|note| format!("{note}.")),
         );
+        effects.extend(view.checks().map(|(stage, check)| {
+            format!(
+                "Check {} in {stage}: {}.",
+                check.name,
+                check_badge(check.state).1
+            )
+        }));
         effects.extend(
             (view.state == Phase::Stopped)
                 .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),
@@ -219,7 +236,7 @@ impl Confirmation {
             .with_superseded_runs(others)
     }
 
-    pub fn rollback(run: &UpdateRun, plan: &Rollback) -> Self {
+    pub fn rollback(about: &impl ResourceExt, plan: &Rollback) -> Self {
         let spec = &plan.run.spec;
         let way = match &plan.undoes {
             Some(undone) => format!(
@@ -236,7 +253,7 @@ impl Confirmation {
         effects.extend(plan.warning.iter().map(|warning| format!("{warning}.")));
         let what = format!("{} to version {}", spec.placement_name, plan.to);
         let mut question =
-            Self::new(run, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
+            Self::new(about, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
         question
             .terms
             .extend(plan.undoes.iter().chain(&plan.warning).cloned());

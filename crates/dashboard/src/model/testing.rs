@@ -5,7 +5,9 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, UpdateRun};
+
+use super::placement::PlacementWithEntries;
 
 pub fn object<K: DeserializeOwned>(value: Value) -> Arc<K> {
     Arc::new(serde_json::from_value(value).unwrap())
@@ -38,5 +40,42 @@ pub fn cluster(name: &str, labels: &Value, words: &str) -> Arc<MemberCluster> {
         "metadata": { "name": name, "labels": labels }, "spec": { "identity": { "kind": "User", "name": name } },
         "status": { "conditions": conditions(words), "agentStatus": [{
             "type": "MemberAgent", "conditions": conditions(words), "lastReceivedHeartbeat": "2026-01-01T00:00:00Z" }] },
+    }))
+}
+
+/// A placement whose latest version is 2.
+pub fn app(
+    name: &str,
+    words: &str,
+    entries: &[Value],
+    runs: &[Arc<UpdateRun>],
+) -> PlacementWithEntries {
+    PlacementWithEntries::new(placement(name, "2", words, entries), &[], runs)
+}
+
+/// A run to version 2. Each stage selects the clusters with its name as their label `env`, and lists its members.
+/// The stage `waiting` waits for an approval.
+pub fn run(second: u32, words: &str, stages: &[(&str, &str)], waiting: &str) -> Arc<UpdateRun> {
+    let config = |(name, _): &(&str, &str)| json!({ "name": name, "labelSelector": { "matchLabels": { "env": name } } });
+    let status = |(name, members): &(&str, &str)| {
+        let asked = conditions(if *name == waiting {
+            "ApprovalRequestCreated"
+        } else {
+            ""
+        });
+        let clusters = Vec::from_iter(
+            members
+                .split_whitespace()
+                .map(|it| json!({ "clusterName": it })),
+        );
+        json!({ "stageName": name, "clusters": clusters,
+            "beforeStageTaskStatus": [{ "type": "Approval", "approvalRequestName": "q", "conditions": asked }] })
+    };
+    object(json!({
+        "metadata": { "name": format!("r{second}"), "generation": 1, "creationTimestamp": format!("2026-01-01T00:00:{second:02}Z") },
+        "spec": { "placementName": "web", "stagedRolloutStrategyName": "s", "state": "Run" },
+        "status": { "conditions": conditions(words), "resourceSnapshotIndexUsed": "2",
+            "stagedUpdateStrategySnapshot": { "stages": Vec::from_iter(stages.iter().map(config)) },
+            "stagesStatus": Vec::from_iter(stages.iter().map(status)) },
     }))
 }

@@ -5,10 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kube::ResourceExt;
 use serde_json::Value;
 use similar::TextDiff;
+use windlass_api::registry::keys;
 use windlass_api::text;
-use windlass_plan::snapshots::Groups;
+use windlass_api::version::VersionName;
+use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_views::manifest::versions;
 
@@ -22,6 +25,9 @@ const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
 #[derive(Debug, PartialEq, Eq)]
 pub struct VersionRow {
     pub index: u64,
+    pub name: VersionName,
+    /// The images in the version's manifests, before overrides.
+    pub images: Vec<String>,
     pub created: Option<Timestamp>,
     /// The number of clusters that have this version.
     pub clusters: usize,
@@ -36,6 +42,8 @@ pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
     let mut all: Vec<VersionRow> = complete
         .map(|(index, group)| VersionRow {
             index: *index,
+            name: name_of(group),
+            images: images_of(group),
             created: group
                 .master
                 .as_ref()
@@ -50,6 +58,25 @@ pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
         .collect();
     all.reverse();
     all
+}
+
+pub fn name_of(group: &Group) -> VersionName {
+    let name = group
+        .master
+        .as_ref()
+        .map(|it| VersionName::from_annotations(it.annotations()));
+    name.unwrap_or_default()
+}
+
+fn images_of(group: &Group) -> Vec<String> {
+    let listed = group
+        .master
+        .iter()
+        .filter_map(|it| it.annotations().get(keys::IMAGES));
+    listed
+        .flat_map(|it| it.split_whitespace())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// An object that differs between two versions.

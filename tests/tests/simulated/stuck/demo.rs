@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader};
 
-use windlass_tests::dashboard::Http;
+use windlass_tests::dashboard::{Http, hidden_fields};
 use windlass_tests::programs::Background;
 use windlass_tests::{Fleet, eventually};
 
@@ -53,7 +53,72 @@ pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(flee
         .unwrap();
     assert_contains(&text, &format!("/runs/{run}\n"));
     assert_contains(&http.get(&format!("/runs/{run}"), &[]).1, "above max 0.01");
+    pages_name_the_versions(&http, run);
     only_a_good_version_passes_the_canary(fleet, &text);
+    the_failing_app_is_rolled_back_on_its_page(fleet, &http);
+}
+
+fn pages_name_the_versions(http: &Http, run: &str) {
+    for (page, texts) in [
+        (
+            "/",
+            &["2 apps fail", "web on 1 cluster", "3f2a9c1", "c58d114"][..],
+        ),
+        ("/grid?by=region", &["europe", "7be03d5"]),
+        (
+            "/placements/web",
+            &[
+                "Change the base image",
+                "example/web:3",
+                "may still run",
+                "Not started",
+            ],
+        ),
+        (
+            "/placements/web/versions",
+            &["a41c9e2", "by Demo", "example/web:1"],
+        ),
+        ("/placements/web/log", &["3f2a9c1"]),
+        ("/clusters/member-1", &["c58d114", "example/shop:1"]),
+        ("/runs", &["e907b6a"]),
+        (
+            &format!("/runs/{run}"),
+            &[
+                "Rewrite the checkout",
+                "Results of checks",
+                "diff?from=0&amp;to=1",
+            ],
+        ),
+    ] {
+        for text in texts {
+            eventually(&format!("{page} shows {text}"), || {
+                http.get(page, &[]).1.contains(text)
+            });
+        }
+    }
+}
+
+fn the_failing_app_is_rolled_back_on_its_page(fleet: &Fleet, http: &Http) {
+    let (action, own) = (
+        "/placements/web/rollback",
+        [("sec-fetch-site", "same-origin")],
+    );
+    assert_contains(&http.get("/placements/web", &[]).1, action);
+    let form = hidden_fields(&http.get(action, &[]).1);
+    assert_eq!(
+        http.post("/placements/web/pause", &own, &form).0,
+        422,
+        "another question"
+    );
+    assert_eq!(http.post(action, &own, &form).0, 303);
+    let image = "{.spec.template.spec.containers[0].image}";
+    eventually("the broken cluster is back", || {
+        fleet.get("demo/member-2", "deployment app -n web", image) == "example/web:2"
+    });
+    eventually("the pause is the only news", || {
+        let page = http.get("/", &[]).1;
+        page.contains("1 rollout is paused") && !page.contains("app fails")
+    });
 }
 
 fn only_a_good_version_passes_the_canary(fleet: &Fleet, printed: &str) {
