@@ -383,9 +383,34 @@ tests:
       - {series: 'windlass_placement_held{placement="web", reason="DependencyNotReady"}', values: '_x90 1x29'}
     alert_rule_test: [{alertname: WindlassDependencyNotReady, eval_time: 2h, exp_alerts: []}]
 
+  # One pause is one alert, whatever it holds back.
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_placement_held{placement="web", reason="Paused"}', values: '1x1560'}
+      - {series: 'windlass_placement_held{placement="web", reason="VersionNotRolledOut"}', values: '1x1560'}
+      - {series: 'windlass_update_run_waiting_since_timestamp_seconds{placement="web", run="web-1"}', values: '1x1560'}
+      - {series: 'windlass_addon_ready{addon="dns"}', values: '0x1560'}
+      - {series: 'windlass_addon_placement_info{addon="dns", placement="web"}', values: '1x1560'}
+    alert_rule_test:
+      - alertname: WindlassPlacementPaused
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: {severity: warning, placement: web}
+            exp_annotations:
+              summary: Placement web has been paused for an hour, so it rolls out no change.
+              runbook_url: docs/operations/monitoring.md#windlassplacementpaused
+      - {alertname: WindlassVersionNotRolledOut, eval_time: 26h, exp_alerts: []}
+      - {alertname: WindlassUpdateRunWaiting, eval_time: 26h, exp_alerts: []}
+      - {alertname: WindlassAddonNotReady, eval_time: 26h, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_placement_held{placement="web", reason="Paused"}', values: '_x90 1x29'}
+    alert_rule_test: [{alertname: WindlassPlacementPaused, eval_time: 2h, exp_alerts: []}]
+
   - interval: 1m
     input_series:
       - {series: 'windlass_placement_held{placement="web", reason="VersionNotRolledOut"}', values: '1x120'}
+      - {series: 'windlass_placement_held{placement="shop", reason="Paused"}', values: '1x120'}
     alert_rule_test:
       - alertname: WindlassVersionNotRolledOut
         eval_time: 2h

@@ -145,7 +145,7 @@ spec:
         - alert: WindlassUpdateRunWaiting
           expr: >-
             (time() - max by (placement, run) (windlass_update_run_waiting_since_timestamp_seconds)
-            unless on (placement) windlass_placement_held{reason="WindowClosed"}) > 86400
+            unless on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"}) > 86400
           for: 5m
           labels: {severity: warning}
           annotations:
@@ -168,7 +168,7 @@ spec:
         - alert: WindlassAddonNotReady
           expr: >-
             max by (addon) (windlass_addon_ready unless on (addon)
-            (windlass_addon_placement_info and on (placement) windlass_placement_held{reason="WindowClosed"})) == 0
+            (windlass_addon_placement_info and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"})) == 0
           for: 30m
           labels: {severity: warning}
           annotations:
@@ -190,8 +190,18 @@ spec:
           annotations:
             summary: Placement {{ $labels.placement }} has been waiting for a dependency for an hour.
             runbook_url: docs/operations/monitoring.md#windlassdependencynotready
+        # The other alerts about what a pause holds back leave a paused placement out.
+        - alert: WindlassPlacementPaused
+          expr: max by (placement) (windlass_placement_held{reason="Paused"}) == 1
+          for: 1h
+          labels: {severity: warning}
+          annotations:
+            summary: Placement {{ $labels.placement }} has been paused for an hour, so it rolls out no change.
+            runbook_url: docs/operations/monitoring.md#windlassplacementpaused
         - alert: WindlassVersionNotRolledOut
-          expr: max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"}) == 1
+          expr: >-
+            max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"}) == 1
+            unless on (placement) windlass_placement_held{reason="Paused"}
           for: 5m
           labels: {severity: warning}
           annotations:

@@ -713,7 +713,8 @@ spec:
         runbook_url: docs/operations/monitoring.md#windlassupdaterunwaiting
         summary: Update run {{ $labels.run }} has been waiting for more than a day.
       expr: (time() - max by (placement, run) (windlass_update_run_waiting_since_timestamp_seconds)
-        unless on (placement) windlass_placement_held{reason="WindowClosed"}) > 86400
+        unless on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"})
+        > 86400
       for: 5m
       labels:
         severity: warning
@@ -739,7 +740,8 @@ spec:
         runbook_url: docs/operations/monitoring.md#windlassaddonnotready
         summary: Addon {{ $labels.addon }} is not ready.
       expr: max by (addon) (windlass_addon_ready unless on (addon) (windlass_addon_placement_info
-        and on (placement) windlass_placement_held{reason="WindowClosed"})) == 0
+        and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"}))
+        == 0
       for: 30m
       labels:
         severity: warning
@@ -763,13 +765,22 @@ spec:
       for: 1h
       labels:
         severity: warning
+    - alert: WindlassPlacementPaused
+      annotations:
+        runbook_url: docs/operations/monitoring.md#windlassplacementpaused
+        summary: Placement {{ $labels.placement }} has been paused for an hour, so
+          it rolls out no change.
+      expr: max by (placement) (windlass_placement_held{reason="Paused"}) == 1
+      for: 1h
+      labels:
+        severity: warning
     - alert: WindlassVersionNotRolledOut
       annotations:
         runbook_url: docs/operations/monitoring.md#windlassversionnotrolledout
         summary: The latest version of placement {{ $labels.placement }} was not rolled
           out.
       expr: max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"})
-        == 1
+        == 1 unless on (placement) windlass_placement_held{reason="Paused"}
       for: 5m
       labels:
         severity: warning
