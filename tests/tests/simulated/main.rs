@@ -33,6 +33,7 @@ mod going_back;
 mod health;
 mod health_rules;
 mod hooks;
+mod images;
 mod jobs;
 mod join_pull;
 mod last_copy;
@@ -104,6 +105,7 @@ fn main() -> std::process::ExitCode {
         health::tests(),
         health_rules::tests(),
         hooks::tests(),
+        images::tests(),
         jobs::tests(),
         join_pull::tests(),
         last_copy::tests(),

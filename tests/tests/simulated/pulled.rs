@@ -26,6 +26,7 @@ pub(crate) fn tests() -> Vec<Group> {
             crate::hooks::tests(),
             &["kubefleets_agent_gets_no_hooks_and_keeps_generated_values"],
         ),
+        pulled(crate::images::tests(), &[]),
         pulled(crate::jobs::tests(), &[]),
         pulled(crate::lifecycle::tests(), &[]),
         pulled(crate::matching::tests(), &[]),

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | after each write | a cluster has had the version that its entry names. Conditions are sound |
 //! | while the hub hears a cluster | its entry follows a change of the workload within seconds |
-//! | at rest | its entry names a version, and it has exactly the objects of that one |
+//! | at rest | its entry names a version, and it has exactly the objects of that one. The status has its image |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -260,6 +260,7 @@ impl Statuses {
             .filter(|it| !scene.is_silent(it.cluster) && is_there(it))
         {
             claim.is_exact(scene, verdicts);
+            claim.names_its_image(scene, placement, verdicts);
             claim.has_no_leftover(scene, objects, verdicts);
         }
         names_all_copies(scene, placement, verdicts);
@@ -308,6 +309,34 @@ impl Claim<'_> {
                 format!("{cluster} has index {index}, and what that has dropped of the {part:?} is still there")
             });
         }
+    }
+
+    /// The binding of an available workload refers to the image that it has, and says that it has started.
+    fn names_its_image(&self, scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdicts) {
+        let Self { cluster, index, .. } = self;
+        let binding = scene
+            .binding(cluster)
+            .filter(|it| it.is_available() && !it.keeps_version());
+        let workload = view::object(
+            scene.fleet.server(cluster),
+            "deployments.apps",
+            scene.wish.name,
+            "app",
+        );
+        let has_workload = self.pieces.iter().any(|(part, _)| *part == Part::Workload);
+        let (Some(binding), Some(workload), true) = (binding, workload, has_workload) else {
+            return;
+        };
+        let image = &workload["spec"]["template"]["spec"]["containers"][0]["image"];
+        let running = &binding.object["status"]["running"];
+        let versions = items(&placement["status"]["versions"])
+            .filter(|it| it["index"].as_u64() == index.parse().ok());
+        let mut sets = versions.flat_map(|it| items(&it["imageSets"]));
+        let set = sets.find(|it| it["id"] == running["imageSet"]);
+        let is_named = set.is_some_and(|it| items(&it["images"]).any(|it| it == image));
+        verdicts.require(Rule::StatusInexact, is_named && running["started"] == true, || {
+            format!("{cluster} runs {image} of index {index}, and the status says {running} with {set:?}")
+        });
     }
 
     fn is_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
