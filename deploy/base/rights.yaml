@@ -75,6 +75,15 @@ rules:
   - apiGroups: [placement.windlass.dev]
     resources: [placementclasses/status, clustermetricchecks/status, metricchecks/status]
     verbs: [update]
+  # The hub writes the log of each placement, and deletes it 30 days after the placement.
+  - apiGroups: [placement.windlass.dev]
+    resources: [clusterplacementlogs, placementlogs]
+    verbs: [list, watch, create, update, delete]
+  # A log says whether these policies have verified the name of a user.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resourceNames: [windlass-approvals, windlass-decisions, windlass-skips]
+    verbs: [get]
   # Users create evictions and budgets. The hub reports the result of an eviction and annotates it with its UID.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacementevictions, clusterresourceplacementdisruptionbudgets]

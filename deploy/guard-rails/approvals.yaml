@@ -1,4 +1,4 @@
-# Users can't forge who approved an update run. deploy/approvers records the approver if the API server supports it.
+# Users can't forge who approved an update run. Our commands write the name; deploy/approvers adds it for other tools.
 # Nobody is exempt, because administrators never need to write this field.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

@@ -1,5 +1,5 @@
-# Only the hub writes snapshots and statuses, and creates or deletes bindings, approval requests and metric checks. RBAC
-# decides who may approve: an approver needs the right to update the status of approval requests (approvals.yaml).
+# Only the hub writes snapshots, logs and statuses, and creates or deletes bindings, approval requests and metric checks.
+# RBAC decides who may approve: an approver needs the right to update the status of approval requests (approvals.yaml).
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -61,6 +61,10 @@ spec:
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [clustermetricchecks/status, metricchecks/status, placementclasses/status]
+      - apiGroups: [placement.windlass.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE, DELETE]
+        resources: [clusterplacementlogs, placementlogs]
   matchConditions: []
   validations:
     - expression: "false"

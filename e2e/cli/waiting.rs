@@ -63,7 +63,7 @@ pub fn wait_succeeds_only_for_the_latest_applied_version(fleet: &mut Fleet) {
     assert_eq!(
         fleet
             .log()
-            .contains("approvers of update runs are not recorded"),
+            .contains("approvers who use kubectl are not recorded"),
         !has_policies
     );
 

@@ -168,11 +168,20 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
 
 /// Ends a pause, and the rollback of a rolling update.
 pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
+    resume_because(hub, placement, "").await
+}
+
+/// As [`resume`], with a reason for the log.
+pub async fn resume_because(
+    hub: &Writer,
+    placement: &Placement,
+    reason: &str,
+) -> Result<(), Failure> {
     let user = user_name_or_default(hub).await;
     let values = [
         (keys::PAUSE, "false"),
         (keys::PAUSE_BY, &user),
-        (keys::PAUSE_REASON, ""),
+        (keys::PAUSE_REASON, reason),
         (keys::ROLLBACK_TO, ""),
     ];
     annotate(hub, placement, &values, "resuming the placement").await

@@ -1,26 +1,49 @@
 //! Reads what `windlass history` shows.
 
+use serde::Serialize;
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Snapshot;
+use windlass_api::extension::Extended;
+use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_cluster::Writer;
+use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::history::is_run_of;
 use windlass_views::history::History;
+use windlass_views::log::Log;
 use windlass_views::placement::is_external;
+use windlass_views::running;
 
-use crate::{Failure, api_failure, objects, rollback};
+use crate::{Failure, api_failure, log, objects, rollback};
 
-/// The versions of a placement that the hub still has.
-pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<History, Failure> {
-    let placement = rollback::read_placement(hub, key).await?;
+#[derive(Serialize)]
+pub struct HistoryWithLog {
+    #[serde(flatten)]
+    pub history: History,
+    pub log: Log,
+}
+
+/// The versions of a placement that the hub still has, and its log.
+pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<HistoryWithLog, Failure> {
+    let api = api_in::<Extended<Placement>>(hub.client().clone(), &key.namespace);
+    let placement = objects::get(&api, &key.name).await;
+    let placement = placement.map_err(|error| api_failure("reading the placement", &error))?;
+    let placement = placement.ok_or_else(|| format!("placement {key} has just been deleted"))?;
     let (api, selector) = rollback::api_and_selector::<Snapshot>(hub, key);
     let snapshots = objects::list(&api, Some(&selector)).await;
     let snapshots =
         snapshots.map_err(|error| api_failure("reading the resource snapshots", &error))?;
-    let bindings = rollback::list_bindings(hub, key).await?;
+    let (api, selector) = rollback::api_and_selector::<Extended<Binding>>(hub, key);
+    let bindings = objects::list(&api, Some(&selector)).await;
+    let bindings = bindings.map_err(|error| api_failure("reading the bindings", &error))?;
+    let running = running::by_cluster(&placement.extension, &bindings);
+    let bindings = Vec::from_iter(bindings.into_iter().map(|it| it.released));
+    let placement = placement.released;
     let mut runs = match is_external(&placement) {
         true => rollback::list_runs(hub, key).await?,
         false => Vec::new(),
     };
     runs.retain(|run| is_run_of(&placement, run));
-    Ok(History::of(&placement, snapshots, &bindings, &runs))
+    let mut history = History::of(&placement, snapshots, &bindings, &runs);
+    history.add_running(&running);
+    let log = log::read(hub.client(), key).await;
+    Ok(HistoryWithLog { history, log })
 }

@@ -3,7 +3,6 @@
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::PlacementLog;
-use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::log::Log;
 
@@ -14,9 +13,6 @@ pub async fn read(client: &Client, placement: &ObjectKey) -> Log {
     let api = api_in::<PlacementLog>(client.clone(), &placement.namespace);
     match objects::get(&api, &placement.name).await {
         Ok(log) => log.as_ref().map(Log::of).unwrap_or_default(),
-        Err(ApiError::NotFound(_)) => {
-            Log::unavailable("the hub lacks its CRD (docs/operations/upgrade.md)")
-        }
         Err(error) => Log::unavailable(error.message()),
     }
 }

@@ -4,6 +4,7 @@ use kube::Resource;
 use kube::core::ApiResource;
 use serde_json::{Value, json};
 use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey};
@@ -11,12 +12,13 @@ use windlass_cluster::cache::once;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
+use windlass_render::pointer;
 use windlass_status::conditions;
 use windlass_views::naming::run_text;
 use windlass_views::run::is_under_way;
 use windlass_views::table::line;
 
-use crate::{Failure, api_failure, objects};
+use crate::{Failure, api_failure, checks, objects};
 
 /// Reads an update run by key.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
@@ -63,17 +65,32 @@ pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
     names
 }
 
-/// Changes `spec.state`, unless another client has changed it since the run was read.
+/// Changes `spec.state` in the name of the user, unless another client has changed it since the run was read.
 pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
+    let name = run.metadata.name.as_deref().unwrap_or_default();
+    let kind = ApiResource::erase::<UpdateRun>(&Scope::of(run));
+    let namespace = run.metadata.namespace.as_deref();
+    let user = checks::user_name(hub).await.ok();
+    let is_change = run.spec.state != Some(state);
     let mut patch = Vec::new();
+    if let Some((user, generation)) = user.zip(run.metadata.generation).filter(|_| is_change) {
+        if run.metadata.annotations.is_none() {
+            // A JSON patch could create the map only by replacing one that the hub has just written.
+            let empty = json!({ "metadata": { "annotations": { keys::STATE_BY: "" } } });
+            let sent = hub.merge_patch_dyn(&kind, namespace, name, &empty).await;
+            sent.map_err(|error| api_failure("changing the run's state", &error))?;
+        }
+        let path = pointer::child("/metadata/annotations", keys::STATE_BY);
+        patch.extend([
+            json!({ "op": "test", "path": "/metadata/generation", "value": generation }),
+            json!({ "op": "add", "path": path, "value": format!("{}/{user}", generation + 1) }),
+        ]);
+    }
     if let Some(before) = run.spec.state {
         patch.push(json!({ "op": "test", "path": "/spec/state", "value": before }));
     }
     patch.push(json!({ "op": "add", "path": "/spec/state", "value": state }));
     let patch = serde_json::from_value(Value::Array(patch))?;
-    let name = run.metadata.name.as_deref().unwrap_or_default();
-    let kind = ApiResource::erase::<UpdateRun>(&Scope::of(run));
-    let namespace = run.metadata.namespace.as_deref();
     match hub.json_patch_dyn(&kind, namespace, name, &patch).await {
         Ok(_) => Ok(()),
         Err(ApiError::Conflict(_)) => Err(
@@ -88,11 +105,11 @@ pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result
 pub struct Approved {
     /// False if the request was already approved.
     pub is_new: bool,
-    /// The user who gave a new approval, if the API server records the approver.
+    /// The user who gave a new approval, if the API server tells who that is.
     pub by: Option<String>,
 }
 
-/// Approves a request of a run. The condition's message names the `tool`.
+/// Approves a request of a run in the name of the user. The condition's message names the `tool`.
 pub async fn approve_request(
     hub: &Writer,
     run: &UpdateRun,
@@ -100,6 +117,7 @@ pub async fn approve_request(
     tool: &str,
 ) -> Result<Approved, Failure> {
     let key = ObjectKey::of(run);
+    let user = checks::user_name(hub).await.ok();
     let mut retry = ConflictRetry::immediate();
     loop {
         let live = read_request(hub, &key.namespace, request).await?;
@@ -117,7 +135,7 @@ pub async fn approve_request(
             )
             .into());
         }
-        let Some(patch) = approval_patch(&live, tool, clock::now()) else {
+        let Some(patch) = approval_patch(&live, tool, user.as_deref(), clock::now()) else {
             return Ok(Approved {
                 is_new: false,
                 by: None,
@@ -166,7 +184,12 @@ fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
 }
 
 /// The patch that approves this version of a request. `None` if it is already approved.
-fn approval_patch(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
+fn approval_patch(
+    live: &ApprovalRequest,
+    tool: &str,
+    user: Option<&str>,
+    now: jiff::Timestamp,
+) -> Option<Value> {
     let status = live.status.as_ref();
     let list = status.and_then(|status| status.conditions.as_deref());
     let list = list.unwrap_or_default();
@@ -204,8 +227,10 @@ fn approval_patch(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> O
         json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version }),
         value,
     ];
-    // A withdrawn approval may have left a stale `approvedBy`.
-    if status.is_some_and(|status| status.approved_by.is_some()) {
+    if let Some(user) = user {
+        patch.push(json!({ "op": "add", "path": "/status/approvedBy", "value": user }));
+    } else if status.is_some_and(|status| status.approved_by.is_some()) {
+        // A withdrawn approval has left it.
         patch.push(json!({ "op": "remove", "path": "/status/approvedBy" }));
     }
     Some(Value::Array(patch))
@@ -223,7 +248,7 @@ mod tests {
             ("web", "ApprovalRequestApproved"),
         ] {
             let live = request().within(namespace);
-            let patch = approval_patch(&live, "windlass run approve", now).unwrap();
+            let patch = approval_patch(&live, "windlass run approve", None, now).unwrap();
             let condition = patch.pointer("/1/value/conditions/0").unwrap();
             assert_eq!(condition["type"], "Approved");
             assert_eq!(condition["status"], "True");
@@ -232,7 +257,10 @@ mod tests {
             assert_eq!(patch.pointer("/0/value").unwrap(), "7");
             let mut approved = live;
             approved.status = serde_json::from_value(json!({ "conditions": [condition] })).unwrap();
-            assert_eq!(approval_patch(&approved, "windlass run approve", now), None);
+            assert_eq!(
+                approval_patch(&approved, "windlass run approve", None, now),
+                None
+            );
         }
     }
 
@@ -241,11 +269,13 @@ mod tests {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         let mut left = request();
         left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
-        let patch = approval_patch(&left, "windlass run approve", now).unwrap();
+        let patch = approval_patch(&left, "windlass run approve", None, now).unwrap();
         let removed = json!({ "op": "remove", "path": "/status/approvedBy" });
         assert_eq!(patch.pointer("/2"), Some(&removed));
+        let patch = approval_patch(&left, "windlass run approve", Some("bob"), now).unwrap();
+        assert_eq!(patch.pointer("/2/value").unwrap(), "bob");
         assert_eq!(
-            approval_patch(&request(), "windlass run approve", now)
+            approval_patch(&request(), "windlass run approve", None, now)
                 .unwrap()
                 .pointer("/2"),
             None

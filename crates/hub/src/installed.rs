@@ -112,7 +112,7 @@ pub(crate) async fn report_missing_apis(hub: &Client) {
         (
             "MutatingAdmissionPolicy",
             "1.36",
-            "approvers of update runs are not recorded",
+            "approvers who use kubectl are not recorded",
         ),
     ] {
         if !kinds.iter().any(|served| served == kind) {

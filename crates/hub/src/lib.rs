@@ -12,7 +12,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
-//! | `heartbeat`, `rate_limit`, `own_statuses`, `fleet_changes`, `failovers`, `queues`, `lanes`, `awaited`, `confirmed`, `installed`, `decisions`, `dependents`, `retainers`, `history`, `image_sets`, `owner`, `tool_deletions` | heartbeats, queues, rate limits and owner references; the failover rate limit; statuses that wait for agents; the check of the installed CRDs; what placements have decided, what their snapshots contain, and which images their clusters get; whether Argo CD or Flux has deleted a placement |
+//! | `heartbeat`, `rate_limit`, `own_statuses`, `fleet_changes`, `failovers`, `log_inbox`, `queues`, `lanes`, `awaited`, `confirmed`, `installed`, `decisions`, `dependents`, `retainers`, `history`, `image_sets`, `owner`, `tool_deletions` | heartbeats, queues, rate limits and owner references; the failover rate limit; statuses that wait for agents; the check of the installed CRDs; what placements have decided, what their snapshots contain, and which images their clusters get; whether Argo CD or Flux has deleted a placement |
 //! | `observe`, `worker` | metrics, events, log lines, traces; the loop around every actor |
 //! | `caches` | watched objects by kind, with indexes |
 //! | `restores` | how a hub without leader election notices a restore |
@@ -27,6 +27,7 @@
 //! | `notifications` | the queues of webhooks, with retries and signatures |
 //! | `override_snapshots`, `placement`, `addons` | the actors of overrides, placements and Addons |
 //! | `checks` | the actor that measures metric checks |
+//! | `log` | the actor that writes the logs of placements |
 //! | `preview` | what `windlass plan` shows |
 //! | `run` | the process |
 //!
@@ -87,6 +88,8 @@ mod history;
 mod image_sets;
 pub mod installed;
 mod lanes;
+mod log;
+mod log_inbox;
 pub mod members;
 pub mod mirror;
 mod notifications;

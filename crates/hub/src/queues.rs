@@ -10,6 +10,7 @@ use windlass_cluster::queue::Depth;
 use crate::dependents::Dependents;
 use crate::failovers::FailoverCoordinator;
 use crate::fleet_changes::FleetChanges;
+use crate::log_inbox::LogInbox;
 use crate::own_statuses::OwnStatusWrites;
 use crate::rate_limit::RateLimit;
 use crate::retainers::BindingsWithLeftovers;
@@ -31,6 +32,8 @@ pub struct Queues {
     pub addons: Queue<String>,
     /// Metric checks.
     pub(crate) checks: Queue<CheckQueueKey>,
+    /// The logs of placements, with their new facts.
+    pub(crate) log: LogInbox,
     /// Limits how often placements are reconciled.
     pub(crate) rate_limit: RateLimit,
     /// Changes of clusters that placements have been enqueued for.

@@ -28,6 +28,7 @@ use crate::checks::CheckActor;
 use crate::contents::Contents;
 use crate::delivery::Delivery;
 use crate::installed::{self, InstalledError};
+use crate::log::LogActor;
 use crate::members::{MemberPolicy, Members};
 use crate::mirror::ReportBack;
 use crate::observe::{Observer, REPORTER};
@@ -233,6 +234,7 @@ async fn run_until_shutdown(
     let queues = Queues::default();
     let observer = Observer::new(&setup.registry, &queues, setup.events.clone())?;
     let world = World::start(&setup.client, &setup.caches, queues, observer);
+    register_version_metric(&setup.registry, &world)?;
     let addresses = [
         options.metrics_bind_address,
         options.health_probe_bind_address,
@@ -414,6 +416,9 @@ impl Controllers for HubControllers {
             "leads again",
             lead.each_time_again(Box::new(move || members.lead())),
         );
+        let (world, writer) = (self.world.clone(), process.writer.clone());
+        let log = LogActor::start(world, writer, &process.setup.caches);
+        workers.spawn("logs", log.run());
         workers.spawn_many("overrides", OVERRIDE_WORKERS, || {
             self.overrides.clone().work()
         });
@@ -441,6 +446,7 @@ impl Controllers for HubControllers {
         queues.repositories.shutdown();
         queues.addons.shutdown();
         queues.checks.shutdown();
+        queues.log.queue.shutdown();
         self.world.classes.stop();
     }
 }
@@ -453,4 +459,17 @@ fn render_limits() -> render::Limits {
         limits.time = std::time::Duration::from_secs(seconds);
     }
     limits
+}
+
+fn register_version_metric(
+    registry: &prometheus::Registry,
+    world: &World,
+) -> prometheus::Result<()> {
+    let placements = world.placements.clone();
+    let read = move || {
+        let all = placements.list().into_iter();
+        all.map(|it| (ObjectKey::of(&*it), placements.extension_of(&it).versions))
+            .collect()
+    };
+    world.observer.register_versions(registry, Box::new(read))
 }

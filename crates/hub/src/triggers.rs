@@ -26,6 +26,7 @@
 mod addons;
 mod changes;
 mod classes;
+mod log;
 mod moves;
 mod pull;
 pub(crate) mod recovery;
@@ -118,6 +119,7 @@ impl Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.placement_changed(change);
+            log::placement_changed(&this.queues.log, change);
             this.on_dependency_graph_change(change, |_| None);
             if change.key.namespace.is_empty() {
                 for addon in addons.of_placement(&change.key.name) {
@@ -477,6 +479,7 @@ impl caches::runs::Triggers for Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.run_changed(change);
+            log::run_changed(&this.queues.log, change);
             // A run's placement is immutable, but a recreated run of the same name may have another one.
             let of = [&change.old, &change.new].into_iter().flatten();
             let placements: BTreeSet<ObjectKey> = of.map(|run| placement_of_run(run)).collect();
@@ -510,16 +513,14 @@ impl caches::runs::Triggers for Triggers {
     fn approval_request(&self, runs: &ScopedCache<UpdateRun>) -> OnChange<ApprovalRequest> {
         let (queues, runs) = (self.queues.clone(), runs.clone());
         Arc::new(move |change| {
-            if queues
-                .own
-                .is_only_own_write(change, |request| request.status.as_ref())
-            {
-                return;
-            }
+            let is_own = (queues.own).is_only_own_write(change, |request| request.status.as_ref());
             let request = change.new.as_deref().or(change.old.as_deref());
             // If the run is not cached yet, its own event enqueues the placement later.
             if let Some(run) = request.and_then(|request| runs.get(&run_of(request))) {
-                enqueue(&queues.placements, placement_of_run(&run), change.initial);
+                log::request_changed(&queues.log, change, &run);
+                if !is_own {
+                    enqueue(&queues.placements, placement_of_run(&run), change.initial);
+                }
             }
         })
     }

@@ -164,7 +164,7 @@ impl World {
             snapshots: ScopedCache::start("snapshots", client, caches, || CacheOptions {
                 indexes: vec![placement_index()],
                 trim: Some(shrink_snapshot),
-                on_change: triggers.owned(),
+                on_change: triggers.snapshot(),
             }),
             secrets: caches.start(
                 "credentials",

@@ -93,6 +93,8 @@ pub mod left_apps;
 mod legacy;
 pub mod lists;
 pub mod loaded;
+#[doc(hidden)]
+pub mod log;
 pub mod move_plan;
 mod omission;
 mod outdated_pods;

@@ -103,7 +103,7 @@ impl Log {
         let entries = text::agree(self.dropped, "entry", "entries");
         match (&self.unavailable, self.dropped) {
             (Some(why), _) => Some(format!("The log can't be shown: {why}")),
-            (None, 0) if self.entries.is_empty() => Some("The log has no entries yet.".to_owned()),
+            (None, 0) if self.entries.is_empty() => Some("The log has no entries.".to_owned()),
             (None, 0) => None,
             (None, dropped) => Some(format!("The hub has dropped {dropped} older {entries}.")),
         }

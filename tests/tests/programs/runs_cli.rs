@@ -136,9 +136,7 @@ fn before(fleet: &Fleet, command: &str) {
 fn after(fleet: &Fleet, command: &str, said: &str) {
     let expected = match command {
         "windlass run start web-1" => "To follow it: windlass run watch web-1",
-        "windlass run approve web-1" => {
-            "web-1-before-prod is approved; this API server does not record by whom"
-        }
+        "windlass run approve web-1" => "web-1-before-prod is approved by ",
         "windlass run watch web-1" | "windlass run watch web-2" => "Succeeded",
         "windlass rollback web" => {
             "rolls placement web back from index 1 to 0, with strategy careful"

@@ -38,6 +38,7 @@ mod jobs;
 mod join_pull;
 mod last_copy;
 mod lifecycle;
+mod log;
 mod matching;
 mod member;
 mod messages;
@@ -72,6 +73,7 @@ mod syncs;
 mod tenants;
 mod tool_marks;
 mod tool_objects;
+mod version_names;
 mod versions;
 mod webhooks;
 
@@ -110,6 +112,7 @@ fn main() -> std::process::ExitCode {
         join_pull::tests(),
         last_copy::tests(),
         lifecycle::tests(),
+        log::tests(),
         matching::tests(),
         member::tests(),
         messages::tests(),
@@ -143,6 +146,7 @@ fn main() -> std::process::ExitCode {
         tenants::tests(),
         tool_marks::tests(),
         tool_objects::tests(),
+        version_names::tests(),
         versions::tests(),
         webhooks::tests(),
     ])

@@ -35,7 +35,7 @@ entries! {
             PAUSE = "windlass.dev/pause", Annotation(Boolean);
             /// Who has paused or resumed it.
             PAUSE_BY = "windlass.dev/pause-by", Annotation(Name);
-            /// Why it is paused.
+            /// Why it is paused, or was resumed.
             PAUSE_REASON = "windlass.dev/pause-reason", Annotation(Text);
             /// The index, hash and overrides that a rolling update goes back to.
             ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);
@@ -56,6 +56,10 @@ entries! {
             ABORT_BY = "windlass.dev/abort-by", Annotation(Name);
             /// Who has created it with `rollback` or `run retry`.
             REQUESTED_BY = "windlass.dev/requested-by", Annotation(Name);
+            /// Why they have created it, from `rollback --reason`.
+            REQUESTED_REASON = "windlass.dev/requested-reason", Annotation(Text);
+            /// `GENERATION/USER`: who has stopped or resumed it. The name counts only for that generation of the run.
+            STATE_BY = "windlass.dev/state-by", Annotation(Text);
             /// Marks a retry. It has the name of the earlier run, if you named one.
             RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
             /// The rollback asks for the approval `RUN-now`.

@@ -48,6 +48,7 @@ impl Actor {
                 .observer
                 .report_move_step(&observed.placement, step);
             self.notifier.notify_move_step(&observed.placement, step);
+            self.world.queues.log.add_move(&observed.key(), step);
         }
         for cluster in &plan.unhealthy {
             self.members.request_failover(cluster);

@@ -10,7 +10,7 @@ use windlass_api::scoped::{Binding, MetricCheck, Placement};
 use windlass_cluster::Change;
 use windlass_plan::owner::{placement_of, placement_of_run};
 
-use super::Triggers;
+use super::{Triggers, log};
 use crate::caches::BY_PLACEMENT;
 use crate::caches::classes::{BY_CLASS, ClassChangeHandlers, run_of};
 use crate::caches::runs::Runs;
@@ -42,6 +42,7 @@ impl Triggers {
         });
         let (of_class, of_any, at_start) = (Arc::clone(&users), Arc::clone(&users), users);
         let (queue, runs) = (self.queues.placements.clone(), runs.clone());
+        let inbox = self.queues.log.clone();
         let notifications = self.observer.notifications.clone();
         ClassChangeHandlers {
             class: Arc::new(move |change| {
@@ -61,6 +62,7 @@ impl Triggers {
                 }
                 let check = change.new.as_deref().or(change.old.as_deref());
                 if let Some(run) = check.and_then(|check| runs.get(&run_of(check))) {
+                    log::check_changed(&inbox, change, &run);
                     queue.add(placement_of_run(&run));
                 }
             }),

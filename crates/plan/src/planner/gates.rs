@@ -1,6 +1,6 @@
 //! What a placement's class and dependencies add to its observed state and to its plan (docs/reference/classes.md).
 
-pub(super) mod auto_run_record;
+pub(crate) mod auto_run_record;
 pub(super) mod decided;
 pub(super) mod division_report;
 pub(super) mod hold;

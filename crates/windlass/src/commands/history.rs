@@ -1,4 +1,4 @@
-//! `windlass history`: lists the versions of a placement.
+//! `windlass history`: lists the versions of a placement, and its log.
 
 use kube::Resource;
 use windlass_api::ObjectKey;
@@ -21,15 +21,15 @@ pub struct HistoryArgs {
 
 pub async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-history").await?;
-    let history = history::read(&hub, &ObjectKey::of(&placement)).await?;
+    let all = history::read(&hub, &ObjectKey::of(&placement)).await?;
     let scope = Scope::of(&placement);
-    let names = history
+    let names = all
+        .history
         .versions
         .iter()
         .map(|it| fleet_name(&Snapshot::kind(&scope), &it.snapshot));
-    args.output.print(
-        &history.text(args.output.is_wide(), clock::now()),
-        &history,
-        names,
-    )
+    let wide = args.output.is_wide();
+    let (versions, log) = (all.history.text(wide, clock::now()), all.log.text(wide));
+    args.output
+        .print(&format!("{versions}\n{log}"), &all, names)
 }

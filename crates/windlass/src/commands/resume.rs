@@ -14,6 +14,9 @@ use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 pub struct ResumeArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
+    /// Why the placement is resumed. Its log shows this.
+    #[arg(long)]
+    reason: Option<String>,
 }
 
 pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
@@ -24,7 +27,7 @@ pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
         print_line(&format!("placement {key} is not paused"));
         return Ok(());
     }
-    decisions::resume(&hub, &placement).await?;
+    decisions::resume_because(&hub, &placement, args.reason.as_deref().unwrap_or_default()).await?;
     let confirmed = decisions::confirm_pause(&hub, &key, false).await;
     print_line(&format!("placement {key} is resumed"));
     print_line(&match confirmed

@@ -15,6 +15,7 @@
 //! | `departures`, `objects`, `deletions` | nothing is removed unless a user asked for it; `deletions` is for shared objects |
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `synced` | no sync of a GitOps tool loses data, or brings its marks and its own objects to a cluster |
+//! | `log` | at rest, the log has the latest version and the pause, and nothing twice |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
 //! `view`, `authored` and `versions` read the servers. `health` knows what has failed. `watched` shows a `scene` of one
@@ -33,6 +34,7 @@ mod goal;
 pub mod health;
 pub mod history;
 mod listed;
+mod log;
 mod moves;
 mod objects;
 pub mod outages;
@@ -460,6 +462,7 @@ impl Oracle {
         for (app, watched) in state.apps.iter().filter(|(_, it)| it.wish.is_placed) {
             let mut verdicts = Verdicts::default();
             watched.judge_rest(&look, &mut verdicts);
+            log::judge_rest(fleet, app, &mut verdicts);
             self.include(&mut state.verdicts, verdicts, app);
         }
         self.note_objects(fleet, &state.verdicts.violations[known..]);
@@ -507,6 +510,7 @@ impl Observer for Oracle {
             "/internalmemberclusters/",
             "reviews",
             "metricchecks",
+            "placementlogs",
             "/works",
         ];
         if !is_idle.iter().any(|part| write.path.contains(part)) {

@@ -91,7 +91,7 @@ pub async fn approve(of: &RunRefArgs, stage: Option<&str>) -> Result<(), Failure
 
 fn approved_message(stage: &str, request: &str, by: Option<&str>) -> String {
     let by = by.map_or_else(
-        || "; this API server does not record by whom".to_owned(),
+        || "; the API server does not tell your name".to_owned(),
         |by| format!(" by {}", line(by)),
     );
     format!("{request} is approved{by} (stage {stage})")

@@ -1,0 +1,125 @@
+//! Collects facts for the logs of placements as the watches report them. The caches only have the last state, so a
+//! pause that is resumed at once, or a run that is deleted, would otherwise leave no entry.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use dashmap::DashMap;
+use jiff::Timestamp;
+use windlass_api::ObjectKey;
+use windlass_cluster::{Change, Queue, clock};
+use windlass_plan::log::{Fact, MOST_ENTRIES, Sighting, placement};
+use windlass_plan::move_plan::Step;
+
+/// How long the steps of moves are collected for one entry, because clusters often fail together.
+const MOVES_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+struct UnwrittenFacts {
+    facts: Vec<Fact>,
+    /// The steps of moves, and the time of the first.
+    moves: Option<(Vec<Step>, Timestamp, clock::Instant)>,
+}
+
+impl UnwrittenFacts {
+    /// If a log can't be written for long, its oldest facts are lost, unless their objects still state them.
+    fn extend(&mut self, facts: Vec<Fact>) {
+        self.facts.extend(facts);
+        let excess = self.facts.len().saturating_sub(MOST_ENTRIES);
+        self.facts.drain(..excess);
+    }
+}
+
+/// Clones share their state.
+#[derive(Clone, Default)]
+pub(crate) struct LogInbox {
+    /// The placements whose logs may lack an entry.
+    pub queue: Queue<ObjectKey>,
+    unwritten: Arc<DashMap<ObjectKey, UnwrittenFacts>>,
+    is_open: Arc<AtomicBool>,
+}
+
+impl LogInbox {
+    /// Starts to collect. A process that doesn't lead would never write the facts.
+    pub fn open(&self) {
+        self.is_open.store(true, Ordering::Relaxed);
+    }
+
+    /// Collects the facts that a change has added to an object of a placement.
+    pub fn observe<K>(
+        &self,
+        change: &Change<K>,
+        placement: &ObjectKey,
+        facts_of: impl Fn(&K, Sighting) -> Vec<Fact>,
+    ) {
+        let Some(new) = change
+            .new
+            .as_ref()
+            .filter(|_| self.is_open.load(Ordering::Relaxed))
+        else {
+            return;
+        };
+        let seen = match change.initial {
+            true => Sighting::Late(clock::now()),
+            false => Sighting::Live(clock::now()),
+        };
+        let old = change.old.as_ref().map(|it| facts_of(it, seen));
+        self.add_new(placement, &old.unwrap_or_default(), facts_of(new, seen));
+    }
+
+    /// Lets the actor compare a log with the caches.
+    pub fn enqueue(&self, placement: &ObjectKey) {
+        if self.is_open.load(Ordering::Relaxed) {
+            self.queue.add(placement.clone());
+        }
+    }
+
+    fn add_new(&self, placement: &ObjectKey, old: &[Fact], mut new: Vec<Fact>) {
+        new.retain(|fact| !old.iter().any(|it| it.is_like(fact)));
+        if !new.is_empty() {
+            self.unwritten
+                .entry(placement.clone())
+                .or_default()
+                .extend(new);
+            self.queue.add(placement.clone());
+        }
+    }
+
+    /// Collects the step of a move, after its binding was written.
+    pub fn add_move(&self, placement: &ObjectKey, step: &Step) {
+        let mut unwritten = self.unwritten.entry(placement.clone()).or_default();
+        let first = || (Vec::new(), clock::precise_now(), clock::monotonic());
+        unwritten
+            .moves
+            .get_or_insert_with(first)
+            .0
+            .push(step.clone());
+        drop(unwritten);
+        self.queue.add_after(placement.clone(), MOVES_DELAY);
+    }
+
+    /// Removes the facts of a placement. Also returns how long further ones still wait.
+    pub fn take(&self, placement: &ObjectKey) -> (Vec<Fact>, Option<Duration>) {
+        let Some(mut unwritten) = self.unwritten.get_mut(placement) else {
+            return (Vec::new(), None);
+        };
+        let now = clock::monotonic();
+        let mut facts = std::mem::take(&mut unwritten.facts);
+        if let Some((steps, time, _)) = unwritten.moves.take_if(|it| it.2 + MOVES_DELAY <= now) {
+            facts.extend(placement::of_moves(&steps, time));
+        }
+        let due = unwritten.moves.as_ref().map(|it| it.2 + MOVES_DELAY);
+        drop(unwritten);
+        self.unwritten
+            .remove_if(placement, |_, it| it.facts.is_empty() && it.moves.is_none());
+        (facts, due.map(|it| it.saturating_duration_since(now)))
+    }
+
+    /// Returns facts that could not be written.
+    pub fn put_back(&self, placement: &ObjectKey, facts: Vec<Fact>) {
+        let mut unwritten = self.unwritten.entry(placement.clone()).or_default();
+        let newer = std::mem::replace(&mut unwritten.facts, facts);
+        unwritten.extend(newer);
+    }
+}

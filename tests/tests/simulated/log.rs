@@ -1,0 +1,166 @@
+//! The log says who has placed, approved, paused and rolled back, and outlives everything else.
+
+use serde_json::Value;
+use windlass_tests::manifests::{self, Placement};
+use windlass_tests::place::{App, NAMESPACE, config_map};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+
+const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+const STRATEGY: &str = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy,
+  metadata: {name: approved}, spec: {stages: [{name: canary, labelSelector: {matchLabels: {stage: canary}}},
+  {name: prod, labelSelector: {matchLabels: {stage: prod}}, beforeStageTasks: [{type: Approval}]}]}}";
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        rollback_of_a_rolling_update_stays_in_the_history,
+        approval_and_stages_outlive_their_run,
+        restart_adds_only_what_has_happened_meanwhile after [rollback_of_a_rolling_update_stays_in_the_history],
+        log_outlives_a_namespaced_placement after [rollback_of_a_rolling_update_stays_in_the_history],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::in_virtual_time::joined("log", &MEMBERS);
+    for (member, stage) in MEMBERS.into_iter().zip(["canary", "prod"]) {
+        fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
+    }
+    fleet.apply("hub", STRATEGY);
+    fleet
+}
+
+/// The entries of a log, each with `hub`, `user` or `nobody`.
+fn entries(fleet: &Fleet, log: &str) -> Vec<String> {
+    let found = fleet.try_kubectl("hub", &format!("get {log} -o json"), None);
+    let found: Value = serde_json::from_str(&found.unwrap_or_default()).unwrap_or_default();
+    let line = |it: &Value| {
+        let who = match (it["automatic"] == true, it["user"].is_string()) {
+            (true, _) => "hub",
+            (false, true) => "user",
+            (false, false) => "nobody",
+        };
+        let late = if it["late"] == true { ", earlier" } else { "" };
+        let reason = it["reason"].as_str().map(|it| format!(": {it}"));
+        let message = it["message"].as_str().unwrap();
+        format!("{who}{late}: {message}{}", reason.unwrap_or_default())
+    };
+    let all = found["spec"]["entries"].as_array().into_iter().flatten();
+    all.map(line).collect()
+}
+
+fn until_last(fleet: &Fleet, log: &str, last: &str) {
+    eventually(&format!("{log} ends with {last}"), || {
+        entries(fleet, log)
+            .last()
+            .is_some_and(|it| it.contains(last))
+    });
+}
+
+fn rollback_of_a_rolling_update_stays_in_the_history(fleet: &Fleet) {
+    let (app, log) = (App::new(fleet, "pay"), "cplog pay");
+    let at_once = "--set spec.strategy.rollingUpdate.maxUnavailable=2";
+    app.place(&[&config_map("settings", "1")], at_once);
+    until_last(fleet, log, "have index 0");
+    app.place(&[&config_map("settings", "2")], at_once);
+    until_last(fleet, log, "have index 1");
+    app.run("windlass rollback $NS --reason slow").unwrap();
+    until_last(fleet, log, "back on index 0");
+    app.place(
+        &[&config_map("settings", "3")],
+        &format!("{at_once} --no-wait"),
+    );
+    until_last(fleet, log, "Placed index 2");
+    app.run("windlass resume $NS --reason fixed").unwrap();
+    until_last(fleet, log, "have index 2");
+    assert_eq!(
+        entries(fleet, log),
+        [
+            "user: Placed index 0",
+            "hub: All clusters have index 0",
+            "user: Placed index 1",
+            "hub: All clusters have index 1",
+            "user: Paused the placement, and rolled back to index 0: slow",
+            "hub: All clusters are back on index 0",
+            "user: Placed index 2",
+            "user: Resumed the placement: fixed",
+            "hub: All clusters have index 2",
+        ]
+    );
+    let history = app.run("windlass history $NS").unwrap();
+    let is_it = |it: &str| it.contains("(unverified)") && it.contains("rolled back to index 0");
+    assert!(history.lines().any(is_it), "{history}");
+    let json = app.run("windlass history $NS -o json").unwrap();
+    let json: Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(json["log"]["entries"][4]["action"], "RolledBack");
+    assert_eq!(json["versions"][0]["index"], 0);
+    for entry in json["log"]["entries"].as_array().unwrap() {
+        let id = entry["id"].as_str().unwrap();
+        assert_eq!(fleet.log().matches(id).count(), 1, "{entry}");
+    }
+}
+
+fn approval_and_stages_outlive_their_run(fleet: &Fleet) {
+    let (app, log) = (App::new(fleet, "shop"), "cplog shop");
+    let class = manifests::class("shop", "autoRun: {strategyName: approved}");
+    let placement = Placement::new("shop").class("shop");
+    let placement = placement.fields("strategy: {type: External}").yaml();
+    let objects = [NAMESPACE, &config_map("settings", "1"), &class, &placement];
+    fleet.apply("hub", &app.text(&objects));
+    until_last(fleet, log, "Stage canary");
+    let run = fleet.get("hub", "csur", "{.items[0].metadata.name}");
+    for command in ["stop", "resume", "approve"] {
+        let command = format!("windlass run {command} {run}");
+        eventually(&command, || app.run(&command).is_ok());
+    }
+    until_last(fleet, log, "succeeded");
+    fleet.kubectl("hub", &format!("delete csur {run}"));
+    let found = entries(fleet, log).into_iter();
+    assert_eq!(
+        Vec::from_iter(found.map(|it| it.replace(&run, "RUN"))),
+        [
+            "nobody: Placed index 0",
+            "hub: Created run RUN to roll out index 0",
+            "hub: Stage canary (1 cluster) has index 0",
+            "user: Stopped run RUN",
+            "user: Resumed run RUN",
+            "user: Approved the start of stage prod for index 0",
+            "hub: Stage prod (1 cluster) has index 0",
+            "hub: Run RUN succeeded",
+        ]
+    );
+}
+
+fn restart_adds_only_what_has_happened_meanwhile(fleet: &mut Fleet) {
+    let mut expected = entries(fleet, "cplog pay");
+    fleet.kill_hub();
+    let pause = "annotate --overwrite crp pay windlass.dev/pause=true windlass.dev/pause-by- windlass.dev/pause-reason-";
+    fleet.kubectl("hub", pause);
+    fleet.start_hub();
+    until_last(fleet, "cplog pay", "Paused");
+    expected.push("nobody, earlier: Paused the placement".to_owned());
+    assert_eq!(entries(fleet, "cplog pay"), expected);
+    let writes = fleet.settled(|line| line.contains("placementlogs"));
+    assert!(
+        matches!(&writes[..], [one] if one.ends_with(" 1")),
+        "{writes:?}"
+    );
+}
+
+fn log_outlives_a_namespaced_placement(fleet: &Fleet) {
+    let (app, log) = (App::new(fleet, "pay"), "plog own -n pay");
+    let placement = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourcePlacement,
+        metadata: {name: own, namespace: $NS}, spec: {policy: {placementType: PickFixed, clusterNames: [member-1]},
+        resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: own}]}}";
+    let manifests = app.text(&[NAMESPACE, &config_map("own", "1"), placement]);
+    fleet.apply("hub", &manifests);
+    until_last(fleet, log, "have index 0");
+    fleet.kubectl("hub", "delete rp own -n pay");
+    let unused = || fleet.get("hub", log, "{.spec.unusedSince}");
+    eventually("the log is unused", || !unused().is_empty());
+    fleet.apply("hub", &manifests);
+    until_last(fleet, log, "have index 0");
+    let life = ["nobody: Placed index 0", "hub: All clusters have index 0"];
+    let expected = [&life[..], &["nobody: Deleted the placement"], &life].concat();
+    assert_eq!(entries(fleet, log), expected);
+    assert_eq!(unused(), "");
+}
