@@ -10,6 +10,7 @@ spec:
       # An Application can set only these flags. With others, it could read the sidecar's files.
       - |
         place=(windlass place --print "--default-namespace=${ARGOCD_APP_NAMESPACE:-default}")
+        [ -z "${ARGOCD_APP_REVISION:-}" ] || place+=("--revision=$ARGOCD_APP_REVISION")
         [ "${PARAM_CREATE_NAMESPACE:-}" != true ] || place+=(--create-namespace)
         [ -z "${PARAM_RESERVED_NAMESPACES:-}" ] || place+=("--reserved-namespaces=$PARAM_RESERVED_NAMESPACES")
         [ -z "${PARAM_CLUSTER_SCOPED:-}" ] || place+=("--cluster-scoped=$PARAM_CLUSTER_SCOPED")

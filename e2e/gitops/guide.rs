@@ -200,6 +200,14 @@ fn follows_each_commit(guide: &mut Guide<'_>) {
             .field(it, "pvc data", "{.spec.resources.requests.storage}")
     };
     assert_eq!(MEMBERS.map(size), ["2Gi"; 2]);
+
+    guide.run("echo Docs >README");
+    let same_content = guide.commit();
+    guide.wait_for(guide.row.app.name, &same_content, "Healthy");
+    let running = guide
+        .row
+        .field("hub", "crp $NS", "{.status.versions[*].revision}");
+    assert_eq!(running, revision);
     assert_eq!(guide.row.versions_made(), 2);
 }
 

@@ -124,6 +124,14 @@ impl VersionName {
         (!parts.is_empty()).then(|| parts.join(", "))
     }
 
+    /// The name with its link, for a line of its own: `Version 3: 3f2a9c1 by Alice: Fix the cart (LINK)`.
+    #[must_use]
+    pub fn note(&self, index: u64) -> Option<String> {
+        let link = self.link.as_ref().map(|it| format!("({it})"));
+        let parts = Vec::from_iter(self.describe().into_iter().chain(link));
+        (!parts.is_empty()).then(|| format!("Version {index}: {}", parts.join(" ")))
+    }
+
     /// The name for a sentence: `3f2a9c1 by Alice: Fix the cart`.
     #[must_use]
     pub fn describe(&self) -> Option<String> {

@@ -17,6 +17,7 @@ use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
+use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
@@ -256,6 +257,20 @@ async fn list_snapshot_metadata(
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the resource snapshots", &error))?;
     Ok(list.items)
+}
+
+/// One line for each of these indexes whose version has a name. A rollback must not fail for lack of them.
+#[doc(hidden)]
+pub async fn version_notes(hub: &Writer, key: &ObjectKey, indexes: &[u64]) -> Vec<String> {
+    let snapshots = list_snapshot_metadata(hub, key).await.unwrap_or_default();
+    let note = |index: &u64| {
+        let name = windlass_api::names::master_snapshot(&key.name, *index);
+        let master = snapshots.iter().find(|it| it.name_any() == name)?;
+        VersionName::from_annotations(master.annotations()).note(*index)
+    };
+    let mut notes = Vec::from_iter(indexes.iter().filter_map(note));
+    notes.dedup();
+    notes
 }
 
 /// The hash of the content of each index.

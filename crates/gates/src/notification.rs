@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde_json::json;
 use windlass_api::class::{Notification, NotificationEvent};
 use windlass_api::scoped::Placement;
+use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
@@ -67,6 +68,9 @@ struct CloudEventData {
     /// What blocks the rollout, or has made it fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     summary: Option<String>,
+    /// The version of a run, or the latest one of a blocked placement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<NoticeVersion>,
     /// The images that the run changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     changes: Option<String>,
@@ -80,7 +84,34 @@ struct CloudEventData {
     is_test: bool,
 }
 
+/// The version that a notice is about.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct NoticeVersion {
+    pub index: u64,
+    #[serde(flatten)]
+    pub name: VersionName,
+    /// Empty for a run, which reports the images that it changes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub images: Vec<String>,
+}
+
 impl Notice {
+    /// Names the version that the notice is about.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_version(mut self, mut version: Option<NoticeVersion>) -> Self {
+        if let Some(version) = &mut version {
+            let mut bytes = 0;
+            version.images.retain(|it| {
+                bytes += it.len() + 1;
+                bytes <= LONGEST
+            });
+        }
+        self.data.version = version;
+        self
+    }
+
     /// The notice that a new cause blocks a rollout. `placement` is the object before the status that reports it.
     #[must_use]
     pub fn blocked(placement: &Placement, summary: &str, now: Timestamp) -> Self {

@@ -10,20 +10,25 @@ mod slack;
 pub mod trial;
 mod webhook;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use kube::ResourceExt;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::class::{GateCondition, NotificationEvent, class_of};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{Writer, clock};
 use windlass_gates::Class;
-use windlass_gates::notification::{Body, Notice, notices_for_run_with_checks, retry};
+use windlass_gates::notification::{
+    Body, Notice, NoticeVersion, notices_for_run_with_checks, retry,
+};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
 use windlass_status::transitions::{blocked_moves, new_gate_problems};
@@ -75,7 +80,10 @@ impl Notifier {
         if let Some((class, new)) = class.zip(new) {
             let checks = self.world.classes.checks_of(run);
             for notice in notices_for_run_with_checks(run, new, &checks, clock::now()) {
-                self.enqueue(&class, &notice);
+                let index = new.resource_snapshot_index_used.as_ref();
+                let version =
+                    index.and_then(|it| self.version(&placement_of_run(run), it.parse().ok()?));
+                self.enqueue(&class, &notice.with_version(version));
             }
         }
     }
@@ -83,8 +91,34 @@ impl Notifier {
     /// Reports that a new cause blocks the rollout of a placement.
     pub fn notify_rollout_blocked(&self, placement: &Placement, summary: &str) {
         if let Some(class) = self.class_with_receivers(placement) {
-            self.enqueue(&class, &Notice::blocked(placement, summary, clock::now()));
+            let notice = Notice::blocked(placement, summary, clock::now());
+            self.enqueue(&class, &notice.with_version(self.latest_version(placement)));
         }
+    }
+
+    fn version(&self, placement: &ObjectKey, index: u64) -> Option<NoticeVersion> {
+        let groups = self.world.groups_of(placement);
+        let (_, group) = groups.iter().find(|(at, _)| **at == index)?;
+        Some(NoticeVersion {
+            index,
+            name: VersionName::from_annotations(group.master.as_ref()?.annotations()),
+            images: Vec::new(),
+        })
+    }
+
+    fn latest_version(&self, placement: &Placement) -> Option<NoticeVersion> {
+        let key = ObjectKey::of(placement);
+        let index = self.world.groups_of(&key).latest()?.0;
+        let status = self.world.placements.extension_of(placement);
+        let sets = status
+            .version(index)
+            .into_iter()
+            .flat_map(|it| &it.image_sets);
+        let images = BTreeSet::from_iter(sets.flat_map(|it| it.images.iter().cloned()));
+        Some(NoticeVersion {
+            images: Vec::from_iter(images),
+            ..self.version(&key, index)?
+        })
     }
 
     /// Reports a step of a move, after its binding was written.

@@ -2,6 +2,7 @@
 
 mod argo_cd;
 mod labels;
+pub mod name;
 pub mod objects;
 pub mod overrides;
 pub mod placement;

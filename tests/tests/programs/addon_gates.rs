@@ -9,6 +9,9 @@ const CONFIG: &str =
 const ROLE: &str = "{{ if eq .Values.v \"wide\" }}
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: '{{ .Release.Name }}'}}
 {{ end }}";
+/// Runs until somebody resumes it.
+const HOOK: &str = "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, annotations: {helm.sh/hook: pre-upgrade}},
+    spec: {suspend: true, template: {spec: {restartPolicy: Never, containers: [{name: c, image: 'example/migrate:1'}]}}}}";
 const CLASSES: &str = "
 {apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: frozen},
  spec: {windows: [{kind: Deny, end: '2099-01-01T00:00:00Z'}]}}
@@ -28,6 +31,8 @@ pub(crate) fn tests() -> Vec<Group> {
         each_render_gets_exactly_one_automatic_run,
         addon_waits_for_the_addon_that_it_depends_on,
         commands_take_an_addon,
+        snapshot_has_the_chart_version_and_the_name_of_its_render,
+        addon_shows_the_chart_version_that_runs,
         referenced_placement_must_have_the_class_of_its_addon,
     };
     vec![scenarios.build()]
@@ -46,6 +51,16 @@ impl Bed {
         web.serve("/charts", &helm.path("charts"));
         let chart = Chart::new("small", "1.0.0").file("templates/config.yaml", CONFIG);
         helm.pack("charts", &chart.file("templates/role.yaml", ROLE));
+        for version in ["1.0.0", "1.1.0"] {
+            let chart = Chart::new("hooked", version).file("templates/hook.yaml", HOOK);
+            helm.pack(
+                "charts",
+                &chart.file(
+                    "templates/config.yaml",
+                    &CONFIG.replace(".Values.v", ".Chart.Version"),
+                ),
+            );
+        }
         helm.index("charts");
         start(&mut fleet);
         fleet.join("member-1");
@@ -105,6 +120,24 @@ spec: {{chart: {{repository: charts, name: small}}, namespace: {name}, values: {
 
 fn start(fleet: &mut Fleet) {
     fleet.start_hub_with(&[&format!("--helm-binary={}", Helm::binary().display())]);
+}
+
+fn snapshot_has_the_chart_version_and_the_name_of_its_render(bed: &Bed) {
+    let path = r"{.metadata.annotations.windlass\.dev/chart-version} {.metadata.annotations.windlass\.dev/revision}";
+    for (index, (revision, value, expected)) in [
+        ("a", "one", "1.0.0 a"),
+        ("b", "two", "1.0.0 b"),
+        ("b", "three", "1.0.0 b-changed"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let name = format!("windlass.dev/revision: {revision}, windlass.dev/chart-version: forged");
+        bed.apply("named", &name, value, INLINE);
+        bed.runs("named", value);
+        let snapshot = format!("clusterresourcesnapshot addon-named-{index}-snapshot");
+        assert_eq!(bed.fleet.get("hub", &snapshot, path), expected);
+    }
 }
 
 fn class_gates_an_addon_from_its_creation_and_with_each_change(bed: &Bed) {
@@ -210,6 +243,55 @@ fn commands_take_an_addon(bed: &Bed) {
     assert_eq!(bed.value("dns"), "one");
     windlass("run skip addon/dns --windows");
     bed.runs("dns", "three");
+}
+
+fn addon_shows_the_chart_version_that_runs(bed: &Bed) {
+    let fleet = &bed.fleet;
+    let windlass = |words: &str| windlass_tests::pages::run(fleet, &format!("windlass {words}"));
+    let apply = |version: &str| {
+        let addon = format!(
+            "{{apiVersion: addons.windlass.dev/v1alpha1, kind: Addon, metadata: {{name: db}}, spec: {{namespace: db,
+              chart: {{repository: charts, name: hooked, version: {version}}}, hooks: Run, placement: {INLINE}}}}}"
+        );
+        fleet.apply("hub", &addon);
+    };
+    let running = || fleet.get("hub", "addon db", "{.status.runningVersion}");
+    apply("1.0.0");
+    bed.runs("db", "1.0.0");
+    assert_eq!(running(), "1.0.0");
+
+    apply("1.1.0");
+    bed.says("db", "PlacementProgressing", "running its hooks");
+    assert_eq!(running(), "1.0.0");
+    eventually("the hook has started", || {
+        !fleet
+            .get("member-1", "job migrate -n db", "{.kind}")
+            .is_empty()
+    });
+    fleet.kubectl(
+        "member-1",
+        r#"patch job migrate -n db --type=merge -p {"spec":{"suspend":false}}"#,
+    );
+    bed.runs("db", "1.1.0");
+    eventually("only the new chart runs", || running() == "1.1.0");
+
+    windlass("rollback addon/db --wait");
+    assert_eq!(bed.value("db"), "1.0.0");
+    windlass("wait addon-db");
+    bed.says("db", "RolledBack", "1 of 1 cluster rolled back");
+    eventually("only the old chart runs", || running() == "1.0.0");
+    assert_eq!(fleet.get("hub", "addon db", "{.status.version}"), "1.1.0");
+    let status = windlass("status addon/db");
+    assert!(
+        status.starts_with("Addon db: RolledBack;") && status.contains("version:    1.0.0"),
+        "{status}"
+    );
+    let list = windlass("status addons");
+    assert!(
+        list.lines()
+            .any(|it| it.starts_with("db ") && it.contains(" 1.0.0 ")),
+        "{list}"
+    );
 }
 
 const MINE: &str = "

@@ -406,8 +406,15 @@ fn an_approval_names_the_changed_images_and_a_newer_version(fleet: &Fleet) {
         |words: &[&str]| fleet.windlass(&[words, &["--kubeconfig", &kubeconfig]].concat());
     windlass(&["wait", "images"]).unwrap();
     class(fleet, "images", "careful", receivers);
+    fleet.kubectl(
+        "hub",
+        "annotate crp images windlass.dev/revision=v2 windlass.dev/author=Ann",
+    );
     push("web:2");
     let request = hook.wait_for("ApprovalNeeded");
+    let body: serde_json::Value = serde_json::from_str(&request.body).unwrap();
+    let version = &body["data"]["version"];
+    assert_eq!([&version["revision"], &version["author"]], ["v2", "Ann"]);
     assert_eq!(data(&request, "changes"), "Images: web:1 -> web:2");
 
     push("web:3");

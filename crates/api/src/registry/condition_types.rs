@@ -203,6 +203,8 @@ entries! {
         on "an update run" by "the hub" {
             /// The message names the clusters that the run empties, and the images that it changes.
             CHANGES = "Changes", Condition;
+            /// The message has the [name](versions.md) of the run's version, if that has one.
+            VERSION = "Version", Condition;
             /// True while a newer version waits for its own run.
             NEWER_VERSION = "NewerVersion", Condition;
             /// True if a rollback brings new content, so that [gates apply](classes.md#what-passes-a-gate). The message

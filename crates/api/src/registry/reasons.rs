@@ -145,6 +145,10 @@ entries! {
             /// The hub again has the last version that succeeded.
             VERSION_WITHDRAWN = "VersionWithdrawn", Reason;
         }
+        on "`Version`" by "the hub" {
+            /// The version has a name.
+            VERSION_NAMED = "Named", Reason;
+        }
         on "`Changes`" by "the hub" {
             /// The message is about images.
             IMAGES = "Images", Reason;

@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 use windlass_api::class::NotificationEvent;
 use windlass_api::text;
+use windlass_api::version::is_link;
 
 use super::Notice;
 
@@ -11,6 +12,8 @@ use super::Notice;
 const LONGEST: usize = 2000;
 /// A longer title or command is cut, so that the details always have some room.
 const LONGEST_LINE: usize = 750;
+/// How many images a message names.
+const NAMED_IMAGES: usize = 5;
 /// The flag of a Discord message that keeps links from getting previews.
 const SUPPRESS_EMBEDS: u32 = 1 << 2;
 
@@ -32,7 +35,7 @@ pub(super) fn teams_payload(notice: &Notice) -> Value {
     let block = |run: Value| json!({ "type": "RichTextBlock", "inlines": [run] });
     let title =
         json!({ "type": "TextRun", "text": one_line(&notice.data.title), "weight": "Bolder" });
-    let details = details(notice).map(|it| json!({ "type": "TextRun", "text": one_line(it) }));
+    let details = details(notice).map(|it| json!({ "type": "TextRun", "text": one_line(&it) }));
     let mut body: Vec<Value> = [title].into_iter().chain(details).map(block).collect();
     body.push(json!({ "type": "RichTextBlock", "inlines": [
         { "type": "TextRun", "text": format!("{}: ", command_caption(notice)) },
@@ -54,13 +57,18 @@ const fn command_caption(notice: &Notice) -> &'static str {
     }
 }
 
-fn details(notice: &Notice) -> impl Iterator<Item = &String> {
-    let data = &notice.data;
+fn details(notice: &Notice) -> impl Iterator<Item = String> {
+    let (data, version) = (&notice.data, notice.data.version.as_ref());
+    let noun = data.run.as_ref().map_or("Latest version", |_| "Version");
+    let images = version.map(|it| &it.images).filter(|it| !it.is_empty());
     [
-        &data.message,
-        &data.summary,
-        &data.changes,
-        &data.newer_version,
+        data.message.clone(),
+        data.summary.clone(),
+        version.and_then(|it| Some(format!("{noun} {}: {}", it.index, it.name.describe()?))),
+        version.and_then(|it| it.name.link.clone()),
+        images.map(|it| format!("Images: {}", text::some_of(it, NAMED_IMAGES))),
+        data.changes.clone(),
+        data.newer_version.clone(),
     ]
     .into_iter()
     .flatten()
@@ -73,7 +81,7 @@ fn message_lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
     let command = truncate_and_escape(&notice.data.command, LONGEST_LINE, escape_for_slack);
     let next = format!("{}: `{command}`", command_caption(notice));
     let mut room = LONGEST - title.len() - next.len() - 1;
-    let details: Vec<&String> = details(notice).collect();
+    let details: Vec<String> = details(notice).collect();
     let mut lines = vec![title];
     for (at, detail) in details.iter().enumerate() {
         let share = room / (details.len() - at);
@@ -123,6 +131,11 @@ fn escape_for_slack(text: &str) -> String {
 }
 
 fn escape_for_discord(text: &str) -> String {
+    // An escape would break an address, and these brackets keep the markup away from it.
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || ":/._-?=&#%+".contains(it);
+    if is_link(text) && text.chars().all(is_plain) {
+        return format!("<{text}>");
+    }
     let mut out = String::with_capacity(text.len());
     for letter in one_line(text).chars() {
         if r"\*_~`|[]<>#".contains(letter) {
@@ -161,6 +174,35 @@ mod tests {
                 prop_assert_eq!(text.lines().filter(|line| !line.is_empty()).count(), count + 2);
             }
         }
+    }
+
+    #[test]
+    fn name_of_a_version_stays_text_and_its_link_works() {
+        let name = windlass_api::version::VersionName {
+            revision: Some("v2".to_owned()),
+            author: Some("<!channel> @here".to_owned()),
+            message: Some("[a](b)".to_owned()),
+            link: Some("https://a.example/b_c#d".to_owned()),
+            chart_version: None,
+        };
+        let version = super::super::NoticeVersion {
+            index: 3,
+            name,
+            images: vec!["web:2".to_owned()],
+        };
+        let notice = notice(Default::default()).with_version(Some(version));
+        let lines = |text: &Value| Vec::from_iter(text.as_str().unwrap().lines())[1..4].join("|");
+        assert_eq!(
+            lines(&slack_payload(&notice, None)["text"]),
+            "Latest version 3: v2 by &lt;!channel&gt; @\u{200b}here: [a](b)|https://a.example/b_c#d|Images: web:2"
+        );
+        assert_eq!(
+            lines(&discord_payload(&notice)["content"]),
+            r"Latest version 3: v2 by \<!channel\> @here: \[a\](b)|<https://a.example/b_c#d>|Images: web:2"
+        );
+        let card = &teams_payload(&notice)["attachments"][0]["content"];
+        let run = json!({ "type": "TextRun", "text": "Latest version 3: v2 by <!channel> @here: [a](b)" });
+        assert_eq!(card["body"][1]["inlines"], json!([run]));
     }
 
     #[test]

@@ -20,6 +20,7 @@ pub mod tally;
 #[cfg(test)]
 mod tests;
 mod traces;
+mod versions;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -10,6 +10,7 @@ use serde_json::json;
 use windlass_api::collections::StableSort;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
+use windlass_api::version::VersionName;
 use windlass_api::{labels, names};
 use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::data::is_only_retaining_data;
@@ -252,6 +253,28 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
     }
     objects.rotate_left(1);
     objects
+}
+
+/// The name of a version, also of the one that this plan creates.
+pub(super) fn version_name(
+    observed: &ObservedState,
+    latest: &LatestSnapshot,
+    index: u64,
+) -> VersionName {
+    let mut groups = observed.groups.iter();
+    let stored = groups.find_map(|(at, group)| group.master.as_ref().filter(|_| *at == index));
+    let annotations = match stored {
+        Some(master) => return VersionName::from_annotations(master.annotations()),
+        None if index == latest.index => {
+            let renders = renders::named(observed.manifests.iter().map(|it| &**it));
+            let mut content =
+                BTreeMap::from([(labels::RESOURCE_HASH.to_owned(), latest.hash.clone())]);
+            content.extend(renders.map(|it| (labels::ADDON_RENDERS.to_owned(), it)));
+            naming::name_of_new_version(&observed.placement, &observed.groups, &content)
+        }
+        None => BTreeMap::new(),
+    };
+    VersionName::from_annotations(&annotations)
 }
 
 /// The index after the highest one that a cluster reports.

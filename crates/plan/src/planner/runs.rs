@@ -371,12 +371,11 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
     ];
     let pair = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
     request.metadata.labels = Some(known.into_iter().map(pair).collect());
-    let changes = run
-        .status
-        .as_ref()
-        .and_then(|status| find_custom_condition(status, condition_types::CHANGES));
+    let note = |type_| Some(&*find_custom_condition(run.status.as_ref()?, type_)?.message);
+    let notes = [condition_types::VERSION, condition_types::CHANGES].map(note);
+    let notes = Vec::from_iter(notes.into_iter().flatten()).join(". ");
     request.metadata.annotations =
-        changes.map(|it| [(keys::CHANGES.to_owned(), it.message.clone())].into());
+        (!notes.is_empty()).then(|| [(keys::CHANGES.to_owned(), notes)].into());
     let scope = Scope::of(run);
     request.metadata.owner_references = Some(vec![OwnerReference {
         api_version: UpdateRun::api_version(&scope).into_owned(),

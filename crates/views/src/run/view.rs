@@ -65,6 +65,9 @@ pub struct View {
     /// The images that the run changes, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) changes: Option<String>,
+    /// The name of the run's version, in one line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) version: Option<String>,
     /// Says that a newer version waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) newer_version: Option<String>,
@@ -199,15 +202,22 @@ impl View {
         self.ended || self.state == Phase::Deleting
     }
 
-    /// What people should know before they approve: the changed images, a newer version, and decisions of users.
+    /// What people should know before they approve: the version, its images, a newer one, and decisions of users.
     #[doc(hidden)]
     pub fn notes_for_approvers(&self) -> Vec<&str> {
         let all = self
-            .changes
+            .version
             .iter()
+            .chain(&self.changes)
             .chain(&self.newer_version)
             .chain(&self.decisions);
         all.map(String::as_str).collect()
+    }
+
+    /// The name of the run's version, if that has one.
+    #[doc(hidden)]
+    pub fn version_note(&self) -> Option<&str> {
+        self.version.as_deref()
     }
 
     /// Says that a newer version waits, if one does.
@@ -305,6 +315,8 @@ pub fn of(run: &UpdateRun) -> View {
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
         rollback: of_stages(&status.rollback_status, StageChangeKind::Back),
         changes: find_custom_condition(status, condition_types::CHANGES)
+            .map(|it| it.message.clone()),
+        version: find_custom_condition(status, condition_types::VERSION)
             .map(|it| it.message.clone()),
         newer_version: find_custom_condition(status, condition_types::NEWER_VERSION)
             .filter(|_| !has_ended(status))

@@ -18,6 +18,7 @@ use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 use windlass_views::placement::is_external;
 
+use super::name::NameSources;
 use super::objects::AppObjects;
 use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
@@ -29,6 +30,7 @@ pub struct AppVersion {
     pub envelopes: Vec<Value>,
     /// The objects that create the selected Secrets on the hub.
     pub secret_sources: Vec<Value>,
+    pub name: NameSources,
     list: AppEnvelopeList,
     file: Option<PlacementFile>,
     hub_namespace: Option<String>,
@@ -56,6 +58,7 @@ impl AppVersion {
             key: key.clone(),
             envelopes: Vec::new(),
             secret_sources: app.secret_sources,
+            name: NameSources::default(),
             list: AppEnvelopeList {
                 app: key.name.clone(),
                 digests: Default::default(),
@@ -195,6 +198,7 @@ impl AppVersion {
         if let Some(labels) = labels {
             placement.labels_mut().extend(labels);
         }
+        self.name.apply(&mut manifest, &mut placement);
         Ok((manifest, placement))
     }
 }

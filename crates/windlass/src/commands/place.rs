@@ -11,12 +11,14 @@ mod store;
 
 use std::path::PathBuf;
 
-use kube::Client;
+use kube::{Client, ResourceExt};
 use prometheus::Registry;
 use serde_json::Value;
 use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
+use windlass_api::version::Signature;
+use windlass_client::decisions::user_name_or_default;
 use windlass_client::kubernetes::connect::{read_only_hub, require_hub_for};
 use windlass_client::member_credentials::Credentials;
 use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
@@ -28,6 +30,7 @@ use windlass_views::table::line;
 
 use self::class::PlacementDraft;
 use self::store::{AppWriteOutcome, StoredApp};
+use crate::app::name::{NameFlags, NameSources};
 use crate::app::objects::{AppObjects, NamespaceFlags};
 use crate::app::placement::RequestedApp;
 use crate::app::policy::PolicyFlags;
@@ -67,6 +70,8 @@ pub struct PlaceArgs {
     reading: NamespaceFlags,
     #[command(flatten)]
     policy: PolicyFlags,
+    #[command(flatten)]
+    name: NameFlags,
     /// Let the new version drop workloads or data, or leave clusters, without a question.
     #[arg(long)]
     prune: bool,
@@ -105,6 +110,7 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     let app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
     warn(&app.warnings);
     let mut version = AppVersion::of(app)?;
+    version.name = NameSources::of(args.name.clone());
     if args.print {
         return print_manifests(&args, &version);
     }
@@ -129,6 +135,8 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     }
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     require_hub_for(hub.client(), &files, is_namespaced).await?;
+    let user = user_name_or_default(&hub).await;
+    warn(version.name.add_run(&args.file, user).as_slice());
     place(&args, &hub, &version, &filter).await
 }
 
@@ -160,6 +168,18 @@ async fn plan(
         .plan_single_placement(client, &filter, &Credentials::default())
         .await?;
     Ok((plan, review.warnings()))
+}
+
+/// An unchanged version keeps its name, so that of the files would mislead.
+fn describe_objects(version: &AppVersion, wanted: &Placement, outcome: &AppWriteOutcome) -> String {
+    let objects = text::count(version.objects().count(), "object");
+    let name = Signature::from_annotations(wanted.annotations()).name;
+    match name.describe().filter(|_| name.revision.is_some()) {
+        Some(name) if !matches!(outcome, AppWriteOutcome::Unchanged) => {
+            format!("{objects} from {}", line(&name))
+        }
+        _ => objects,
+    }
 }
 
 async fn place(
@@ -194,14 +214,13 @@ async fn place(
     stored.placement = created.or(stored.placement);
     let written = stored.write(hub, version, draft.wanted.clone()).await?;
     let outcome = outcome.unwrap_or(written);
-    stdio::print_line(&format!(
-        "{name} {outcome}: {}",
-        text::count(version.objects().count(), "object")
-    ));
+    let objects = describe_objects(version, &draft.wanted, &outcome);
+    stdio::print_line(&format!("{name} {outcome}: {objects}"));
     // Without this, the wait would begin with the warnings of the former class.
     let reported = draft.first_report(client).await?;
     if args.no_wait {
         reported.iter().for_each(class::print_warnings);
+        crate::ready::rollback::refuse_undone_version(client, key, filter).await?;
         stdio::print_line(&format!(
             "To follow the rollout, run: windlass wait {key}{}",
             suggest::flags()

@@ -6,7 +6,9 @@ use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
-use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
+use windlass_client::rollback::{
+    Request, Rollback, UnderWay, create, plan, rolling, version_notes,
+};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
@@ -15,6 +17,7 @@ use windlass_status::runs::find_custom_condition;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, is_under_way, view};
+use windlass_views::table::line;
 
 use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 use crate::ready::rollback::RollbackWaitFlags;
@@ -39,6 +42,9 @@ pub struct RollbackArgs {
     /// approve.
     #[arg(long)]
     now: bool,
+    /// Why the placement goes back. Its log shows this.
+    #[arg(long)]
+    reason: Option<String>,
     #[command(flatten)]
     patience: RollbackWaitFlags,
 }
@@ -68,7 +74,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
                 "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",
             );
         }
-        return roll_back_rolling_update(hub, placement, &request, &flags).await;
+        return roll_back_rolling_update(hub, placement, &request, args.reason.as_deref(), &flags).await;
     }
     if args.now {
         decisions::require_approver(hub, &key.namespace).await?;
@@ -79,6 +85,9 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
                 .run
                 .annotations_mut()
                 .extend(args.now.then(|| (keys::NOW.to_owned(), "true".to_owned())));
+            let reason = args.reason.clone();
+            let reason = reason.map(|it| (keys::REQUESTED_REASON.to_owned(), it));
+            rollback.run.annotations_mut().extend(reason);
             create_run(hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {
@@ -130,7 +139,15 @@ async fn create_run(
         run.kind_text(),
         run.spec.staged_rollout_strategy_name,
     ));
+    let from = from.split(", ").filter_map(|it| it.parse().ok());
+    print_version_names(hub, placement, &Vec::from_iter(from.chain([to]))).await;
     Ok(name)
+}
+
+async fn print_version_names(hub: &Writer, placement: &ObjectKey, indexes: &[u64]) {
+    for note in version_notes(hub, placement, indexes).await {
+        print_line(&line(&note));
+    }
 }
 
 /// Says whether gates apply to the run, and whether the placement is paused. The hub decides both in the run's first step.
@@ -207,6 +224,7 @@ async fn roll_back_rolling_update(
     hub: &Writer,
     placement: &Placement,
     request: &Request,
+    why: Option<&str>,
     flags: &str,
 ) -> Result<(), Failure> {
     let key = &request.placement;
@@ -224,17 +242,17 @@ async fn roll_back_rolling_update(
         }
         return Ok(());
     }
-    let reason = format!("rollback to index {to}");
+    let why = why.map(|it| format!(": {it}")).unwrap_or_default();
+    let reason = format!("rollback to index {to}{why}");
     decisions::pause(hub, placement, &reason, Some(&rolling.target)).await?;
     let way = match rolling.from == [to] {
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
     };
     let confirmed = decisions::confirm_pause(hub, key, true).await;
-    print_line(&format!(
-        "placement {key} rolls back {way}\n{}\n{follow}",
-        paused_message(key, flags)
-    ));
+    print_line(&format!("placement {key} rolls back {way}"));
+    print_version_names(hub, key, &[&rolling.from[..], &[to]].concat()).await;
+    print_line(&format!("{}\n{follow}", paused_message(key, flags)));
     if let Some(message) = confirmed
         .as_ref()
         .and_then(|it| closed_gate_message(it, flags))

@@ -3,6 +3,7 @@
 mod addons;
 mod causes;
 mod fights;
+mod names;
 mod webhooks;
 
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! What a run tells the people who approve it or get its notifications: which clusters lose the app, which images
-//! change, and whether a newer version waits. A rollback also says whether gates apply to it.
+//! What a run tells the people who approve it or get its notifications: the name of its version, which clusters lose
+//! the app, which images change, and whether a newer version waits. A rollback also says whether gates apply to it.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -23,6 +23,7 @@ use crate::overrides::resolved::Resolved;
 use crate::planner::cluster::admission::is_requested_rollback;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::is_rollback;
+use crate::planner::resource_snapshots::version_name;
 use crate::planner::wanted;
 use crate::snapshots::annotation;
 
@@ -33,6 +34,7 @@ pub(super) fn report_changes(
     overrides: &Resolved,
     status: &mut UpdateRunStatus,
 ) {
+    report_version_name(context, run, status);
     let emptied = describe_emptied_clusters(status).map(|it| format!("Removes the app from {it}"));
     let images = describe_image_changes(context, run, overrides, status);
     let sentences = Vec::from_iter(emptied.into_iter().chain(images));
@@ -42,6 +44,24 @@ pub(super) fn report_changes(
             condition_types::CHANGES,
             reasons::IMAGES,
             &sentences.join(". "),
+        );
+    }
+}
+
+/// A version can get its name after its run has begun.
+pub(super) fn report_version_name(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    status: &mut UpdateRunStatus,
+) {
+    let index = status.resource_snapshot_index_used.as_ref();
+    let note = |index| version_name(context.observed, context.latest, index).note(index);
+    if let Some(note) = index.and_then(|it| note(it.parse().ok()?)) {
+        ConditionStamp::of(run, context.observed.now).set_custom_condition(
+            status,
+            condition_types::VERSION,
+            reasons::VERSION_NAMED,
+            &note,
         );
     }
 }

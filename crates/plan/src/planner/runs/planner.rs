@@ -208,6 +208,7 @@ impl<'a> RunPlanner<'a> {
             plan = next_step(&view, &input, now);
         }
         notes::report_unproven_clusters(context, run, gated.as_ref(), &mut plan.status);
+        notes::report_version_name(context, run, &mut plan.status);
         notes::report_newer_version(context, run, &mut plan.status);
         plan.wake_at = sooner(plan.wake_at, wake_at);
         plan

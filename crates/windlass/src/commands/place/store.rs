@@ -18,6 +18,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::APP;
 use windlass_api::scoped::Placement;
+use windlass_api::version::SIGNATURE_KEYS;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::retry::ConflictRetry;
@@ -128,15 +129,16 @@ impl StoredApp {
             .map(|it| self.write_envelope(hub, version, it, reference).boxed());
         let writes = stream::iter(Vec::from_iter(writes)).buffer_unordered(AT_ONCE);
         writes.try_collect::<()>().await.map_err(failed)?;
-        if self.placement.is_some()
-            && (owner.spec != wanted.spec
-                || owner.annotations() != wanted.annotations()
-                || owner.labels() != wanted.labels())
-        {
+        let is_changed = owner.spec != wanted.spec
+            || !settings_of(&owner).eq(settings_of(&wanted))
+            || owner.labels() != wanted.labels();
+        if self.placement.is_some() && (is_changed || owner.annotations() != wanted.annotations()) {
             update_placement(hub, &owner, wanted)
                 .await
                 .map_err(failed)?;
-            outcome = AppWriteOutcome::Configured;
+            if is_changed {
+                outcome = AppWriteOutcome::Configured;
+            }
         }
         let kind = version.envelope_kind();
         for (name, stale) in &self.envelopes {
@@ -186,6 +188,16 @@ impl StoredApp {
     }
 }
 
+fn is_part_of_name(key: &str) -> bool {
+    SIGNATURE_KEYS.contains(&key)
+}
+
+/// The annotations that can change what clusters get.
+fn settings_of(placement: &Placement) -> impl Iterator<Item = (&String, &String)> {
+    let all = placement.annotations().iter();
+    all.filter(|(key, _)| !is_part_of_name(key))
+}
+
 fn reference_to(owner: &Placement) -> OwnerReference {
     OwnerReference {
         api_version: format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
@@ -203,7 +215,7 @@ pub async fn update_placement(
     mut wanted: Placement,
 ) -> Result<(), ApiError> {
     let (mut changed, mut labels) = (wanted.annotations().clone(), wanted.labels().clone());
-    changed.retain(|key, value| read.annotations().get(key) != Some(value));
+    changed.retain(|key, value| is_part_of_name(key) || read.annotations().get(key) != Some(value));
     labels.retain(|key, value| read.labels().get(key) != Some(value));
     let mut retry = ConflictRetry::with_jitter().with_max_attempts(6);
     while let Err(error) = hub.replace(&wanted).await {
@@ -218,6 +230,9 @@ pub async fn update_placement(
             return Err(error);
         };
         wanted.metadata = live.metadata;
+        wanted
+            .annotations_mut()
+            .retain(|key, _| !is_part_of_name(key));
         wanted.annotations_mut().extend(changed.clone());
         wanted.labels_mut().extend(labels.clone());
     }

@@ -1,0 +1,224 @@
+//! Asks the program `git` which commit has an app's files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+
+use url::Url;
+use windlass_api::collections::CollectMap;
+use windlass_api::registry::keys;
+use windlass_api::version::VersionName;
+use windlass_cluster::files::located;
+
+/// Ends the revision of files that no commit has.
+const DIRTY: &str = "-dirty";
+/// The extensions of the files that are read in a folder.
+const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
+/// Paths in one command line.
+const AT_ONCE: usize = 500;
+/// The page of a commit, below that of its repository.
+const COMMIT_PAGES: [(&str, &str); 4] = [
+    ("github.com", "commit"),
+    ("gitlab.com", "-/commit"),
+    ("bitbucket.org", "commits"),
+    ("codeberg.org", "commit"),
+];
+
+/// The IDs of the contents of files, by their paths in the repository.
+type Blobs = BTreeMap<String, String>;
+
+/// The name is empty without Git, a repository or a commit.
+///
+/// # Errors
+/// Git refuses to read the repository.
+pub(super) fn name_of_files(paths: &[PathBuf]) -> Result<VersionName, String> {
+    for path in paths.iter().filter_map(|it| real_path(it)) {
+        let folder = path.ancestors().find(|it| it.is_dir()).unwrap_or(&path);
+        let Some(found) = run_git(folder, &["rev-parse", "--show-toplevel"]) else {
+            break;
+        };
+        if String::from_utf8_lossy(&found.stderr).contains("safe.directory") {
+            return Err(format!(
+                "the version has no commit, because another user owns the repository of {}; set Git's safe.directory, \
+                 or add --revision",
+                folder.display()
+            ));
+        }
+        let root = text_of(&found).and_then(|it| real_path(Path::new(it.strip_suffix('\n')?)));
+        if let Some(root) = root {
+            return Ok(GitRepository { root }.name_of(paths).unwrap_or_default());
+        }
+    }
+    Ok(VersionName::default())
+}
+
+/// None for the standard input and other pipes.
+fn real_path(path: &Path) -> Option<PathBuf> {
+    let real = path.canonicalize().ok().filter(|_| path != Path::new("-"));
+    real.filter(|it| it.is_file() || it.is_dir())
+}
+
+fn run_git(folder: &Path, arguments: &[&str]) -> Option<Output> {
+    let mut command = Command::new("git");
+    command.args(arguments).current_dir(folder);
+    // In a hook of Git, these are about another repository, or relative to another folder.
+    for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_LITERAL_PATHSPECS"] {
+        command.env_remove(variable);
+    }
+    command.env("GIT_TERMINAL_PROMPT", "0");
+    command.stdin(Stdio::null()).output().ok()
+}
+
+fn text_of(output: &Output) -> Option<String> {
+    let text = || String::from_utf8_lossy(&output.stdout).into_owned();
+    output.status.success().then(text)
+}
+
+/// The input of an app, as paths in a repository.
+#[derive(Default)]
+struct AppPaths {
+    /// Each is empty or ends with a slash.
+    folders: BTreeSet<String>,
+    files: BTreeSet<String>,
+    /// Whether some input is not in the repository.
+    has_other_input: bool,
+}
+
+impl AppPaths {
+    /// Whether the command would read a file if it existed.
+    fn covers(&self, path: &str) -> bool {
+        let extension = Path::new(path).extension().and_then(OsStr::to_str);
+        let is_manifest = |it: &str| EXTENSIONS.iter().any(|one| it.eq_ignore_ascii_case(one));
+        let mut below = self.folders.iter().filter_map(|it| path.strip_prefix(it));
+        self.files.contains(path)
+            || extension.is_some_and(is_manifest)
+                && below.any(|it| it.split('/').all(|name| !name.starts_with('.')))
+    }
+
+    /// Patterns for folders also match a commit that has only deleted a file.
+    fn pathspecs(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for folder in &self.folders {
+            let mut escaped = folder.clone();
+            for letter in ['\\', '*', '?', '['] {
+                escaped = escaped.replace(letter, &format!("\\{letter}"));
+            }
+            all.extend(EXTENSIONS.map(|it| format!(":(glob,icase){escaped}**/*.{it}")));
+        }
+        let in_folders = Self {
+            folders: self.folders.clone(),
+            ..Self::default()
+        };
+        let others = self.files.iter().filter(|it| !in_folders.covers(it));
+        all.extend(others.map(|it| format!(":(literal){it}")));
+        all
+    }
+}
+
+struct GitRepository {
+    root: PathBuf,
+}
+
+impl GitRepository {
+    fn ask(&self, arguments: &[&str]) -> Option<String> {
+        text_of(&run_git(&self.root, arguments)?)
+    }
+
+    fn name_of(&self, paths: &[PathBuf]) -> Option<VersionName> {
+        let app = self.app_paths(paths)?;
+        let pathspecs = app.pathspecs();
+        let last = self.last_commit(&Vec::from_iter(pathspecs.iter().map(String::as_str)));
+        let commit = last.or_else(|| self.last_commit(&[]))?;
+        let revision = commit.revision.as_deref()?;
+        // `git status` is silent about ignored files, and about those that it was told to assume unchanged.
+        if app.has_other_input || self.committed_blobs(&app)? != self.current_blobs(&app)? {
+            return Some(VersionName {
+                revision: Some(format!("{revision}{DIRTY}")),
+                ..VersionName::default()
+            });
+        }
+        let remote = self.ask(&["remote", "get-url", "origin"]);
+        let link = remote.and_then(|it| commit_link(it.trim(), revision));
+        Some(VersionName { link, ..commit })
+    }
+
+    fn app_paths(&self, paths: &[PathBuf]) -> Option<AppPaths> {
+        let relative = |path: &Path| {
+            let real = real_path(path)?;
+            let parts = real.strip_prefix(&self.root).ok()?.iter();
+            let parts: Option<Vec<&str>> = parts.map(OsStr::to_str).collect();
+            Some(parts?.join("/"))
+        };
+        let mut app = AppPaths::default();
+        for folder in paths.iter().filter(|it| it.is_dir()) {
+            let folder = relative(folder).map(|it| it + "/");
+            let folder = folder.map(|it| it.trim_start_matches('/').to_owned());
+            app.folders.extend(folder);
+        }
+        for file in located::files(paths).ok()? {
+            let file = relative(&file);
+            app.has_other_input |= file.is_none();
+            app.files.extend(file);
+        }
+        Some(app)
+    }
+
+    fn last_commit(&self, pathspecs: &[&str]) -> Option<VersionName> {
+        let log = [
+            "log",
+            "-1",
+            "--no-show-signature",
+            "--encoding=UTF-8",
+            "--format=%H%x00%an%x00%s",
+            "HEAD",
+            "--",
+        ];
+        let text = self.ask(&[&["-c", "log.follow=false"], &log[..], pathspecs].concat())?;
+        let parts = [keys::REVISION, keys::AUTHOR, keys::MESSAGE].into_iter();
+        let parts = parts
+            .map(str::to_owned)
+            .zip(text.split('\0').map(str::to_owned));
+        Some(VersionName::from_annotations(&parts.collect_map())).filter(|it| it.revision.is_some())
+    }
+
+    fn committed_blobs(&self, app: &AppPaths) -> Option<Blobs> {
+        let tree = self.ask(&["ls-tree", "-r", "-z", "HEAD"])?;
+        let entries = tree.split('\0').filter_map(|entry| {
+            let (about, path) = entry.split_once('\t')?;
+            // The modes of links and submodules begin otherwise. The target of a link is among the app's files.
+            let id = about.strip_prefix("100")?.rsplit(' ').next()?;
+            app.covers(path).then(|| (path.to_owned(), id.to_owned()))
+        });
+        Some(entries.collect_map())
+    }
+
+    fn current_blobs(&self, app: &AppPaths) -> Option<Blobs> {
+        let mut all = Blobs::new();
+        for files in Vec::from_iter(app.files.iter().map(String::as_str)).chunks(AT_ONCE) {
+            let ids = self.ask(&[&["hash-object", "--"], files].concat())?;
+            let pairs = files.iter().zip(ids.lines());
+            all.extend(pairs.map(|(path, id)| ((*path).to_owned(), id.to_owned())));
+        }
+        Some(all)
+    }
+}
+
+/// The link is built from a known host and a plain path, so that no credentials of the remote can get into it.
+pub(super) fn commit_link(remote: &str, revision: &str) -> Option<String> {
+    let url = match remote.contains("://") {
+        true => Url::parse(remote),
+        false => Url::parse(&format!("ssh://{}", remote.replacen(':', "/", 1))),
+    };
+    let url = url.ok()?;
+    let is_host = |host: &str| {
+        url.host_str()
+            .is_some_and(|it| it.eq_ignore_ascii_case(host))
+    };
+    let (host, page) = COMMIT_PAGES.into_iter().find(|(host, _)| is_host(host))?;
+    let path = url.path().trim_matches('/');
+    let path = path.strip_suffix(".git").unwrap_or(path);
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || "._-/".contains(it);
+    (path.contains('/') && path.chars().all(is_plain))
+        .then(|| format!("https://{host}/{path}/{page}/{revision}"))
+}
