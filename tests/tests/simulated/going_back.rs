@@ -1,5 +1,7 @@
 //! A rollback undoes the change: what it removes, which version it chooses, and when it gives way to a fix.
 
+mod progress;
+
 use windlass_tests::checks::{FakePrometheus, Sample};
 use windlass_tests::manifests::{self, Placement};
 use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
@@ -32,6 +34,15 @@ pub(crate) fn tests() -> Vec<Group> {
         leftovers_of_an_earlier_release_stay_until_the_next_version,
         first_run_does_not_go_back_to_a_version_with_only_a_hook,
         rollback_goes_further_after_its_target_was_applied_again,
+        progress::rolling_rollback_is_counted_and_awaited,
+        progress::rollback_run_counts_the_clusters_that_are_back,
+        progress::wait_never_takes_a_rollback_for_the_success_of_a_version,
+        progress::aborted_run_counts_back_and_is_no_success,
+        progress::rollback_of_an_override_in_a_namespace_is_counted,
+        progress::rollback_that_fails_or_is_slow_fails_its_wait,
+        progress::run_of_an_earlier_index_counts_towards_that_index,
+        progress::pause_is_one_series_and_no_lag,
+        progress::unreachable_cluster_keeps_a_rollback_open,
     };
     vec![list.build()]
 }

@@ -91,6 +91,23 @@ fn each_event_runs_only_its_own_hooks(fleet: &Fleet) {
     );
 }
 
+/// No status, metric or event calls the running hook a failure.
+fn assert_is_progress(app: App<'_>) {
+    let App(fleet, name) = app;
+    assert_eq!(
+        fleet.condition(&format!("crp {name}"), "Ready", "reason"),
+        "Progressing"
+    );
+    let metrics = fleet.http("/metrics").unwrap();
+    let failing = metrics
+        .lines()
+        .find(|it| it.starts_with("windlass_failing") && it.contains(&format!("\"{name}\"")));
+    assert_eq!(failing, None);
+    let path = r#"{.items[?(@.type=="Warning")].regarding.name}"#;
+    let warned = fleet.get("hub", "events.events.k8s.io -A", path);
+    assert!(warned.split(' ').all(|it| it != name), "{warned}");
+}
+
 /// argo-cd#15968.
 fn nothing_changes_until_the_pre_hooks_have_succeeded_in_order(fleet: &Fleet) {
     let app = App(fleet, "order");
@@ -99,6 +116,7 @@ fn nothing_changes_until_the_pre_hooks_have_succeeded_in_order(fleet: &Fleet) {
         app.send(&[deployment(image), slow(job("a", BEFORE, image)), first]);
         app.started("z", image);
         app.says("hook Job order/z");
+        assert_is_progress(app);
         assert_eq!(
             [app.image("job a"), app.image("deployment web")],
             [before; 2]
@@ -228,6 +246,7 @@ fn post_hook_decides_about_availability_and_pruning(fleet: &Fleet) {
     ]);
     app.started("fill", "app:2");
     app.says("post-upgrade hook Job post/fill");
+    assert_is_progress(app);
     assert_eq!(app.image("deployment web"), "app:2");
     assert_ne!(condition(fleet, "post", "Available", "status"), "True");
     assert_ne!(app.uid("configmap old"), "");

@@ -360,7 +360,13 @@ fn placement_with(conditions: &[&str]) -> Placement {
 #[test]
 fn held_placement_has_a_series_for_each_false_gate_condition() {
     let (world, key) = (World::new(), ObjectKey::namespaced("shop", "web"));
-    let rows: [(&[&str], &[&str]); 6] = [
+    let rows: [(&[&str], &[&str]); 9] = [
+        (&["Paused True Paused"], &["shop/web Paused 1"]),
+        (
+            &["Paused True Paused", "AutoRun False Paused"],
+            &["shop/web Paused 1"],
+        ),
+        (&["Paused False Resumed"], &[]),
         (
             &["ClassReady False ClassNotFound"],
             &["shop/web ClassNotFound 1"],
@@ -399,7 +405,7 @@ fn held_placement_has_a_series_for_each_false_gate_condition() {
 }
 
 #[test]
-fn cluster_that_waits_for_a_window_does_not_lag() {
+fn cluster_that_waits_for_a_window_or_a_pause_does_not_lag() {
     let world = World::new();
     let old = summary("web", "east", 3, Status::True, false);
     world.observer.tally.lock().cluster("east", true);
@@ -407,6 +413,8 @@ fn cluster_that_waits_for_a_window_does_not_lag() {
     for (condition, expected) in [
         ("ClassReady True ClassValid", "east 1"),
         ("WindowOpen False WindowClosed", "east 0"),
+        ("Paused False Resumed", "east 1"),
+        ("Paused True Paused", "east 0"),
         ("DependenciesReady False DependencyNotReady", "east 1"),
     ] {
         let facts = PlacementFacts::of(&placement_with(&[condition]));

@@ -46,6 +46,7 @@ pub(super) fn judge(
     rest.failover_works(past);
     rest.replicas_overflow(memory);
     if scene.health.failures().next().is_none() {
+        rest.rollback_is_reported_truly();
         rest.sum_is_right(past);
         rest.content_decides(past);
         rest.revert_ends_the_run(past);
@@ -111,6 +112,42 @@ impl Rest<'_> {
                     run.name
                 )
             });
+    }
+
+    /// A rollback is complete only if the clusters are available, and none has the resources that it undoes.
+    fn rollback_is_reported_truly(&mut self) {
+        let (scene, status) = (self.scene, &self.placement["status"]);
+        if condition(status, "RollbackComplete") != "True" {
+            return;
+        }
+        let hash_at = |index: &Value| {
+            let name = view::snapshot_name(scene.wish.name, &index.as_u64()?.to_string());
+            let all = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+            let snapshot = all.iter().find(|it| view::name_of(it) == name)?;
+            view::hash_of(snapshot).map(str::to_owned)
+        };
+        let rollback = &status["rollback"];
+        let target = hash_at(&rollback["index"]);
+        let undone = hash_at(&rollback["undoes"]["index"])
+            .filter(|it| target.as_ref().is_some_and(|target| target != it));
+        for binding in scene
+            .bindings
+            .iter()
+            .filter(|it| it.is_selected() && !it.is_leaving())
+        {
+            let Some(snapshot) = view::snapshot_of(scene.fleet, binding) else {
+                continue;
+            };
+            let is_back = binding.is_available()
+                && (undone.is_none() || view::hash_of(&snapshot) != undone.as_deref());
+            self.verdicts.require(Rule::StatusInexact, is_back, || {
+                format!(
+                    "{} is not back, and {}",
+                    binding.cluster,
+                    find(status, "RollbackComplete")
+                )
+            });
+        }
     }
 
     fn checks_apply(&mut self) {
