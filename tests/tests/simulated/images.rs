@@ -105,8 +105,8 @@ fn an_image_runs_until_its_successor_has_started(fleet: &Fleet) {
         app,
         "cart",
         &[
-            "member-1 example/cart:1 BeingReplaced",
             "member-1 example/cart:2 NotStarted",
+            "member-1 example/cart:1 BeingReplaced",
             "member-2 example/cart:1 Started",
         ],
     );
@@ -138,6 +138,7 @@ fn an_image_runs_until_its_successor_has_started(fleet: &Fleet) {
 fn a_failing_override_leaves_the_images_as_they_are(fleet: &Fleet) {
     let app = App::new(fleet, "mail");
     app.select(&[&web("example/mail:1", "")]);
+    app.wait();
     set_image(app, "", "absent/image", "example/mail:2");
     app.says("OverriddenFailed");
     finds(
@@ -198,7 +199,8 @@ fn images_with_the_clusters_name_are_stored_once_and_survive_a_restart(fleet: &m
     fleet.start_hub();
     let app = App::new(fleet, "edge");
     finds(app, "member-2.example/edge", &expected[1..]);
-    App::new(fleet, "later").select(&[]);
+    // The hub has queued everything that it found before it sees this app.
+    App::new(fleet, "later").place(&[], "");
     let after = json_of(app, "status $NS");
     assert_eq!(
         after["clusters"][0]["running"],
