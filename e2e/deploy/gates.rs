@@ -476,9 +476,11 @@ fn names_cover_reasons_versions_and_states(bed: &Bed) {
 fn log_has_verified_names_and_only_the_hub_writes_it(bed: &Bed) {
     for (scope, log) in SCOPES.iter().zip(["cplog shop", "plog shop -n shop"]) {
         let name = bed.names(scope.runs);
+        let hub = bed.fleet.kubeconfig("hub");
         let namespace = scope.runs.split(' ').skip(1);
         for (command, action) in [("stop", "RunStopped"), ("resume", "RunResumed")] {
-            let args = ["run", command, &name].into_iter().chain(namespace.clone());
+            let args = ["run", command, &name, "--kubeconfig", hub.to_str().unwrap()];
+            let args = args.into_iter().chain(namespace.clone());
             bed.fleet.windlass(&Vec::from_iter(args)).unwrap();
             let path = format!("{{.spec.entries[?(@.action==\"{action}\")].user}}");
             eventually("the log has the user", || {

@@ -188,7 +188,7 @@ impl LogActor {
     ) -> Vec<Fact> {
         let (mut facts, World { runs, classes, .. }) = (Vec::new(), &self.world);
         let open = run::open(log, runs.of(&ObjectKey::of(placement)));
-        // The marks of an unused log are removed, so its runs' decisions would look new each time.
+        // A deletion removes the marks, so the decisions of its runs would look new.
         let is_followed = |it: &&Arc<_>| log.unused_since.is_none() && is_run_of(placement, it);
         for open in open.iter().filter(is_followed) {
             let requests = runs.requests_of(&ObjectKey::of(&**open));

@@ -124,11 +124,8 @@ fn drop_oldest(log: &mut PlacementLogSpec) {
     }
 }
 
-/// Removes the marks of all other runs, and those of a placement that was deleted.
+/// Removes the marks of all other runs.
 pub fn forget_marks(log: &mut PlacementLogSpec, open: &[Arc<UpdateRun>]) {
-    if log.unused_since.is_some() {
-        return log.marks.clear();
-    }
     let runs = BTreeSet::from_iter(open.iter().map(|it| uid_digest(&it.metadata)));
     log.marks
         .retain(|slot, mark| !slot.contains('/') || runs.contains(&mark.object));

@@ -29,6 +29,8 @@ const LATE: Duration = Duration::from_millis(1);
 const EACH: usize = 10;
 /// The kinds in the app of [`cost_of`]. The hub reads each once before it drops an object.
 const KINDS: usize = 4;
+/// The writes of a log for one version: when it is placed, and when all clusters have it.
+const LOG: usize = 2;
 
 struct Sent {
     server: String,
@@ -254,6 +256,8 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
         requests.retain(|sent| !sent.is_periodic());
         requests
     });
+    let log = "/clusterplacementlogs/app-1";
+    assert_eq!(count_of(&large, &Method::PUT, log), LOG);
     let counts = count_by_server(large.iter());
     assert_eq!(counts, count_by_server(small.iter()));
     assert_eq!(counts.len(), 1 + EACH, "{counts:?}");
@@ -300,7 +304,7 @@ fn dropping_a_config_map_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped ConfigMap", |hub| {
         delete(hub, &in_app("api/v1", "configmaps", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12 + KINDS, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + LOG + KINDS, "{to_hub}");
     // It reads the ConfigMap, the claims and the Pods, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 5, "{to_member:?}");
 }
@@ -310,7 +314,7 @@ fn dropping_a_deployment_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped Deployment", |hub| {
         delete(hub, &in_app("apis/apps/v1", "deployments", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12 + KINDS, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + LOG + KINDS, "{to_hub}");
     // It reads the Deployment and the claims, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 4, "{to_member:?}");
 }

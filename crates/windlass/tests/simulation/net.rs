@@ -89,6 +89,8 @@ struct Lag {
 
 struct State {
     random: Random,
+    /// The requests for logs have their own dice, so that a new entry changes the course of no script.
+    log_random: Random,
     /// One in this many requests hits a fault. `None` disables faults.
     faults: Option<u64>,
     /// The number of writes until a hub or a command crashes.
@@ -172,6 +174,25 @@ fn is_lasting(uri: &http::Uri) -> bool {
     !is_dry && !is_heartbeat(uri.path()) && !uri.path().contains("metricchecks/")
 }
 
+/// Disturbs one request in `faults`.
+fn with_faults(
+    random: &mut Random,
+    faults: Option<u64>,
+    before: Duration,
+    after: Duration,
+) -> (Fate, Duration, Duration) {
+    if !faults.is_some_and(|it| once_in(random, it)) {
+        return (Fate::Arrives, before, after);
+    }
+    let fates = [Fate::Arrives, Fate::Lost, Fate::Twice, Fate::Unanswered];
+    let fate = one_of(random, &fates);
+    let late = Duration::from_millis(random.below(40_000));
+    match once_in(random, 2) {
+        true => (fate, late, after),
+        false => (fate, before, late),
+    }
+}
+
 impl Net {
     pub fn new(setting: &Setting, is_loud: bool) -> Self {
         let random = Random(setting.dice);
@@ -179,6 +200,7 @@ impl Net {
         Self {
             state: Mutex::new(State {
                 random,
+                log_random: Random(!setting.dice),
                 faults,
                 dies_in: None,
                 dies_after: None,
@@ -375,6 +397,13 @@ impl Net {
         state.course = hasher.finish();
         state.writes += u64::from(is_write && !is_heartbeat(path));
         let most = u64::from(LATENCY.subsec_micros());
+        if path.contains("placementlogs")
+            || path.contains("/windlass-") && path.contains("/validatingadmissionpolic")
+        {
+            let random = &mut state.log_random;
+            let [before, after] = [(); 2].map(|()| Duration::from_micros(random.below(most)));
+            return with_faults(random, state.faults, before, after);
+        }
         let mut delay = || Duration::from_micros(state.random.below(most));
         let (before, after) = (delay(), delay());
         if let Some((_, late)) = state
@@ -399,19 +428,7 @@ impl Net {
             }
             *left -= 1;
         }
-        let Some(faults) = state.faults else {
-            return (Fate::Arrives, before, after);
-        };
-        if !once_in(&mut state.random, faults) {
-            return (Fate::Arrives, before, after);
-        }
-        let fates = [Fate::Arrives, Fate::Lost, Fate::Twice, Fate::Unanswered];
-        let fate = one_of(&mut state.random, &fates);
-        let late = Duration::from_millis(state.random.below(40_000));
-        match once_in(&mut state.random, 2) {
-            true => (fate, late, after),
-            false => (fate, before, late),
-        }
+        with_faults(&mut state.random, state.faults, before, after)
     }
 
     /// The connections from the hubs and agents to the servers.

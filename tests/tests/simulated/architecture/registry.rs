@@ -50,6 +50,18 @@ const OTHER_STRINGS: &[&str] = &[
     "Update",
     "ValidateConfiguration",
     "runtimes.workloads.windlass.dev/web",
+    // Actions in the log of a placement.
+    "Deleted",
+    "Moved",
+    "Placed",
+    "Reached",
+    "Retried",
+    "RunCreated",
+    "RunFailed",
+    "RunResumed",
+    "RunStopped",
+    "RunSucceeded",
+    "RunSuperseded",
 ];
 
 /// The tokens before a condition type or a reason, separated by spaces.

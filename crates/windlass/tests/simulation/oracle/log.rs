@@ -13,7 +13,9 @@ pub(super) fn judge_rest(fleet: &Fleet, app: &str, verdicts: &mut Verdicts) {
     let Some(placement) = view::placement(hub, app).filter(|it| !view::is_deleted(it)) else {
         return;
     };
-    let logs = view::of_both_scopes(hub, "placementlogs");
+    let logs =
+        ["cluster", ""].map(|it| hub.objects(&format!("{it}placementlogs.placement.windlass.dev")));
+    let logs = logs.concat();
     let is_its = |it: &Value| it["metadata"]["namespace"] == placement["metadata"]["namespace"];
     let log = logs
         .iter()
