@@ -46,7 +46,7 @@ enum PlacementWrite {
 
 /// Reads the run or placement of a confirmation page, and finds out what the action would do.
 pub async fn prepare(hub: &Writer, route: &PageRoute) -> Result<PreparedAction, Failure> {
-    let (subject, (question, write)) = match &route.page {
+    let (subject, (mut question, write)) = match &route.page {
         DashboardPage::Confirm(name, action) => {
             let key = route.key(name);
             (key.clone(), prepare_for_run(hub, &key, action).await?)
@@ -60,6 +60,9 @@ pub async fn prepare(hub: &Writer, route: &PageRoute) -> Result<PreparedAction, 
         }
         _ => return Err("this page has no action".into()),
     };
+    question
+        .effects
+        .extend(write.target_name(hub, &subject).await);
     Ok(PreparedAction {
         question,
         subject,
@@ -180,6 +183,23 @@ impl PreparedAction {
             }
         }
         Ok(PageRoute::run(key))
+    }
+}
+
+impl ActionWrite {
+    /// Names the version that a rollback goes to.
+    async fn target_name(&self, hub: &Writer, subject: &ObjectKey) -> Vec<String> {
+        let (placement, index) = match self {
+            Self::Create(run) => {
+                let index = run.spec.resource_snapshot_index.as_ref();
+                (placement_of_run(run), index.and_then(|it| it.parse().ok()))
+            }
+            Self::Placement(_, PlacementWrite::RollBack(target)) => {
+                (subject.clone(), Some(target.index))
+            }
+            _ => return Vec::new(),
+        };
+        rollback::version_notes(hub, &placement, index.as_slice()).await
     }
 }
 

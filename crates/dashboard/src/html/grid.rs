@@ -125,8 +125,8 @@ fn row(row: &Row<'_>, grid: &Grid<'_>, titles: &[String], route: &PageRoute) -> 
                     }
                 },
                 Cells::Whole(all) if overview.cluster_count() > 0 => td.whole colspan=(titles.len().max(1)) {
+                    @if !titles.is_empty() { small { "All clusters, without stages" } }
                     (cell(all, overview.names))
-                    @if !titles.is_empty() { small { "All clusters; the app has no stages" } }
                 },
                 _ => td.muted colspan=(titles.len().max(1)) { "no clusters" },
             }

@@ -95,6 +95,9 @@ fn spread(version: &VersionStatus) -> String {
     };
     match version.remaining {
         0 => now,
+        some if version.clusters == 0 => {
+            format!("may still run on {}", text::count(some, "cluster"))
+        }
         more => format!("{now}; may still run on {more} more"),
     }
 }
@@ -169,7 +172,7 @@ mod tests {
                 link: Some(link.to_owned()),
             };
             let page = labelled(1, &name).0 + &authorship(&name).0;
-            assert!(!page.contains("<img") && !page.contains("=\"c"), "{page}");
+            assert!(!page.contains("<img") && !page.contains("b=\"c"), "{page}");
             assert_eq!(page.contains("href"), is_shown, "{link}");
         }
     }

@@ -22,7 +22,7 @@ use crate::model::{Badge, decisions, events, object, run};
 use crate::route::{DashboardPage, PageRoute, PlacementAction, Tab};
 
 /// How many failed objects are listed. Each cluster's own page has all of its objects.
-const FAILURES: usize = 10;
+const FAILURES: usize = 5;
 /// The maximum size of a failed object's message, in bytes. The object's own page shows more.
 const FAILURE_LENGTH: usize = 600;
 /// How many retained objects are listed.
@@ -98,6 +98,9 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                         (relative_time(overview.summary.as_ref().map(|of| of.since.0)))
                     }
                 }
+            }
+            @if let Some(back) = overview.rollback().filter(|it| !overview.waits_for.as_ref().is_some_and(|why| why.contains(&it.message))) {
+                p #rollback { (truncate_long(&back.message)) }
             }
             @if let Some(on) = overview.blocking_cluster() {
                 div #blocker {

@@ -121,14 +121,17 @@ fn stage_line(stages: &[Stage]) -> Markup {
 fn change(shown: &RunPageView, names: &PlacementExtension) -> Markup {
     let (view, index) = (&shown.view, index_of(&shown.view));
     let version = index.and_then(|it| names.version(it));
+    // The run has a copy of the name, for viewers who can read neither the placement nor the snapshot.
+    let mut notes = view.notes_for_approvers();
+    notes.retain(|note| version.is_none() || Some(*note) != view.version_note());
     html! {
         p { (names::named(index, names)) @if let Some(version) = version { " " (names::authorship(&version.name)) } }
-        div #notes { @for note in view.notes_for_approvers() { p { (truncate_long(note)) } } }
+        div #notes { @for note in notes { p { (truncate_long(note)) } } }
         @if let Some(to) = index {
             @for from in shown.replaced.iter().copied() {
                 p {
                     a href=(PageRoute::placement(&placement_key(view), Tab::Diff { from, to })) {
-                        "Compare with " (names::named(Some(from), names))
+                        "Compare with " @if let Some(label) = names.version(from).and_then(|it| it.name.label()) { (label) " " } "v" (from)
                     }
                 }
             }

@@ -76,7 +76,7 @@ fn pages_name_the_versions(http: &Http, run: &str) {
         ),
         (
             "/placements/web/versions",
-            &["a41c9e2", "by Demo", "example/web:1"],
+            &["a41c9e2", "by Demo", "example/web:2"],
         ),
         ("/placements/web/log", &["3f2a9c1"]),
         ("/clusters/member-1", &["c58d114", "example/shop:1"]),

@@ -5,6 +5,7 @@ use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
 use windlass_client::Failure;
+use windlass_client::decisions::user_name_or_default;
 use windlass_client::kubernetes::{ApiErrorContext, resource_of};
 use windlass_cluster::{Writer, files};
 
@@ -87,7 +88,10 @@ async fn apply(
         let mut object: DynamicObject = serde_json::from_value(object)?;
         let resource = resource_of(&object)?;
         if resource.kind == "ClusterResourcePlacement" {
-            object.annotations_mut().extend(version_name(image));
+            let user = (keys::PLACED_BY.to_owned(), user_name_or_default(hub).await);
+            object
+                .annotations_mut()
+                .extend(version_name(image).chain([user]));
         }
         let applied = hub.apply_dyn(&resource, &object, true).await;
         applied.context(&format!("applying {}", resource.kind))?;
