@@ -37,14 +37,14 @@ pub fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
 /// Applies the app `web` with an image, and the placement that brings it to every cluster.
 pub async fn place_web(hub: &Writer, image: &str) -> Result<(), Failure> {
     let quick = json!({"maxUnavailable": "20%", "unavailablePeriodSeconds": 0});
-    let rolling = ("/spec/strategy/rollingUpdate", quick);
-    apply(hub, &[APP, PLACEMENT], image, rolling).await
+    let rolling = "/spec/strategy/rollingUpdate";
+    apply(hub, &[APP, PLACEMENT], image, rolling, quick).await
 }
 
 /// Applies the app `shop` with an image, its placement, and a class whose check asks the server at `prometheus`.
 pub async fn place_shop(hub: &Writer, image: &str, prometheus: &str) -> Result<(), Failure> {
-    let url = ("/spec/checks/0/prometheus/url", json!(prometheus));
-    apply(hub, &[SHOP], image, url).await
+    let url = "/spec/checks/0/prometheus/url";
+    apply(hub, &[SHOP], image, url, json!(prometheus)).await
 }
 
 /// The annotations that name the version with this image.
@@ -62,15 +62,16 @@ fn version_name(image: &str) -> impl Iterator<Item = (String, String)> {
     all.map(|(key, value)| (key.to_owned(), value.to_owned()))
 }
 
-/// Applies manifests that end with a placement. The setting is a JSON pointer and a value, for the objects that have
-/// this field.
+/// Applies manifests that end with a placement. Sets the image, and the value in the objects that have the field at
+/// this JSON pointer.
 async fn apply(
     hub: &Writer,
     texts: &[&str],
     image: &str,
-    setting: (&str, Value),
+    pointer: &str,
+    value: Value,
 ) -> Result<(), Failure> {
-    let changes = [(IMAGE, json!(image)), setting];
+    let changes = [(IMAGE, json!(image)), (pointer, value)];
     let mut objects = Vec::new();
     for text in texts {
         objects.extend(files::values(text)?);
