@@ -103,8 +103,10 @@ impl ImageSearch {
         let mut unknown = BTreeSet::from_iter(open.map(|it| it.spec.target_cluster.clone()));
         for (cluster, running) in by_cluster(&placement.extension, bindings) {
             let mut seen = BTreeSet::new();
-            // An image that several versions have counts for the newest one.
-            for (version, state) in running.versions().rev() {
+            // An image that several versions have counts for one that has run it.
+            let mut versions = Vec::from_iter(running.versions());
+            versions.rotate_right(usize::from(running.started));
+            for (version, state) in versions {
                 unknown.extend(version.images.is_none().then(|| cluster.clone()));
                 let images = version.images.iter().flatten();
                 let found = images.filter(|it| query.matches(it) && seen.insert(*it));
@@ -241,7 +243,11 @@ web         web:1                  0       v1.0      started          5m    east
 web         web:1                  0       v1.0      being replaced   -     west
 ";
         assert_eq!(search("web:1", 4), expected);
-        assert_eq!(search("db", 4).matches("west").count(), 1);
+        let shared = search("db", 4);
+        assert!(
+            shared.ends_with("being replaced   -     west\n") && !shared.contains("not started"),
+            "{shared}"
+        );
     }
 
     #[test]

@@ -95,7 +95,7 @@ impl VersionOnCluster {
 
 impl ClusterRunning {
     /// All versions whose Pods may run, oldest first.
-    pub fn versions(&self) -> impl DoubleEndedIterator<Item = (&VersionOnCluster, PodState)> {
+    pub fn versions(&self) -> impl Iterator<Item = (&VersionOnCluster, PodState)> {
         let state = match self.started {
             true => PodState::Started,
             false => PodState::NotStarted,

@@ -105,8 +105,8 @@ fn an_image_runs_until_its_successor_has_started(fleet: &Fleet) {
         app,
         "cart",
         &[
-            "member-1 example/cart:2 NotStarted",
             "member-1 example/cart:1 BeingReplaced",
+            "member-1 example/cart:2 NotStarted",
             "member-2 example/cart:1 Started",
         ],
     );
