@@ -39,6 +39,9 @@ pub struct View<'a> {
     /// The Ready condition while the rollout is unfinished. It has the progress and any blocker.
     #[serde(skip_serializing_if = "Option::is_none")]
     rollout: Option<ConditionView<'a>>,
+    /// The condition RollbackComplete, during and after a rollback.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rollback: Option<ConditionView<'a>>,
     #[serde(flatten)]
     gates: Gates<'a>,
     /// The placement's clusters, sorted by name.
@@ -195,6 +198,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         selected_clusters,
         summary: of_placement(placement).map(ConditionView::of),
         rollout: not_ready_condition(placement).map(|(_, ready)| ConditionView::of(ready)),
+        rollback: super::rollback::condition(placement).map(ConditionView::of),
         gates: Gates::of(placement),
         replicas: Replicas::default(),
         data_retained: retained::condition(placement).map(ConditionView::of),

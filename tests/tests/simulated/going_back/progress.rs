@@ -89,6 +89,9 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
         &["counted: index 0, available on 2/2, RolledBack", ALL_BACK],
     );
     expect(app, "windlass status | grep counted", 0, ALL_BACK);
+    let json = app.run("windlass status $NS -o json").unwrap();
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(json["rollback"]["reason"], "RolledBack");
     // Argo CD and Flux read these.
     assert_eq!(
         ["Ready", "Stalled"].map(|it| fleet.condition("crp counted", it, "status")),
