@@ -124,7 +124,7 @@ fn row(row: &Row<'_>, grid: &Grid<'_>, titles: &[String], route: &PageRoute) -> 
                         }
                     }
                 },
-                Cells::Whole(all) if overview.cluster_count() > 0 => td.whole colspan=(titles.len().max(1)) {
+                Cells::Whole(all) if overview.cluster_count() > 0 => td colspan=(titles.len().max(1)) {
                     @if !titles.is_empty() { small { "All clusters, without stages" } }
                     (cell(all, overview.names))
                 },

@@ -5,7 +5,6 @@ use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
 use windlass_client::Failure;
-use windlass_client::decisions::user_name_or_default;
 use windlass_client::kubernetes::{ApiErrorContext, resource_of};
 use windlass_cluster::{Writer, files};
 
@@ -89,10 +88,7 @@ async fn apply(
         let mut object: DynamicObject = serde_json::from_value(object)?;
         let resource = resource_of(&object)?;
         if resource.kind == "ClusterResourcePlacement" {
-            let user = (keys::PLACED_BY.to_owned(), user_name_or_default(hub).await);
-            object
-                .annotations_mut()
-                .extend(version_name(image).chain([user]));
+            object.annotations_mut().extend(version_name(image));
         }
         let applied = hub.apply_dyn(&resource, &object, true).await;
         applied.context(&format!("applying {}", resource.kind))?;
