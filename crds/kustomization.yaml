@@ -32,6 +32,8 @@ resources:
   - placement.kubernetes-fleet.io_stagedupdatestrategies.yaml
   - placement.kubernetes-fleet.io_works.yaml
   - placement.windlass.dev_clustermetricchecks.yaml
+  - placement.windlass.dev_clusterplacementlogs.yaml
   - placement.windlass.dev_metricchecks.yaml
   - placement.windlass.dev_placementclasses.yaml
+  - placement.windlass.dev_placementlogs.yaml
   - workloads.windlass.dev_runtimes.yaml

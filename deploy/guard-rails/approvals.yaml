@@ -44,6 +44,15 @@ spec:
       messageExpression: >-
         request.userInfo.username + ' may not set status.approvedBy: an approval can name only the approver ' +
         '(docs/operations/security.md, who approved)'
+    # The log shows the message as the approver's reason.
+    - expression: >-
+        !variables.approved || variables.by in ['', request.userInfo.username] ||
+        object.status.conditions.filter(c, c.type == 'Approved').map(c, c.?message.orValue('')) ==
+        oldObject.?status.?conditions.orValue([]).filter(c, c.type == 'Approved').map(c, c.?message.orValue(''))
+      reason: Forbidden
+      messageExpression: >-
+        request.userInfo.username + " may not change the message of another user's approval " +
+        '(docs/operations/security.md, who approved)'
     # Without this rule, a user could approve without leaving a name.
     - expression: variables.approved || variables.acceptedBefore || !variables.accepted
       reason: Forbidden

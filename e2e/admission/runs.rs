@@ -343,6 +343,11 @@ fn unrecorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
     let accepted = conditions(&[("Approved", "True"), ("ApprovalAccepted", "True")]);
     let rows = vec![
         ("ann", says("ann"), Ok("ann")),
+        (
+            "bob",
+            says("ann").replace(r#""message":""#, r#""message":"other"#),
+            Err("may not change the message"),
+        ),
         ("bob", format!("{{{withdrawn}}}"), Ok("ann")),
         ("bob", format!("{{{approved}}}"), REFUSED),
         ("bob", says("ann"), REFUSED),

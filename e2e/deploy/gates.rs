@@ -463,13 +463,14 @@ fn names_cover_reasons_versions_and_states(bed: &Bed) {
         addon["metadata"]["name"] = json!("dns");
         (addon["apiVersion"], addon["kind"]) =
             (json!("addons.windlass.dev/v1alpha1"), json!("Addon"));
-        addon["spec"] = json!({ "chart": { "repository": "none", "name": "dns", "version": "1.0.0" }, "namespace": "dns" });
+        addon["spec"] = json!({ "chart": { "repository": "none", "name": "dns", "version": "1.0.0" }, "namespace": "dns", "placement": {} });
         addon.to_string()
     };
     eventually("the tenant may create an Addon", || {
-        let create = "create -f - --dry-run=server";
-        bed.ask("tenant", create, &addon("tenant")).is_ok()
+        let question = "auth can-i create addons.addons.windlass.dev";
+        bed.ask("tenant", question, "").is_ok()
     });
+    bed.expect("tenant", "create -f -", &addon("tenant"), "");
     bed.expect("tenant", "create -f -", &addon("ann"), own_name);
 }
 

@@ -75,9 +75,10 @@ impl LogInbox {
         }
     }
 
-    fn add_new(&self, placement: &ObjectKey, old: &[Fact], mut new: Vec<Fact>) {
+    /// Collects the facts that are not among the old ones.
+    pub fn add_new(&self, placement: &ObjectKey, old: &[Fact], mut new: Vec<Fact>) {
         new.retain(|fact| !old.iter().any(|it| it.is_like(fact)));
-        if !new.is_empty() {
+        if !new.is_empty() && self.is_open.load(Ordering::Relaxed) {
             self.unwritten
                 .entry(placement.clone())
                 .or_default()

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use dashmap::DashMap;
 use futures::future::join_all;
 use kube::Api;
 use kube::Resource;
@@ -35,6 +36,8 @@ pub(crate) struct LogActor {
     writer: Writer,
     cluster: Cache<PlacementLog>,
     namespaced: Cache<PlacementLog>,
+    /// The IDs of the entries that are printed, but not written yet.
+    printed: DashMap<ObjectKey, BTreeSet<String>>,
 }
 
 impl LogActor {
@@ -58,6 +61,7 @@ impl LogActor {
             writer,
             cluster,
             namespaced,
+            printed: DashMap::new(),
         }
     }
 
@@ -98,7 +102,9 @@ impl LogActor {
                 tracing::warn!(error = why, "can't write the placement's log");
             }
         }
-        Ok(result?.sooner(wait))
+        let next = result?;
+        self.printed.remove(key);
+        Ok(next.sooner(wait))
     }
 
     async fn update(&self, key: &ObjectKey, seen: &[Fact]) -> Result<Next, ApiError> {
@@ -129,6 +135,7 @@ impl LogActor {
         let added = self.record(&mut new.spec, seen, &current).await?;
         let open = run::open(&new.spec, self.world.runs.of(key));
         log::forget_marks(&mut new.spec, &open);
+        self.print_once(key, &added);
         let written = match stored {
             Some(stored) if stored.spec == new.spec => None,
             Some(_) => Some(self.writer.replace_untracked(new).await?),
@@ -137,9 +144,16 @@ impl LogActor {
         };
         if let Some(written) = written {
             self.cache(key).observe(written);
-            added.iter().for_each(|fact| print_entry(&fact.entry));
         }
         Ok(Next::Event.sooner(left))
+    }
+
+    /// The line precedes the write, so that a crash may repeat it, but never loses it.
+    fn print_once(&self, key: &ObjectKey, added: &[Fact]) {
+        let ids = BTreeSet::from_iter(added.iter().map(|it| it.entry.id.clone()));
+        let before = self.printed.insert(key.clone(), ids).unwrap_or_default();
+        let new = added.iter().filter(|it| !before.contains(&it.entry.id));
+        new.for_each(|fact| print_entry(&fact.entry));
     }
 
     /// Adds the new facts. Reads a guard rail only if one of them has a name.

@@ -2,8 +2,8 @@
 
 use kube::ResourceExt;
 use windlass_api::scoped::{ApprovalRequest, MetricCheck, Placement, SnapshotMeta, UpdateRun};
-use windlass_cluster::Change;
 use windlass_cluster::cache::OnChange;
+use windlass_cluster::{Change, clock};
 use windlass_plan::log::{placement, run};
 use windlass_plan::owner::{placement_of, placement_of_run};
 
@@ -43,6 +43,11 @@ pub(super) fn placement_changed(inbox: &LogInbox, change: &Change<Placement>) {
 }
 
 pub(super) fn run_changed(inbox: &LogInbox, change: &Change<UpdateRun>) {
+    let uid = change.new.as_ref().and_then(|it| it.uid());
+    if let Some(gone) = change.old.as_ref().filter(|it| it.uid() != uid) {
+        let facts = Vec::from_iter(run::deletion(gone, clock::now()));
+        inbox.add_new(&placement_of_run(gone), &[], facts);
+    }
     if let Some(new) = &change.new {
         let facts = |it: &UpdateRun, seen| run::facts(it, Vec::new(), seen);
         inbox.observe(change, &placement_of_run(new), facts);

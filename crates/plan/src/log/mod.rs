@@ -47,12 +47,11 @@ pub fn record<'a>(
             None => log.dropped.iter().all(|it| fact.entry.time.0 > it.until.0),
         };
         if let Some(known) = known.and_then(|at| log.entries.get_mut(at)) {
-            // A tool may name a version a moment after it has written the content.
-            if fact.entry.version.is_some() {
+            // A tool may name a version a moment after it has written the content. A user's entry stays as it is.
+            if fact.entry.version.is_some() && known.user.is_none() {
                 known.version.clone_from(&fact.entry.version);
             }
-        } else if is_new {
-            let mut fact = fact.clone();
+        } else if is_new && let Some(mut fact) = without_leftovers(log, fact) {
             let entry = &mut fact.entry;
             entry.verified = fact
                 .claim
@@ -70,6 +69,26 @@ pub fn record<'a>(
     }
     drop_oldest(log);
     added
+}
+
+/// Removes what an edit by hand has left of the last pause. None if it has only removed that pause's name.
+fn without_leftovers(log: &PlacementLogSpec, fact: &Fact) -> Option<Fact> {
+    use LogAction::{Deleted, Paused, Resumed, RolledBack};
+    let is_of_pause = |it: &&LogEntry| {
+        it.run.is_none() && matches!(it.action(), Some(Paused | Resumed | RolledBack | Deleted))
+    };
+    let (mut fact, last) = (fact.clone(), log.entries.iter().rfind(is_of_pause));
+    let entry = &mut fact.entry;
+    let Some(last) = last.filter(|it| fact.mark.is_some() && it.reason == entry.reason) else {
+        return Some(fact);
+    };
+    if entry.user.is_none() && last.user.is_some() && last.message == entry.message {
+        return None;
+    }
+    if entry.action() == Some(Resumed) && entry.reason.take().is_some() && entry.user == last.user {
+        (entry.user, fact.claim) = (None, None);
+    }
+    Some(fact)
 }
 
 /// Stores a value, and returns whether that deserves an entry.

@@ -70,6 +70,11 @@ fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
         false => (digest(&[]), Novelty::Always),
     };
     // The reason of a pause starts with what the message already says. A resume by hand leaves the pause's reason.
+    let user = if is_paused || target.is_empty() {
+        user
+    } else {
+        ""
+    };
     let said = index.map(|it| format!("rollback to index {it}"));
     let rest = said.and_then(|it| reason.strip_prefix(&it));
     let reason = match rest {

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::class::CheckPhase;
 use windlass_api::collections::StableSort;
@@ -60,6 +61,16 @@ pub fn facts(run: &UpdateRun, related: Vec<Fact>, seen: Sighting) -> Vec<Fact> {
     all.extend(stages(&status.rollback_status, true));
     all.extend(end(run, status));
     all.into_iter().map(|it| in_run(it, run)).collect()
+}
+
+/// The deletion of a run that has not ended.
+#[must_use]
+pub fn deletion(run: &UpdateRun, time: Timestamp) -> Option<Fact> {
+    let status = run.status.as_ref().filter(|it| end(run, it).is_none())?;
+    beginning(run, status)?;
+    let fact = Fact::event(&run.metadata, LogAction::Aborted, "deleted", time);
+    let fact = fact.saying(&format!("Deleted run {} before its end", run.name_any()));
+    Some(in_run(fact.by("", GuardRail::Decisions, time), run))
 }
 
 fn in_run(mut fact: Fact, run: &UpdateRun) -> Fact {
@@ -229,10 +240,13 @@ pub fn of_request(run: &UpdateRun, request: &ApprovalRequest, seen: Sighting) ->
     if owners.any(|it| Some(&it.uid) != run.metadata.uid.as_ref()) {
         return None;
     }
-    // An approver can write that condition, too, with any time.
-    let stored = accepted.last_transition_time.0;
-    let is_possible = (created(of)..=seen.time()).contains(&stored);
-    let time = if is_possible { stored } else { seen.time() };
+    // An approver can write both conditions, with any time.
+    let approved = find(&status.conditions, RunCondition::Approved);
+    let times = approved.into_iter().chain([accepted]);
+    let stored = times
+        .map(|it| it.last_transition_time.0)
+        .find(|it| (created(of)..=seen.time()).contains(it));
+    let time = stored.unwrap_or_else(|| seen.time());
     let (stage, index) = (&request.spec.target_stage, index_used(run));
     let version = index
         .map(|it| format!(" for index {it}"))
@@ -247,9 +261,9 @@ pub fn of_request(run: &UpdateRun, request: &ApprovalRequest, seen: Sighting) ->
         let fact = Fact::event(of, LogAction::Approved, "", time);
         fact.saying(&message).in_stage(stage).about(index)
     };
-    fact.entry.late = !is_possible && matches!(seen, Sighting::Late(_));
+    fact.entry.late = stored.is_none() && matches!(seen, Sighting::Late(_));
     // Our own tools only leave their name in the message.
-    let approved = find(&status.conditions, RunCondition::Approved).map(|it| it.message.as_str());
+    let approved = approved.map(|it| it.message.as_str());
     let reason = approved.filter(|it| !it.starts_with("Approved with "));
     let user = status.approved_by.as_deref().unwrap_or_default();
     let fact = fact.by(user, GuardRail::Approvals, created(of));

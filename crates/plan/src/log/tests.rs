@@ -80,6 +80,28 @@ fn log_has_each_decision_once() {
             vec![pause.clone(), resume, pause.clone()],
             vec![paused, resumed, paused],
         ),
+        // Edits by hand leave the reason, or remove the name.
+        (
+            vec![
+                pause.clone(),
+                json!({"pause": "false", "pause-by": "ann", "pause-reason": "a b"}),
+            ],
+            vec![paused, "?: Resumed the placement"],
+        ),
+        (
+            vec![
+                pause.clone(),
+                json!({"pause": "false", "pause-by": "bob", "pause-reason": "a b"}),
+            ],
+            vec![paused, "bob: Resumed the placement"],
+        ),
+        (
+            vec![
+                pause.clone(),
+                json!({"pause": "true", "pause-reason": "a b"}),
+            ],
+            vec![paused],
+        ),
         // A tool drops the annotations, and the hub puts them back.
         (vec![pause.clone(), json!({}), pause.clone()], vec![paused]),
         (
@@ -271,6 +293,39 @@ fn log_has_accepted_approvals_and_the_results_of_checks() {
             "cy: Skipped check errors in stage prod for index 3 (v2)",
         ]
     );
+}
+
+#[test]
+fn log_lets_a_tool_name_only_a_version_without_a_user() {
+    for (user, expected) in [
+        ("ann", "ann: Placed index 3"),
+        ("", "?: Placed index 3 (v2)"),
+    ] {
+        let named = snapshot(3).by(user, GuardRail::Decisions, at(3));
+        let mut first = named.clone();
+        first.entry.version = None;
+        assert_eq!(lines(&[first, named]), [expected]);
+    }
+}
+
+#[test]
+fn log_has_the_deletion_of_a_run_only_before_its_end() {
+    let stage = json!({"stageName": "prod", "clusters": []});
+    let begun = condition("Initialized", "True", "Any", 11);
+    for (conditions, expected) in [
+        (json!([begun]), vec!["?: Deleted run web before its end"]),
+        (
+            json!([begun, condition("Succeeded", "True", "Any", 12)]),
+            vec![],
+        ),
+        (json!([]), vec![]),
+    ] {
+        let run = update_run(&json!({}), "Run", &conditions, &stage);
+        assert_eq!(
+            lines(&Vec::from_iter(run::deletion(&run, at(20)))),
+            expected
+        );
+    }
 }
 
 #[test]
