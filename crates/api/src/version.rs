@@ -25,6 +25,8 @@ pub const LONGEST_MESSAGE: usize = 256;
 pub const LONGEST_LINK: usize = 512;
 /// Ends the revision of content that has changed on the hub since that revision.
 pub const CHANGED: &str = "-changed";
+/// Ends the revision of files that no commit has.
+pub const DIRTY: &str = "-dirty";
 /// The annotations with which users and tools name a version.
 pub const SIGNATURE_KEYS: [&str; 6] = [
     keys::REVISION,
@@ -203,10 +205,14 @@ impl AddonRenderName {
     }
 }
 
-/// Whether a text can be shown as a link. Other schemes can run code in a browser.
+/// Whether a text can be shown as a link. Other schemes can run code in a browser, and a user's part can be a password.
 #[must_use]
 pub fn is_link(text: &str) -> bool {
-    (text.starts_with("https://") || text.starts_with("http://"))
+    let rest = text
+        .strip_prefix("https://")
+        .or_else(|| text.strip_prefix("http://"));
+    let authority = rest.and_then(|it| it.split(['/', '?', '#']).next());
+    authority.is_some_and(|it| !it.contains('@'))
         && text.len() <= LONGEST_LINK
         && text.bytes().all(|it| it.is_ascii_graphic())
 }

@@ -1,8 +1,9 @@
 //! Failpoints: in debug builds, the process can die or lose an answer at a chosen write.
 //!
 //! `WINDLASS_FAILPOINT=MODE:N` chooses the N-th write of the process, counted from 1 over hub and members. Writes
-//! that depend on time and not on changes (leases, and the statuses of member clusters) don't count. A test that
-//! increases N from 1 covers every write. `MODE:N/M` also chooses each M-th write after that one.
+//! that depend on time and not on changes (leases, and the statuses of member clusters) don't count, nor does
+//! the question for the user's name. A test that increases N from 1 covers every write. `MODE:N/M` also chooses each
+//! M-th write after that one.
 //!
 //! | mode | what happens at that write |
 //! |---|---|
@@ -68,7 +69,8 @@ fn is_counted_write(path: &str) -> bool {
     let path = path.split_once('?').map_or(path, |(path, _)| path);
     let is_cluster = path.contains("/memberclusters/") || path.contains("/internalmemberclusters/");
     let heartbeat = is_cluster && path.ends_with("/status");
-    !heartbeat && !path.contains("/leases") && !path.contains("/events")
+    let is_question = path.ends_with("/selfsubjectreviews");
+    !heartbeat && !is_question && !path.contains("/leases") && !path.contains("/events")
 }
 
 /// Sends a write, unless a failpoint changes that.
@@ -127,6 +129,7 @@ mod tests {
                 true,
             ),
             ("/apis/g/v1/memberclusters/a?x", true),
+            ("/apis/g/v1/selfsubjectreviews?x", false),
             ("/apis/g/v1/memberclusters/a/status?fieldManager=x", false),
             ("/apis/g/v1/namespaces/n/internalmemberclusters/a", true),
             (

@@ -81,9 +81,13 @@ fn place_asks_git_about_the_files_of_the_app(fleet: &Fleet) {
         ("echo b >'a[1]/README'; echo '# a' >>b/b.yml; touch 'a[1]/.a.yaml'", "-f 'a[1]'", clean),
         ("git checkout -q --detach", "-f .", clean),
         ("git worktree add -q ../worktree; cd ../worktree", "-f .", clean),
-        ("mkdir links; ln -s '../a[1]/git.yaml' links", "-f links", clean),
+        ("git remote remove origin; ln -s b/b.yml link.yaml; commit Eve Link", "-f link.yaml", "HEAD|Eve|Link|"),
+        ("git remote remove origin; ln -s b link; commit Eve Link", "-f link", "HEAD|Eve|Link|"),
+        ("ln -s b link; commit Eve Link; ln -sfn 'a[1]' link", "-f link", "HEAD-dirty|||"),
+        ("mkdir b/.ci; touch b/.ci/a.yml b/.a.yml; commit Eve Hidden", "-f .", clean),
+        ("mkdir b/.ci; touch b/.ci/a.yml b/.a.yml; commit Eve Hidden", "-f b", clean),
         ("git remote remove origin", "-f . --message Hotfix", "HASH|Ann|Hotfix|"),
-        ("git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", "-f .", "HEAD|Bob|Docs|"),
+        ("git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", "-f .", "HEAD|||"),
         ("rm b/b.yml; commit Eve Drop; git remote remove origin", "-f .", "HEAD|Eve|Drop|"),
         ("echo '# a' >>b/b.yml", "-f .", dirty),
         ("git update-index --assume-unchanged b/b.yml; echo '# a' >>b/b.yml", "-f .", dirty),
@@ -131,6 +135,11 @@ fn same_content_keeps_its_name_and_other_content_does_not_get_it(fleet: &Fleet) 
     assert_eq!(preview, place("1", "--dry-run"));
     let printed = place("1", "--revision b --author Bob");
     has_all(&printed, &["unchanged: 2 objects\n"]);
+    let printed = place(
+        "1",
+        "--revision b --author Bob --set spec.revisionHistoryLimit=7",
+    );
+    has_all(&printed, &["configured: 2 objects\n"]);
     assert_eq!(versions(app), 1);
     until_named(app, 0, "a|Ann");
     secret("b");
@@ -215,12 +224,15 @@ fn approval_and_rollback_name_the_versions(fleet: &Fleet) {
         app.run(&format!("{PLACE} -f $NS.yaml --class $NS {name}"))
             .unwrap();
         let note = format!("Version {index}: {revision} by Ann: Fix (https://a.example/1)");
-        let request = format!("clusterapprovalrequest staged-{index}-before-all");
+        let requests = |path| fleet.get("hub", "clusterapprovalrequests", path);
         eventually("the request names the version", || {
-            name_on(app, &request, &["changes"]) == format!("{note}. No image changes")
+            let changes = requests(r"{.items[*].metadata.annotations.windlass\.dev/changes}");
+            changes.contains(&format!("{note}. No image changes"))
         });
+        let runs = requests("{.items[*].spec.parentStageRollout}");
+        let run = runs.split(' ').max().unwrap();
         for command in ["show", "approve"] {
-            let printed = app.run(&format!("windlass run {command} $NS-{index}"));
+            let printed = app.run(&format!("windlass run {command} {run}"));
             has_all(&printed.unwrap(), &[&note]);
         }
         app.wait();

@@ -15,7 +15,7 @@ use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::{Debounce, SyncWait};
 use super::deleted_overrides::DeletedOverrides;
-use super::naming::NameTimes;
+use super::name_times::NameTimes;
 use super::pacing::StatusPacing;
 use super::secret_wait::SecretWait;
 use super::sync_inputs::SyncInputs;

@@ -20,6 +20,7 @@ mod gates;
 mod held_test;
 mod missing;
 mod moves;
+mod name_times;
 mod namespaces;
 mod naming;
 mod observed_state;

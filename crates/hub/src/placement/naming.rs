@@ -8,7 +8,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::resource_snapshots::naming::{
-    NameArrival, NameRecord, OfferedName, addon_render_name, renamed_latest,
+    NameArrival, OfferedName, addon_render_name, renamed_latest,
 };
 use windlass_plan::selection::listed::AppEnvelopeList;
 use windlass_status::digest::Digest;
@@ -21,26 +21,6 @@ use super::state::PlacementReconcileState;
 const TOGETHER: Duration = Duration::from_secs(10);
 /// The pause after which the objects of a new name count as written.
 const WRITTEN: Duration = Duration::from_secs(1);
-
-/// When the name and the content of a placement have last changed.
-#[derive(Default)]
-pub(super) struct NameTimes {
-    /// The name that no snapshot has recorded.
-    name: Option<(NameRecord, Instant)>,
-    content: Option<(Digest, Instant)>,
-}
-
-impl NameTimes {
-    fn name_since(&mut self, name: &NameRecord, now: Instant) -> Instant {
-        self.name.take_if(|(known, _)| known != name);
-        self.name.get_or_insert_with(|| (name.clone(), now)).1
-    }
-
-    fn content_since(&mut self, hash: Digest, now: Instant) -> Instant {
-        self.content.take_if(|(known, _)| *known != hash);
-        self.content.get_or_insert((hash, now)).1
-    }
-}
 
 fn time_left(end: Instant, now: Instant) -> Option<Duration> {
     Some(end.saturating_duration_since(now)).filter(|it| !it.is_zero())

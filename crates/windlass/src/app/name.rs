@@ -13,6 +13,7 @@ use serde_json::Value;
 use url::Url;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
+use windlass_api::text;
 use windlass_api::version::{
     LONGEST_AUTHOR, LONGEST_LINK, LONGEST_MESSAGE, LONGEST_REVISION, SIGNATURE_KEYS, Signature,
     VersionName, is_link,
@@ -27,10 +28,10 @@ pub struct NameFlags {
     #[arg(long, value_parser = |it: &str| parse_line(it, LONGEST_REVISION))]
     revision: Option<String>,
     /// Who wrote the change.
-    #[arg(long, value_parser = |it: &str| parse_line(it, LONGEST_AUTHOR))]
+    #[arg(long, value_parser = |it: &str| Ok::<_, String>(first_line(it, LONGEST_AUTHOR)))]
     author: Option<String>,
     /// What the change is for. Only the first line counts.
-    #[arg(long, value_parser = parse_message)]
+    #[arg(long, value_parser = |it: &str| Ok::<_, String>(first_line(it, LONGEST_MESSAGE)))]
     message: Option<String>,
     /// The HTTP or HTTPS address of the change.
     #[arg(long, value_name = "URL", value_parser = parse_link)]
@@ -48,22 +49,25 @@ fn parse_line(text: &str, longest: usize) -> Result<String, String> {
     }
 }
 
-fn parse_message(text: &str) -> Result<String, String> {
+/// Pipelines pass what a commit has, and a long subject must not stop them.
+fn first_line(text: &str, longest: usize) -> String {
     let first = text.trim().lines().next().unwrap_or_default();
-    parse_line(first, LONGEST_MESSAGE)
+    let mut first = first.replace(char::is_control, " ");
+    text::fit(&mut first, longest);
+    first
 }
 
 fn parse_link(text: &str) -> Result<String, String> {
     let text = parse_line(text, LONGEST_LINK)?;
-    match Url::parse(&text).ok().filter(|_| is_link(&text)) {
-        None if !text.is_empty() => Err(
+    match Url::parse(&text) {
+        Ok(url) if !url.username().is_empty() || url.password().is_some() => Err(
+            "remove the user and the password; everybody who reads the status sees it".to_owned(),
+        ),
+        url if text.is_empty() || url.is_ok() && is_link(&text) => Ok(text),
+        _ => Err(
             "it must begin with https:// or http://, and have only ASCII characters and no spaces"
                 .to_owned(),
         ),
-        Some(url) if !url.username().is_empty() || url.password().is_some() => Err(
-            "remove the user and the password; everybody who reads the status sees it".to_owned(),
-        ),
-        _ => Ok(text),
     }
 }
 

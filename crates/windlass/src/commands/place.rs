@@ -170,15 +170,21 @@ async fn plan(
     Ok((plan, review.warnings()))
 }
 
-/// An unchanged version keeps its name, so that of the files would mislead.
-fn describe_objects(version: &AppVersion, wanted: &Placement, outcome: &AppWriteOutcome) -> String {
+/// The same objects keep their version and its name, so the name of the files would mislead.
+fn describe_objects(
+    version: &AppVersion,
+    wanted: &Placement,
+    existing: Option<&Placement>,
+) -> String {
     let objects = text::count(version.objects().count(), "object");
+    let is_new = existing.is_none_or(|it| !version.is_listed_by(it));
     let name = Signature::from_annotations(wanted.annotations()).name;
-    match name.describe().filter(|_| name.revision.is_some()) {
-        Some(name) if !matches!(outcome, AppWriteOutcome::Unchanged) => {
-            format!("{objects} from {}", line(&name))
-        }
-        _ => objects,
+    match name
+        .describe()
+        .filter(|_| is_new && name.revision.is_some())
+    {
+        Some(name) => format!("{objects} from {}", line(&name)),
+        None => objects,
     }
 }
 
@@ -214,7 +220,7 @@ async fn place(
     stored.placement = created.or(stored.placement);
     let written = stored.write(hub, version, draft.wanted.clone()).await?;
     let outcome = outcome.unwrap_or(written);
-    let objects = describe_objects(version, &draft.wanted, &outcome);
+    let objects = describe_objects(version, &draft.wanted, existing.as_ref());
     stdio::print_line(&format!("{name} {outcome}: {objects}"));
     // Without this, the wait would begin with the warnings of the former class.
     let reported = draft.first_report(client).await?;

@@ -22,7 +22,9 @@ use windlass_api::labels;
 use windlass_api::registry::condition_types::RENDERED;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, SnapshotMeta};
-use windlass_api::version::{AddonRenderName, CHANGED, Signature, VersionName, chart_versions};
+use windlass_api::version::{
+    AddonRenderName, CHANGED, DIRTY, SIGNATURE_KEYS, Signature, VersionName, chart_versions,
+};
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 
@@ -164,15 +166,17 @@ impl OfferedName {
             (true, false) => NameOrigin::EarlierPlace,
             (false, _) => NameOrigin::Tool,
         };
-        if stamp.envelopes != now.envelopes {
-            signature.placed_by = None;
-        }
         // A tool that sets only the revision leaves the author of another commit behind.
         if stamp.revision != now.revision && stamp.details == now.details {
             let name = &mut signature.name;
             (name.author, name.message, name.link) = (None, None, None);
         }
-        Self::new(signature, origin, text)
+        let mut offer = Self::new(signature, origin, text);
+        // The record keeps the user, who would otherwise look new once somebody removes the stamp.
+        if stamp.envelopes != now.envelopes {
+            offer.signature.placed_by = None;
+        }
+        offer
     }
 
     fn new(signature: Signature, origin: NameOrigin, stamp: Option<&String>) -> Self {
@@ -213,6 +217,24 @@ impl OfferedName {
             NameOrigin::Place => self.record != *seen,
             NameOrigin::EarlierPlace => false,
             NameOrigin::Tool => self.record.name != seen.name,
+        }
+    }
+
+    /// Whether this name says more about a content than the name that it has.
+    fn replaces(&self, own: &VersionName, arrival: NameArrival) -> bool {
+        let name = &self.signature.name;
+        match own.revision.as_deref() {
+            _ if *name == VersionName::default() => false,
+            None => *own == VersionName::default(),
+            Some(it) if it.ends_with(CHANGED) => arrival == NameArrival::AfterContent,
+            Some(it) => {
+                it.ends_with(DIRTY)
+                    && self.origin == NameOrigin::Place
+                    && name
+                        .revision
+                        .as_ref()
+                        .is_some_and(|it| !it.ends_with(DIRTY))
+            }
         }
     }
 
@@ -298,15 +320,16 @@ pub fn renamed_latest(
         all.extend(version.map(|it| (keys::CHART_VERSION.to_owned(), it)));
     }
     if let Some(offer) = offer.filter(|_| arrival != NameArrival::Recent) {
-        let own = own_name(master);
-        let is_provisional = own
-            .revision
-            .as_ref()
-            .is_some_and(|it| it.ends_with(CHANGED));
-        let takes_name =
-            own == VersionName::default() || is_provisional && arrival == NameArrival::AfterContent;
-        if takes_name && offer.is_new_name(&NameRecord::of_master(master)) {
-            all.remove(keys::REVISION);
+        if offer.is_new_name(&NameRecord::of_master(master))
+            && offer.replaces(&own_name(master), arrival)
+        {
+            // The user must not seem to have given a name that somebody else has written.
+            let user = offer.signature.placed_by.as_ref();
+            let user = user.filter(|it| {
+                offer.origin == NameOrigin::Place && all.get(keys::PLACED_BY) == Some(it)
+            });
+            all.retain(|key, _| !SIGNATURE_KEYS.contains(&key.as_str()));
+            all.extend(user.map(|it| (keys::PLACED_BY.to_owned(), it.clone())));
             let name = offer.signature.name.annotations();
             all.extend(name.map(|(key, value)| (key.to_owned(), value.to_owned())));
         }

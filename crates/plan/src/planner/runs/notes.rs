@@ -93,11 +93,19 @@ fn describe_image_changes(
             &(&new | &after),
         ));
     }
-    let mut message = images::describe_changes(&Vec::from_iter(all));
+    let mut message = images::describe_changes(&without_repeated_targets(&all));
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
     Some(message)
+}
+
+/// An image that is new on one cluster may replace another elsewhere.
+fn without_repeated_targets(changes: &BTreeSet<String>) -> Vec<String> {
+    let targets = changes.iter().filter_map(|it| it.split_once(" -> "));
+    let targets = BTreeSet::from_iter(targets.map(|(_, new)| new));
+    let kept = changes.iter().filter(|it| !targets.contains(it.as_str()));
+    kept.cloned().collect()
 }
 
 /// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set
@@ -230,5 +238,19 @@ pub(super) fn report_unproven_clusters(
         );
     } else if let Some(list) = &mut status.conditions {
         conditions::remove(list, condition_types::GATES_APPLY);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn image_that_replaces_another_is_not_also_listed_as_new() {
+        let changes = ["db:1", "web:1 -> web:2", "web:2"].map(str::to_owned);
+        assert_eq!(
+            without_repeated_targets(&changes.into()),
+            ["db:1", "web:1 -> web:2"]
+        );
     }
 }

@@ -8,11 +8,11 @@ use std::process::{Command, Output, Stdio};
 use url::Url;
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
-use windlass_api::version::VersionName;
+use windlass_api::version::{DIRTY, VersionName};
 use windlass_cluster::files::located;
 
-/// Ends the revision of files that no commit has.
-const DIRTY: &str = "-dirty";
+/// The mode of a symbolic link in a tree.
+const LINK_MODE: &str = "120000";
 /// The extensions of the files that are read in a folder.
 const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
 /// Paths in one command line.
@@ -75,12 +75,18 @@ fn text_of(output: &Output) -> Option<String> {
     output.status.success().then(text)
 }
 
+fn is_hidden(path: &str) -> bool {
+    path.split('/').any(|name| name.starts_with('.'))
+}
+
 /// The input of an app, as paths in a repository.
 #[derive(Default)]
 struct AppPaths {
     /// Each is empty or ends with a slash.
     folders: BTreeSet<String>,
     files: BTreeSet<String>,
+    /// The symbolic links that lead to the files.
+    links: BTreeSet<String>,
     /// Whether some input is not in the repository.
     has_other_input: bool,
 }
@@ -92,8 +98,7 @@ impl AppPaths {
         let is_manifest = |it: &str| EXTENSIONS.iter().any(|one| it.eq_ignore_ascii_case(one));
         let mut below = self.folders.iter().filter_map(|it| path.strip_prefix(it));
         self.files.contains(path)
-            || extension.is_some_and(is_manifest)
-                && below.any(|it| it.split('/').all(|name| !name.starts_with('.')))
+            || extension.is_some_and(is_manifest) && below.any(|it| !is_hidden(it))
     }
 
     /// Patterns for folders also match a commit that has only deleted a file.
@@ -105,13 +110,22 @@ impl AppPaths {
                 escaped = escaped.replace(letter, &format!("\\{letter}"));
             }
             all.extend(EXTENSIONS.map(|it| format!(":(glob,icase){escaped}**/*.{it}")));
+            let below = self.files.iter().chain(&self.links);
+            let mut below = below.filter_map(|it| it.strip_prefix(folder));
+            if !below.any(is_hidden) {
+                all.extend([".*", ".*/**"].map(|it| format!(":(exclude,glob){escaped}**/{it}")));
+            }
         }
         let in_folders = Self {
             folders: self.folders.clone(),
             ..Self::default()
         };
         let others = self.files.iter().filter(|it| !in_folders.covers(it));
-        all.extend(others.map(|it| format!(":(literal){it}")));
+        all.extend(
+            others
+                .chain(&self.links)
+                .map(|it| format!(":(literal){it}")),
+        );
         all
     }
 }
@@ -131,8 +145,7 @@ impl GitRepository {
         let last = self.last_commit(&Vec::from_iter(pathspecs.iter().map(String::as_str)));
         let commit = last.or_else(|| self.last_commit(&[]))?;
         let revision = commit.revision.as_deref()?;
-        // `git status` is silent about ignored files, and about those that it was told to assume unchanged.
-        if app.has_other_input || self.committed_blobs(&app)? != self.current_blobs(&app)? {
+        if !self.is_committed(&app)? {
             return Some(VersionName {
                 revision: Some(format!("{revision}{DIRTY}")),
                 ..VersionName::default()
@@ -140,7 +153,14 @@ impl GitRepository {
         }
         let remote = self.ask(&["remote", "get-url", "origin"]);
         let link = remote.and_then(|it| commit_link(it.trim(), revision));
-        Some(VersionName { link, ..commit })
+        let mut name = VersionName {
+            link,
+            ..commit.clone()
+        };
+        if self.is_cut_off(revision) {
+            (name.author, name.message) = (None, None);
+        }
+        Some(name)
     }
 
     fn app_paths(&self, paths: &[PathBuf]) -> Option<AppPaths> {
@@ -157,6 +177,13 @@ impl GitRepository {
             app.folders.extend(folder);
         }
         for file in located::files(paths).ok()? {
+            let in_folder = |link: &Path| {
+                let folder = relative(&Path::new(".").join(link.parent()?))?;
+                let path = format!("{folder}/{}", link.file_name()?.to_str()?);
+                Some(path.trim_start_matches('/').to_owned())
+            };
+            let links = file.ancestors().filter(|it| it.is_symlink());
+            app.links.extend(links.filter_map(in_folder));
             let file = relative(&file);
             app.has_other_input |= file.is_none();
             app.files.extend(file);
@@ -182,15 +209,34 @@ impl GitRepository {
         Some(VersionName::from_annotations(&parts.collect_map())).filter(|it| it.revision.is_some())
     }
 
-    fn committed_blobs(&self, app: &AppPaths) -> Option<Blobs> {
+    /// `git status` is silent about ignored files, and about those that it was told to assume unchanged.
+    fn is_committed(&self, app: &AppPaths) -> Option<bool> {
         let tree = self.ask(&["ls-tree", "-r", "-z", "HEAD"])?;
-        let entries = tree.split('\0').filter_map(|entry| {
-            let (about, path) = entry.split_once('\t')?;
-            // The modes of links and submodules begin otherwise. The target of a link is among the app's files.
-            let id = about.strip_prefix("100")?.rsplit(' ').next()?;
-            app.covers(path).then(|| (path.to_owned(), id.to_owned()))
-        });
-        Some(entries.collect_map())
+        let (mut blobs, mut links) = (Blobs::new(), app.links.clone());
+        for (about, path) in tree.split('\0').filter_map(|it| it.split_once('\t')) {
+            if app.covers(path) && about.starts_with(LINK_MODE) {
+                links.insert(path.to_owned());
+            } else if app.covers(path) {
+                blobs.insert(path.to_owned(), about.rsplit(' ').next()?.to_owned());
+            }
+        }
+        let has_its_target = |link: &String| {
+            let committed = self.ask(&["cat-file", "blob", &format!("HEAD:{link}")]);
+            committed.is_some_and(|it| self.root.join(link).read_link().ok() == Some(it.into()))
+        };
+        Some(
+            !app.has_other_input
+                && blobs == self.current_blobs(app)?
+                && links.iter().all(has_its_target),
+        )
+    }
+
+    /// The oldest commit of a shallow clone seems to have added every file.
+    fn is_cut_off(&self, revision: &str) -> bool {
+        let has =
+            |arguments: &[&str], answer| self.ask(arguments).is_some_and(|it| it.trim() == answer);
+        has(&["rev-parse", "--is-shallow-repository"], "true")
+            && has(&["rev-parse", &format!("{revision}^@")], "")
     }
 
     fn current_blobs(&self, app: &AppPaths) -> Option<Blobs> {

@@ -22,11 +22,11 @@ fn link_is_only_for_known_hosts_and_has_no_credentials() {
 }
 
 #[test]
-fn flags_refuse_what_the_hub_would_cut_or_ignore() {
+fn flags_cut_a_text_and_refuse_a_bad_revision_or_link() {
     let long = "é".repeat(129);
     for (found, expected) in [
-        (parse_message("\nFix the cart\n\nBecause"), "Fix the cart"),
-        (parse_message(&long), "it has 258 bytes; the limit is 256"),
+        (Ok(first_line("\nFix the cart\n\nBecause", 10)), "Fix the…"),
+        (parse_line(&long, 256), "it has 258 bytes; the limit is 256"),
         (parse_line("a\nb", 9), "it must be one line"),
         (parse_link("https://a.example/b"), "https://a.example/b"),
         (parse_link("javascript:alert(1)"), "it must begin with"),

@@ -134,6 +134,7 @@ fn placed_version_never_claims_another_commit_or_user() {
         ("after the same content", &[Place("1", "b", "bob"), HUB, Edit("x"), HUB], "a by A (ann); b-changed"),
         ("an edit is undone", &[Edit("x"), HUB, Edit(""), HUB], "a by A (ann); a-changed; a by A"),
         ("an earlier release", &[Files("2"), HUB], "a by A (ann); a-changed"),
+        ("and no stamp", &[Files("2"), HUB, Annotate(keys::PLACED_CONTENT, ""), Files("3"), HUB], "a by A (ann); a-changed; a-changed"),
         ("the hub has missed a run", &[Place("2", "b", "bob"), Files("3"), HUB], "a by A (ann); b-changed"),
         ("a revert", &[Place("2", "b", "bob"), HUB, Place("1", "a", "ann"), HUB], "a by A (ann); b by B (bob); a by A (ann)"),
         ("Argo CD takes over", &[Files("2"), commit("b"), HUB, Files("3"), commit("c"), HUB], "a by A (ann); b; c"),
@@ -163,6 +164,35 @@ fn version_without_a_name_gets_that_of_its_content() {
         ("the same content", &[Place("1", "a", "ann"), HUB], "a by A"),
         ("other content", &[commit("a"), Hub(Recent), Edit("x"), HUB], "-; a"),
     ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn late_name_keeps_only_the_user_who_has_given_it() {
+    check(&[Place("1", "", "ann")], &[
+        ("an annotation", &[commit("a"), HUB], "a"),
+        ("another user", &[Place("1", "a", "bob"), HUB], "a by A"),
+        ("another user without a name", &[Place("1", "", "bob"), HUB], "- (ann)"),
+        ("the same user", &[Place("1", "a", "ann"), HUB], "a by A (ann)"),
+    ]);
+    check(&[Place("1", "a-dirty", "ann")], &[
+        ("the files are committed", &[Place("1", "b", "ann"), HUB], "b by B (ann)"),
+        ("still uncommitted", &[Place("1", "b-dirty", "ann"), HUB], "a-dirty by A-DIRTY (ann)"),
+        ("an annotation", &[commit("b"), HUB], "a-dirty by A-DIRTY (ann)"),
+    ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn link_must_be_safe_to_show() {
+    for (link, is_kept) in [
+        ("https://git.example/@ann/shop", true),
+        ("https://bob:secret@git.example/x", false),
+        ("javascript:alert(1)", false),
+    ] {
+        let all = Annotations::from([(keys::LINK.to_owned(), link.to_owned())]);
+        assert_eq!(VersionName::from_annotations(&all).link.is_some(), is_kept, "{link}");
+    }
 }
 
 fn addon(name: &str, render: &str, chart: &str, revision: &str) -> AddonRenderName {
@@ -195,6 +225,22 @@ fn addon_names_only_its_own_render() {
         (app.renders, app.addons) = (renders, addons);
         app.reconcile(Alone);
         assert_eq!(app.names(), expected, "{what}");
+    }
+}
+
+#[test]
+fn each_addon_finds_its_own_chart_version() {
+    for (renders, expected) in [
+        ("dns=1", "1.0"),
+        ("dns=1,dns2=1", "1.0"),
+        ("dns=2,dns2=1", ""),
+    ] {
+        let addons = [addon("dns", "1", "1.0", ""), addon("dns2", "1", "2.0", "")];
+        let name = VersionName {
+            chart_version: chart_version_of(&addons, renders),
+            ..VersionName::default()
+        };
+        assert_eq!(name.chart_version_of("dns").unwrap_or_default(), expected);
     }
 }
 
