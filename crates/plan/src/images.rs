@@ -16,6 +16,14 @@ pub use self::query::ImageQuery;
 
 /// Kinds whose fields are a user's data or a schema, whatever they are called.
 const OPAQUE: [&str; 3] = ["Secret", "ConfigMap", "CustomResourceDefinition"];
+/// Fields whose keys are a user's own.
+const LABELS: [&str; 5] = [
+    "labels",
+    "annotations",
+    "matchLabels",
+    "nodeSelector",
+    "selector",
+];
 /// Maximum length of an image's name.
 const LONGEST: usize = 512;
 /// Maximum number of images that a text names.
@@ -118,7 +126,12 @@ fn collect_images(value: &Value, found: &mut Images) {
         }
         Value::Object(fields) => {
             found.extend(valid_image_name(&value["image"]));
-            fields.values().for_each(|it| collect_images(it, found));
+            // An image volume.
+            found.extend(valid_image_name(&value["image"]["reference"]));
+            let nested = fields
+                .iter()
+                .filter(|(name, _)| !LABELS.contains(&name.as_str()));
+            nested.for_each(|(_, it)| collect_images(it, found));
         }
         Value::Array(items) => items.iter().for_each(|it| collect_images(it, found)),
         _ => {}
@@ -190,6 +203,13 @@ mod tests {
         let envelope = json!({"kind": "ResourceEnvelope", "data": {"a": pod("db:1"), "b": secret}});
         let found = images_in_objects([&pod("web:1"), &envelope, &secret, &pod("two words")]);
         assert_eq!(Vec::from_iter(found), ["db:1", "web:1"]);
+    }
+
+    #[test]
+    fn an_image_volume_has_an_image_but_a_label_does_not() {
+        let pod = json!({"kind": "Pod", "metadata": {"labels": {"image": "backend"}},
+            "spec": {"volumes": [{"image": {"reference": "model:7"}}]}});
+        assert_eq!(Vec::from_iter(images_in_objects([&pod])), ["model:7"]);
     }
 
     #[test]

@@ -16,7 +16,7 @@ use windlass_plan::images::{ImageQuery, depends_on_cluster};
 
 use crate::placement::entries;
 use crate::placement::view::is_complete;
-use crate::running::{PodState, by_cluster};
+use crate::running::{PodState, VersionWithState, by_cluster};
 use crate::table::{age_or_dash, by_key, cells, line, table};
 
 /// How many clusters a line names, unless the output is wide.
@@ -74,7 +74,9 @@ pub fn may_run(placement: &Extended<Placement>, query: &ImageQuery) -> bool {
         .flat_map(|it| &it.images);
     !is_complete(&placement.released)
         || versions.is_empty()
-        || versions.iter().any(|it| it.unknown_images > 0)
+        || versions
+            .iter()
+            .any(|it| it.unknown_images > 0 || it.started < it.clusters)
         || images.any(|it| query.matches(it) || depends_on_cluster(it))
 }
 
@@ -98,31 +100,31 @@ impl ImageSearch {
         let silent = BTreeSet::from_iter(silent.filter_map(|it| it.cluster_name.as_ref()));
         let open = bindings
             .iter()
-            .map(|it| &it.released)
-            .filter(|it| may_run_more(it));
-        let mut unknown = BTreeSet::from_iter(open.map(|it| it.spec.target_cluster.clone()));
+            .filter(|it| may_run_more(&it.released, &it.extension));
+        let mut unknown =
+            BTreeSet::from_iter(open.map(|it| it.released.spec.target_cluster.clone()));
         for (cluster, running) in by_cluster(&placement.extension, bindings) {
             let mut seen = BTreeSet::new();
             // An image that several versions have counts for one that has run it.
             let mut versions = Vec::from_iter(running.versions());
             versions.rotate_right(usize::from(running.started));
-            for (version, state) in versions {
+            for VersionWithState {
+                version,
+                state,
+                since,
+            } in versions
+            {
                 unknown.extend(version.images.is_none().then(|| cluster.clone()));
                 let images = version.images.iter().flatten();
                 let found = images.filter(|it| query.matches(it) && seen.insert(*it));
-                self.matches.extend(found.map(|image| {
-                    ImageMatch {
-                        place: on(&cluster),
-                        image: image.clone(),
-                        index: version.index,
-                        name: version.name.clone(),
-                        state,
-                        since: running
-                            .since
-                            .clone()
-                            .filter(|_| state != PodState::BeingReplaced),
-                        unreachable: silent.contains(&cluster),
-                    }
+                self.matches.extend(found.map(|image| ImageMatch {
+                    place: on(&cluster),
+                    image: image.clone(),
+                    index: version.index,
+                    name: version.name.clone(),
+                    state,
+                    since: since.cloned(),
+                    unreachable: silent.contains(&cluster),
                 }));
             }
         }

@@ -35,7 +35,22 @@ pub struct ClusterRunning {
     pub started: bool,
     /// The earlier versions whose Pods may still run. Oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub earlier: Vec<VersionOnCluster>,
+    pub earlier: Vec<ReplacedVersion>,
+}
+
+#[derive(Serialize, Clone, Debug, PartialEq, Eq)]
+pub struct ReplacedVersion {
+    #[serde(flatten)]
+    pub version: VersionOnCluster,
+    /// Whether it had started before it was replaced.
+    pub started: bool,
+}
+
+#[derive(Clone, Copy)]
+pub struct VersionWithState<'a> {
+    pub version: &'a VersionOnCluster,
+    pub state: PodState,
+    pub since: Option<&'a Time>,
 }
 
 /// A version with the images that it has on one cluster.
@@ -55,7 +70,7 @@ pub struct VersionOnCluster {
 pub enum PodState {
     Started,
     NotStarted,
-    /// A later version is applied, but these Pods may still run.
+    /// It had started. A later version is applied, but these Pods may still run.
     BeingReplaced,
 }
 
@@ -95,13 +110,18 @@ impl VersionOnCluster {
 
 impl ClusterRunning {
     /// All versions whose Pods may run, oldest first.
-    pub fn versions(&self) -> impl Iterator<Item = (&VersionOnCluster, PodState)> {
-        let state = match self.started {
-            true => PodState::Started,
-            false => PodState::NotStarted,
-        };
-        let earlier = self.earlier.iter().map(|it| (it, PodState::BeingReplaced));
-        earlier.chain([(&self.version, state)])
+    pub fn versions(&self) -> impl Iterator<Item = VersionWithState<'_>> {
+        let state = |started, if_so| if started { if_so } else { PodState::NotStarted };
+        let earlier = self.earlier.iter().map(move |it| VersionWithState {
+            version: &it.version,
+            state: state(it.started, PodState::BeingReplaced),
+            since: None,
+        });
+        earlier.chain([VersionWithState {
+            version: &self.version,
+            state: state(self.started, PodState::Started),
+            since: self.since.as_ref(),
+        }])
     }
 
     /// None if the cluster has applied no version that the hub knows.
@@ -114,7 +134,10 @@ impl ClusterRunning {
             version: version(&running.version),
             since: running.since.clone(),
             started: running.started,
-            earlier: running.earlier.iter().map(version).collect(),
+            earlier: Vec::from_iter(running.earlier.iter().map(|it| ReplacedVersion {
+                version: version(&it.version),
+                started: it.started,
+            })),
         })
     }
 }
@@ -137,4 +160,12 @@ pub fn by_cluster(
         .chain(others)
         .filter_map(entry)
         .collect_map()
+}
+
+impl std::ops::Deref for ReplacedVersion {
+    type Target = VersionOnCluster;
+
+    fn deref(&self) -> &VersionOnCluster {
+        &self.version
+    }
 }

@@ -34,7 +34,17 @@ pub struct RunningStatus {
     pub started: bool,
     /// The versions that it replaces, while their Pods may still run. Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub earlier: Vec<RunningVersion>,
+    pub earlier: Vec<EarlierVersion>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct EarlierVersion {
+    #[serde(flatten)]
+    pub version: RunningVersion,
+    /// Whether it had started before it was replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub started: bool,
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]

@@ -22,7 +22,9 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::Stage;
 use windlass_api::extension::Extended;
-use windlass_api::extension::binding::{BindingExtension, RunningStatus, RunningVersion};
+use windlass_api::extension::binding::{
+    BindingExtension, EarlierVersion, RunningStatus, RunningVersion,
+};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, labels, names};
@@ -121,20 +123,25 @@ pub fn running_of<'a>(
             version: without_images(index),
             since: None,
             started,
-            earlier: Vec::from_iter(before.filter(|_| !started).map(without_images)),
+            earlier: Vec::from_iter(before.filter(|_| !started).map(|index| EarlierVersion {
+                version: without_images(index),
+                started: true,
+            })),
         }))
     })
 }
 
-/// Whether a cluster may run something that [`running_of`] doesn't name: an unknown version, or one whose delivery has
-/// no result yet.
+/// Whether a cluster may run something that [`running_of`] doesn't name: an unknown version, one whose delivery has no
+/// result yet, or Pods from before the workload was taken over.
 #[must_use]
-pub fn may_run_more(binding: &Binding) -> bool {
+pub fn may_run_more(binding: &Binding, extension: &BindingExtension) -> bool {
     binding.status.as_ref().is_some_and(|status| {
         let is_sent = is_true(conditions(status), Stage::WorkSynchronized.as_str());
         let is_arriving =
             is_sent && !only_compares(binding) && apply_or_diff_condition(status).is_none();
-        status.kept_version.is_some() || is_arriving
+        let mut earlier = extension.running.iter().flat_map(|it| &it.earlier);
+        let has_foreign_pods = has_outdated_pods(status) && !earlier.any(|it| it.started);
+        status.kept_version.is_some() || is_arriving || has_foreign_pods
     })
 }
 
@@ -190,7 +197,10 @@ fn next_running(
             ..replace(previous, version)
         },
         (previous, None) => {
-            let mut earlier = previous.iter().flat_map(|it| &it.earlier);
+            let mut earlier = previous
+                .iter()
+                .flat_map(|it| &it.earlier)
+                .map(|it| &it.version);
             let known = earlier.find(|it| it.index == index).cloned();
             replace(previous, known.unwrap_or_else(|| without_images(index)))
         }
@@ -206,10 +216,14 @@ fn next_running(
 
 /// A version that has not started, after the previous ones.
 fn replace(previous: Option<RunningStatus>, version: RunningVersion) -> RunningStatus {
-    let before = previous
-        .into_iter()
-        .flat_map(|it| it.earlier.into_iter().chain([it.version]));
-    let mut earlier = Vec::from_iter(before.filter(|it| *it != version));
+    let mut earlier = previous.map_or_else(Vec::new, |mut it| {
+        it.earlier.push(EarlierVersion {
+            version: it.version,
+            started: it.started,
+        });
+        it.earlier
+    });
+    earlier.retain(|it| it.version != version);
     if earlier.len() > MOST_EARLIER {
         earlier.remove(1);
     }

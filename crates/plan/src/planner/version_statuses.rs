@@ -54,12 +54,18 @@ impl VersionTally {
             let own = self.version(running.version.index);
             own.clusters += 1;
             own.started += u32::from(running.started);
-            let mut earlier = BTreeSet::from_iter(running.earlier.iter().map(|it| it.index));
+            let mut earlier =
+                BTreeSet::from_iter(running.earlier.iter().map(|it| it.version.index));
             earlier.remove(&running.version.index);
             for index in earlier {
                 self.version(index).remaining += 1;
             }
-            for version in running.earlier.iter().chain([&running.version]) {
+            for version in running
+                .earlier
+                .iter()
+                .map(|it| &it.version)
+                .chain([&running.version])
+            {
                 self.count_images(version);
             }
         }

@@ -42,7 +42,7 @@ fn binding(cluster: &str, index: u64, running: &Value) -> Extended<Binding> {
 pub fn bindings() -> Vec<Extended<Binding>> {
     let since = "2026-01-01T00:00:00Z";
     let started = |set| json!({"index": 0, "imageSet": set, "since": since, "started": true});
-    let failing = json!({"index": 1, "imageSet": "c", "since": since, "earlier": [{"index": 0, "imageSet": "a"}]});
+    let failing = json!({"index": 1, "imageSet": "c", "since": since, "earlier": [{"index": 0, "imageSet": "a", "started": true}]});
     vec![
         binding("east", 0, &started("a")),
         binding("north", 0, &started("a")),

@@ -33,16 +33,11 @@ pub struct RunningGroup {
 fn entries(running: &RunningByCluster) -> Vec<RunningGroup> {
     let mut all = Vec::new();
     for (cluster, own) in running {
-        all.extend(own.versions().map(|(version, state)| {
-            RunningGroup {
-                version: version.clone(),
-                state,
-                since: own
-                    .since
-                    .clone()
-                    .filter(|_| state != PodState::BeingReplaced),
-                clusters: vec![cluster.clone()],
-            }
+        all.extend(own.versions().map(|it| RunningGroup {
+            version: it.version.clone(),
+            state: it.state,
+            since: it.since.cloned(),
+            clusters: vec![cluster.clone()],
         }));
     }
     all.stable_sort_by_key(|it| (it.version.index, it.state, text::natural(&it.clusters[0])));

@@ -52,7 +52,7 @@ fn json_of_a_cluster_has_the_name_the_images_and_what_is_being_replaced() {
         ("/started", json!(false)),
         (
             "/earlier",
-            json!([{"index": 0, "revision": "v1.0", "images": ["db:1", "web:1"]}]),
+            json!([{"index": 0, "revision": "v1.0", "images": ["db:1", "web:1"], "started": true}]),
         ),
     ] {
         assert_eq!(found.pointer(pointer), Some(&expected), "{pointer}");

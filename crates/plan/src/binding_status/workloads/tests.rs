@@ -81,6 +81,7 @@ impl Cluster {
         self.text()
     }
 
+    /// `!` marks an earlier version that never started.
     fn text(&self) -> String {
         let name =
             |it: &RunningVersion| format!("{}{}", it.index, it.image_set.as_deref().unwrap_or("?"));
@@ -92,10 +93,13 @@ impl Cluster {
             .iter()
             .map(|it| format!("since {}", it.0.as_second()));
         let started = running.started.then(|| "started".to_owned());
-        let earlier = running
-            .earlier
-            .iter()
-            .map(|it| format!("after {}", name(it)));
+        let earlier = running.earlier.iter().map(|it| {
+            format!(
+                "after {}{}",
+                name(&it.version),
+                if it.started { "" } else { "!" }
+            )
+        });
         let parts = [name(&running.version)]
             .into_iter()
             .chain(since)
@@ -129,13 +133,13 @@ fn a_cluster_runs_the_images_that_it_has_applied_and_those_that_they_have_not_re
             "nor can the next",
             "1c",
             UNAVAILABLE,
-            "1c since 8 after 0a after 0b",
+            "1c since 8 after 0a after 0b!",
         ),
         (
             "a rollback",
             "0a",
             UNAVAILABLE,
-            "0a since 9 after 0b after 1c",
+            "0a since 9 after 0b! after 1c!",
         ),
         ("it has finished", "0a", AVAILABLE, "0a since 9 started"),
         (
@@ -162,7 +166,11 @@ fn a_cluster_runs_the_images_that_it_has_applied_and_those_that_they_have_not_re
         assert_eq!(cluster.send(version, fill), expected, "{what}");
         let is_open =
             what.contains("answered") || what.contains("is sent") || what.contains("unknown");
-        assert_eq!(may_run_more(&cluster.binding), is_open, "{what}");
+        assert_eq!(
+            may_run_more(&cluster.binding, &cluster.extension),
+            is_open,
+            "{what}"
+        );
     }
 }
 
@@ -174,6 +182,23 @@ fn a_status_of_an_earlier_release_gains_its_images_but_no_invented_time() {
         cluster.extension = BindingExtension::default();
         assert_eq!(cluster.text(), "0? started");
         assert_eq!(cluster.send(version, AVAILABLE), expected);
+    }
+}
+
+#[test]
+fn outdated_pods_of_a_workload_that_was_taken_over_have_unknown_images() {
+    let mut cluster = Cluster::default();
+    for (version, fill, expected) in [
+        ("0a", OLD_PODS, true),
+        ("1b", OLD_PODS, true),
+        ("1b", AVAILABLE, false),
+    ] {
+        cluster.send(version, fill);
+        assert_eq!(
+            may_run_more(&cluster.binding, &cluster.extension),
+            expected,
+            "{version}"
+        );
     }
 }
 
@@ -196,5 +221,5 @@ fn many_failed_versions_do_not_displace_the_last_one_that_started() {
         cluster.send(&format!("1-{attempt}"), UNAVAILABLE);
     }
     let earlier = cluster.extension.running.unwrap().earlier;
-    assert_eq!((earlier.len(), earlier[0].index), (MOST_EARLIER, 0));
+    assert_eq!((earlier.len(), earlier[0].version.index), (MOST_EARLIER, 0));
 }
