@@ -318,11 +318,11 @@ pub fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
     browser.press(&vec![TAB; links.as_u64().unwrap() as usize]);
     browser.press(&[TAB, TAB, TAB, TAB, TAB, ENTER]);
     browser.shows("h1", "shop");
-    browser.shows("#c-member-1 time", " ago");
+    browser.shows("#c-member-1 td:last-child time", " ago");
     browser.click_on("#exact");
     assert_eq!(
-        browser.eval("document.querySelector('#c-member-1 time').dateTime"),
-        browser.text("#c-member-1 time")
+        browser.eval("document.querySelector('#c-member-1 td:last-child time').dateTime"),
+        browser.text("#c-member-1 td:last-child time")
     );
     browser.click_on("#exact");
 }

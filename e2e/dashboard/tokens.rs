@@ -91,7 +91,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     // The canary has rolled back, and the other clusters still have the newer version.
     browser.open(&bed.served.url("/placements/web"));
     browser.shows("#c-member-1", "Ready v0");
-    browser.shows("#c-member-2", "Behind v1");
+    browser.shows("#c-member-2", "Behind 3f2a9c1 v1");
     let passed = bed.served.get("/", &[("x-forwarded-access-token", &token)]);
     assert!(
         passed.1.contains("member-1") && !passed.1.contains("Sign out"),

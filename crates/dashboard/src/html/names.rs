@@ -1,6 +1,6 @@
 //! The names and images of versions. Authors write these texts, so all of them are escaped and cut.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
@@ -9,7 +9,9 @@ use windlass_api::version::{VersionName, is_link};
 use windlass_views::running::{ClusterRunning, VersionOnCluster};
 use windlass_views::tone::Tone;
 
-use super::parts::{colour_class, relative_time, status_text, truncate_brief, version};
+use super::parts::{
+    colour_class, relative_time, stacked_bar, status_text, truncate_brief, version,
+};
 
 /// How many images a row of a table shows.
 pub const IMAGES_PER_ROW: usize = 4;
@@ -33,6 +35,21 @@ pub fn named(index: Option<u64>, names: &PlacementExtension) -> Markup {
     match index.and_then(|it| names.version(it)) {
         Some(found) => labelled(found.index, &found.name),
         None => version(index),
+    }
+}
+
+pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>, names: &PlacementExtension) -> Markup {
+    let parts = versions
+        .iter()
+        .rev()
+        .map(|(index, count)| (colour_class(*index), *count));
+    html! {
+        (stacked_bar(&parts.collect::<Vec<_>>()))
+        div.legend {
+            @for (index, count) in versions.iter().rev() {
+                span { @if index.is_some() { (named(*index, names)) } @else { "none" } " on " (count) } " "
+            }
+        }
     }
 }
 

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use maud::{Markup, Render, html};
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::{ObjectKey, text};
 use windlass_views::tone::Tone;
 
-use super::names::named;
 use crate::model::Badge;
 use crate::model::placement::CopyState;
 use crate::route::{DashboardPage, PageRoute, Tab};
@@ -122,7 +120,7 @@ pub fn hidden_namespace_field(route: &PageRoute) -> Markup {
 }
 
 /// A stacked bar. Each segment has a CSS class and a size. The legend next to the bar repeats it as text.
-fn stacked_bar(parts: &[(String, usize)]) -> Markup {
+pub fn stacked_bar(parts: &[(String, usize)]) -> Markup {
     let starts = parts
         .iter()
         .scan(0, |at, (_, size)| Some(std::mem::replace(at, *at + size)));
@@ -164,21 +162,6 @@ pub fn colour_class(index: Option<u64>) -> String {
         || "none".to_owned(),
         |index| format!("v{}", index % COLOURS),
     )
-}
-
-pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>, names: &PlacementExtension) -> Markup {
-    let parts = versions
-        .iter()
-        .rev()
-        .map(|(index, count)| (colour_class(*index), *count));
-    html! {
-        (stacked_bar(&parts.collect::<Vec<_>>()))
-        div.legend {
-            @for (index, count) in versions.iter().rev() {
-                span { @if index.is_some() { (named(*index, names)) } @else { "none" } " on " (count) } " "
-            }
-        }
-    }
 }
 
 /// A block of preformatted text. It scrolls sideways, also by keyboard.

@@ -8,10 +8,10 @@ use windlass_plan::identifier::id_of;
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
 
-use super::names::{self, IMAGES_PER_ROW};
+use super::names::{self, IMAGES_PER_ROW, version_bar};
 use super::parts::{
     cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar,
-    status_text, table, table_footer, truncate_brief, truncate_long, version_bar,
+    status_text, table, table_footer, truncate_brief, truncate_long,
 };
 use super::{PageContent, grid};
 use crate::model::app::App;

@@ -2,9 +2,10 @@
 
 use maud::html;
 
+use super::names::version_bar;
 use super::parts::{
     filter_form, namespace_field, placement_link, relative_time, state_bar, table, table_footer,
-    truncate_long, version_bar,
+    truncate_long,
 };
 use super::{PageContent, news};
 use crate::model::fleet::PlacementRow;
