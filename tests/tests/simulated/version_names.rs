@@ -9,7 +9,7 @@ use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 const MEMBERS: [&str; 1] = ["member-1"];
 const GIT: &str = "export GIT_CONFIG_GLOBAL=/dev/null GIT_CEILING_DIRECTORIES=$PWD
     commit() { git add -A && git -c user.name=$1 -c user.email=a@example.com commit -qm \"$2\"; }";
-const PLACE: &str = "windlass place $NS --no-wait";
+const PLACE: &str = "windlass place $NS --no-wait --prune";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
