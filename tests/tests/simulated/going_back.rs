@@ -37,6 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
         progress::rolling_rollback_is_counted_and_awaited,
         progress::rollback_run_counts_the_clusters_that_are_back,
         progress::wait_never_takes_a_rollback_for_the_success_of_a_version,
+        progress::aborted_rollback_is_a_failure,
         progress::aborted_run_counts_back_and_is_no_success,
         progress::rollback_of_an_override_in_a_namespace_is_counted,
         progress::rollback_that_fails_or_is_slow_fails_its_wait,

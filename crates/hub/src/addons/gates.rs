@@ -161,7 +161,7 @@ fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
         condition_types::PAUSED | condition_types::GATES_SKIPPED => {
             status(condition) == Status::True
         }
-        condition_types::CRDS_KEPT => true,
+        condition_types::CRDS_KEPT | condition_types::PODS_OUTDATED => true,
         other => {
             let is_ours = MoveCondition::parse(other).is_some()
                 || [REPLICAS_DIVIDED, GateCondition::ClassApplied.as_str()].contains(&other);
@@ -171,7 +171,7 @@ fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
 }
 
 /// Adds to the message why the placement can't move, divide replicas or use its class, what users have decided, and
-/// which CRDs the clusters keep.
+/// which CRDs and outdated Pods the clusters keep.
 pub(super) fn append_obstacle_messages(placement: &Placement, mut placed: Placed) -> Placed {
     let message = match &mut placed {
         Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message) => {
@@ -219,6 +219,7 @@ mod tests {
             ("Failover", "False", "Available. Why"),
             ("Rebalance", "False", "Available. Why"),
             ("ReplicasDivided", "False", "Available. Why"),
+            ("PodsOutdated", "True", "Available. Why"),
             ("Failover", "True", "Available."),
             ("Ready", "False", "Available."),
         ];

@@ -86,13 +86,12 @@ pub fn deciding_run<'a>(
         .or_else(|| ended.max_by_key(end))
 }
 
-/// Whether a user has created a run to go back, and it still heads there.
+/// Whether a user has created a run to go back.
 #[must_use]
 pub fn is_users_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     let has = |key| run.annotations().contains_key(key);
     !is_automatic(run)
         && !has(keys::RETRY_OF)
-        && !runs::has_started_rollback(run)
         && (has(keys::OVERRIDES_BEFORE) || has(keys::ONLY_BACK) || is_rollback(run, bindings))
 }
 

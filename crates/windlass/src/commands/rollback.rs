@@ -74,7 +74,14 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
                 "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",
             );
         }
-        return roll_back_rolling_update(hub, placement, &request, args.reason.as_deref(), &flags).await;
+        roll_back_rolling_update(hub, placement, &request, args.reason.as_deref(), &flags).await?;
+        if !args.patience.wait {
+            print_line(&format!(
+                "To wait for it: windlass wait {}{flags}",
+                key.name
+            ));
+        }
+        return Ok(());
     }
     if args.now {
         decisions::require_approver(hub, &key.namespace).await?;
@@ -101,7 +108,9 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
         print_line("It skips all waiting times and approvals");
     }
     report_start(hub, placement, &run, &flags).await;
-    print_line(&format!("To follow it: windlass run watch {name}{flags}"));
+    if !args.patience.wait {
+        print_line(&format!("To follow it: windlass run watch {name}{flags}"));
+    }
     Ok(())
 }
 
@@ -229,13 +238,10 @@ async fn roll_back_rolling_update(
 ) -> Result<(), Failure> {
     let key = &request.placement;
     let rolling = rolling::plan(hub, placement, request).await?;
-    let (to, follow) = (
-        rolling.target.index,
-        format!("To follow it: windlass status {}{flags} --watch", key.name),
-    );
+    let to = rolling.target.index;
     if rolling.is_under_way {
         print_line(&format!(
-            "placement {key} already goes back to index {to}; to go further, name an index with --to\n{follow}"
+            "placement {key} already goes back to index {to}; to go further, name an index with --to"
         ));
         if let Some(message) = closed_gate_message(placement, flags) {
             print_line(&message);
@@ -252,7 +258,7 @@ async fn roll_back_rolling_update(
     let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!("placement {key} rolls back {way}"));
     print_version_names(hub, key, &[&rolling.from[..], &[to]].concat()).await;
-    print_line(&format!("{}\n{follow}", paused_message(key, flags)));
+    print_line(&paused_message(key, flags));
     if let Some(message) = confirmed
         .as_ref()
         .and_then(|it| closed_gate_message(it, flags))

@@ -13,7 +13,7 @@ use windlass_api::class::AUTO_RUN_RECORD;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::{RollbackStatus, UndoneVersion};
-use windlass_api::registry::reasons;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, api_failure, decisions, objects, suggest};
 use windlass_cluster::ApiError;
@@ -90,6 +90,7 @@ struct RequestedRollback {
     id: String,
     /// Its run, if that has ended.
     ended: Option<UpdateRun>,
+    is_aborted: bool,
 }
 
 /// Remembers whether a wait is about a rollback.
@@ -136,7 +137,11 @@ impl RollbackFollower {
     ) -> Result<Option<Readiness>, ApiError> {
         let is_own = criteria.rollbacks == AcceptedRollbacks::All;
         let requested = read_request(hub, placement).await?;
-        let Some(requested) = requested.filter(|it| is_own || !is_resumed(placement, it)) else {
+        // Whoever waits after an abort wants the version on the hub again.
+        let is_over = |it: &RequestedRollback| {
+            is_resumed(placement, it) || it.is_aborted && self == Self::Undecided
+        };
+        let Some(requested) = requested.filter(|it| is_own || !is_over(it)) else {
             let message = "The rollback was called off";
             return Ok((self == Self::Following)
                 .then(|| Readiness::new(State::Stalled, reasons::ROLLBACK_FAILED, message)));
@@ -200,7 +205,11 @@ async fn read_request(
     hub: &Client,
     placement: &Placement,
 ) -> Result<Option<RequestedRollback>, ApiError> {
-    let open = |id| RequestedRollback { id, ended: None };
+    let open = |id| RequestedRollback {
+        id,
+        ended: None,
+        is_aborted: false,
+    };
     if !is_external(placement) {
         return Ok(rollback_target_of(placement).map(|it| open(rolling_rollback_id(&it))));
     }
@@ -225,6 +234,7 @@ async fn read_request(
     Ok(run.uid().filter(|_| goes_back).map(|id| RequestedRollback {
         id,
         ended: has_ended(run).then(|| run.clone()),
+        is_aborted: run.annotations().contains_key(keys::ABORT_BY),
     }))
 }
 

@@ -339,3 +339,35 @@ pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
     fleet.control("start", MEMBERS[1]);
     until_rollback(app, "RolledBack", ALL_BACK);
 }
+
+pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
+    for (name, has_fix, code, words) in [
+        ("unfixed", false, 0, "is ready"),
+        ("fixed", true, 4, "is stalled"),
+    ] {
+        let app = App::new(fleet, name);
+        push(app, "0");
+        place(app, "autoRun: {strategyName: plain}", EXTERNAL);
+        app.wait();
+        push(app, "1");
+        app.wait();
+        app.run("windlass rollback $NS --strategy approved")
+            .unwrap();
+        until_rollback(app, "RollingBack", "1 of 2 clusters rolled back");
+        if has_fix {
+            push(app, "2");
+            app.says("index 2");
+        }
+        app.run("windlass run abort $NS").unwrap();
+        until_indexes(app, "1 1");
+        until_rollback(app, "RollbackFailed", "0 of 2 clusters rolled back");
+        if has_fix {
+            app.says("RollbackFailed");
+        } else {
+            app.run("windlass resume $NS").unwrap();
+        }
+        let (found, text) = exit(app, "windlass wait $NS --timeout 20s");
+        assert!(!text.contains("is rolled back"), "{text}");
+        assert!(found == code && text.contains(words), "{found}: {text}");
+    }
+}

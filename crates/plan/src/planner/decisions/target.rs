@@ -3,8 +3,8 @@
 //! | situation | target | a cluster has been given it if |
 //! |---|---|---|
 //! | a user has rolled a rolling update back | that version | the rollback has nothing to change there |
-//! | the [deciding run](deciding_run) takes its clusters back, or has | what each had before | the run has not changed it, or has started to take it back |
-//! | that run is a user's rollback | its version | it has that content, or the run leaves it an earlier one |
+//! | the [deciding run](deciding_run) is a user's rollback, even an aborted one | its version | it has that content, or the run leaves it an earlier one |
+//! | that run takes its clusters back, or has | what each had before | the run has not changed it, or has started to take it back |
 //! | that run is open, and the hub has a later index | its version | it has that content |
 //! | otherwise | the version on the hub | |
 
@@ -144,13 +144,18 @@ impl<'a> TargetFinder<'a, '_> {
         let observed = self.context.observed;
         let all = runs_after_steps(self.context, &self.draft.runs);
         let run = deciding_run(&observed.placement, all.iter().map(|it| &**it))?;
-        if has_started_rollback(run) {
+        let is_requested = is_users_rollback(run, &observed.bindings);
+        // A rollback that is undone brings the bad version back, so it keeps its target, and has failed.
+        if has_started_rollback(run) && !is_requested {
             return self.of_undoing_run(run);
         }
         let index =
             index_used(run).or_else(|| run.spec.resource_snapshot_index.as_ref()?.parse().ok())?;
-        let kind = if is_users_rollback(run, &observed.bindings) {
-            let driver = driver_of(run, has_succeeded(run));
+        let kind = if is_requested {
+            let driver = match has_started_rollback(run) {
+                true => failed_driver(run),
+                false => driver_of(run, has_succeeded(run)),
+            };
             TargetKind::Rollback(self.rollback(run.uid()?, Some(index), driver, Some(run)))
         } else if is_initialized(run) && !is_over(run) && index != self.context.latest.index {
             TargetKind::Index(index)
@@ -179,9 +184,10 @@ impl<'a> TargetFinder<'a, '_> {
                         || own < Some(index) && matches!(kind, TargetKind::Rollback(_)));
             };
             has_nothing_to_go_back_to(entry)
-                || cluster
-                    .stored
-                    .is_some_and(|it| it.record.update_run == run.metadata.uid)
+                || !has_started_rollback(run)
+                    && cluster
+                        .stored
+                        .is_some_and(|it| it.record.update_run == run.metadata.uid)
                 || self
                     .context
                     .pinned_version_from_run(run, entry, &labels)
@@ -285,10 +291,14 @@ fn driver_of(run: &UpdateRun, is_success: bool) -> RollbackDriver {
     match (is_over(run), is_success) {
         (false, _) => RollbackDriver::OpenRun,
         (true, true) => RollbackDriver::SucceededRun(run.name_any()),
-        (true, false) => RollbackDriver::Failed(format!(
-            "Update run {0} has ended early; to see why: windlass run show {1}",
-            run.name_any(),
-            windlass_api::ObjectKey::of(run)
-        )),
+        (true, false) => failed_driver(run),
     }
+}
+
+fn failed_driver(run: &UpdateRun) -> RollbackDriver {
+    RollbackDriver::Failed(format!(
+        "Update run {} has failed or was aborted; to see why: windlass run show {}",
+        run.name_any(),
+        windlass_api::ObjectKey::of(run)
+    ))
 }
