@@ -342,7 +342,7 @@ pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
 
 pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
     for (name, has_fix, code, words) in [
-        ("unfixed", false, 0, "is ready"),
+        ("unfixed", false, 4, "was not rolled out"),
         ("fixed", true, 4, "is stalled"),
     ] {
         let app = App::new(fleet, name);
