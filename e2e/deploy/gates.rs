@@ -463,7 +463,7 @@ fn names_cover_reasons_versions_and_states(bed: &Bed) {
         addon["metadata"]["name"] = json!("dns");
         (addon["apiVersion"], addon["kind"]) =
             (json!("addons.windlass.dev/v1alpha1"), json!("Addon"));
-        addon["spec"] = json!({ "chart": { "repository": "none", "name": "dns", "version": "1.0.0" }, "namespace": "dns", "placement": {} });
+        addon["spec"] = json!({ "chart": { "repository": "none", "name": "dns", "version": "1.0.0" }, "namespace": "dns", "placement": { "inline": {} } });
         addon.to_string()
     };
     eventually("the tenant may create an Addon", || {
