@@ -87,7 +87,7 @@ fn place_asks_git_about_the_files_of_the_app(fleet: &Fleet) {
         ("mkdir b/.ci; touch b/.ci/a.yml b/.a.yml; commit Eve Hidden", "-f .", clean),
         ("mkdir b/.ci; touch b/.ci/a.yml b/.a.yml; commit Eve Hidden", "-f b", clean),
         ("git remote remove origin", "-f . --message Hotfix", "HASH|Ann|Hotfix|"),
-        ("git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", "-f .", "HEAD|||"),
+        ("git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", "-f .", "HEAD|Bob|Docs|"),
         ("rm b/b.yml; commit Eve Drop; git remote remove origin", "-f .", "HEAD|Eve|Drop|"),
         ("echo '# a' >>b/b.yml", "-f .", dirty),
         ("git update-index --assume-unchanged b/b.yml; echo '# a' >>b/b.yml", "-f .", dirty),

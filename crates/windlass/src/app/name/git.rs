@@ -153,14 +153,7 @@ impl GitRepository {
         }
         let remote = self.ask(&["remote", "get-url", "origin"]);
         let link = remote.and_then(|it| commit_link(it.trim(), revision));
-        let mut name = VersionName {
-            link,
-            ..commit.clone()
-        };
-        if self.is_cut_off(revision) {
-            (name.author, name.message) = (None, None);
-        }
-        Some(name)
+        Some(VersionName { link, ..commit })
     }
 
     fn app_paths(&self, paths: &[PathBuf]) -> Option<AppPaths> {
@@ -229,14 +222,6 @@ impl GitRepository {
                 && blobs == self.current_blobs(app)?
                 && links.iter().all(has_its_target),
         )
-    }
-
-    /// The oldest commit of a shallow clone seems to have added every file.
-    fn is_cut_off(&self, revision: &str) -> bool {
-        let has =
-            |arguments: &[&str], answer| self.ask(arguments).is_some_and(|it| it.trim() == answer);
-        has(&["rev-parse", "--is-shallow-repository"], "true")
-            && has(&["rev-parse", &format!("{revision}^@")], "")
     }
 
     fn current_blobs(&self, app: &AppPaths) -> Option<Blobs> {
