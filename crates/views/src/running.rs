@@ -161,11 +161,3 @@ pub fn by_cluster(
         .filter_map(entry)
         .collect_map()
 }
-
-impl std::ops::Deref for ReplacedVersion {
-    type Target = VersionOnCluster;
-
-    fn deref(&self) -> &VersionOnCluster {
-        &self.version
-    }
-}

@@ -148,7 +148,7 @@ pub fn images_on_cluster(running: Option<&ClusterRunning>, most: usize) -> Marku
     html! {
         @if let Some(running) = running {
             (of(&running.version))
-            @for earlier in running.earlier.iter().rev().take(VERSIONS) {
+            @for earlier in running.earlier.iter().rev().take(VERSIONS).map(|it| &it.version) {
                 small { (labelled(earlier.index, &earlier.name)) " may still run: " (of(earlier)) }
             }
             @if running.earlier.len() > VERSIONS {
