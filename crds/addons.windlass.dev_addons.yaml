@@ -19,7 +19,7 @@ spec:
     - jsonPath: .spec.chart.name
       name: Chart
       type: string
-    - jsonPath: .status.version
+    - jsonPath: .status.runningVersion
       name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -31,6 +31,10 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.version
+      name: Rendered Version
+      priority: 1
+      type: string
     - jsonPath: .status.availableVersion
       name: Available Version
       priority: 1
@@ -874,6 +878,25 @@ spec:
               renderedAt:
                 description: When the hub rendered the chart.
                 format: date-time
+                type: string
+              running:
+                description: The same for each resource snapshot that clusters run. Oldest first.
+                items:
+                  description: A version of the Addon that clusters run.
+                  properties:
+                    index:
+                      description: Index of the placement's resource snapshot.
+                      minimum: 0
+                      type: integer
+                    version:
+                      description: The chart's version. Unset if an earlier release has made the snapshot without recording it.
+                      type: string
+                  required:
+                  - index
+                  type: object
+                type: array
+              runningVersion:
+                description: 'The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.'
                 type: string
               skippedHooks:
                 description: Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.

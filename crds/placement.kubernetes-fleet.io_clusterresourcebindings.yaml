@@ -572,6 +572,44 @@ spec:
                   or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
+              running:
+                description: 'Extension: what the cluster runs. Unset if it has applied no version that the hub knows.'
+                properties:
+                  earlier:
+                    description: The versions that it replaces, while their Pods may still run. Oldest first.
+                    items:
+                      properties:
+                        imageSet:
+                          description: The ID of its images in the placement's status.versions. Unset if they are unknown.
+                          type: string
+                        index:
+                          description: Index of the resource snapshot.
+                          minimum: 0
+                          type: integer
+                        started:
+                          description: Whether it had started before it was replaced.
+                          type: boolean
+                      required:
+                      - index
+                      type: object
+                    type: array
+                  imageSet:
+                    description: The ID of its images in the placement's status.versions. Unset if they are unknown.
+                    type: string
+                  index:
+                    description: Index of the resource snapshot.
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the cluster got this version and these images. Unset if that is unknown.
+                    format: date-time
+                    type: string
+                  started:
+                    description: Whether its workloads have been available with these images.
+                    type: boolean
+                required:
+                - index
+                type: object
             type: object
         required:
         - spec
@@ -1134,6 +1172,44 @@ spec:
                   or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
+              running:
+                description: 'Extension: what the cluster runs. Unset if it has applied no version that the hub knows.'
+                properties:
+                  earlier:
+                    description: The versions that it replaces, while their Pods may still run. Oldest first.
+                    items:
+                      properties:
+                        imageSet:
+                          description: The ID of its images in the placement's status.versions. Unset if they are unknown.
+                          type: string
+                        index:
+                          description: Index of the resource snapshot.
+                          minimum: 0
+                          type: integer
+                        started:
+                          description: Whether it had started before it was replaced.
+                          type: boolean
+                      required:
+                      - index
+                      type: object
+                    type: array
+                  imageSet:
+                    description: The ID of its images in the placement's status.versions. Unset if they are unknown.
+                    type: string
+                  index:
+                    description: Index of the resource snapshot.
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the cluster got this version and these images. Unset if that is unknown.
+                    format: date-time
+                    type: string
+                  started:
+                    description: Whether its workloads have been available with these images.
+                    type: boolean
+                required:
+                - index
+                type: object
             type: object
         required:
         - spec

@@ -1153,6 +1153,49 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -1197,6 +1240,69 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts, so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}` stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -2345,6 +2451,49 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -2389,6 +2538,69 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts, so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}` stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object

@@ -343,6 +343,28 @@ rules:
   verbs:
   - update
 - apiGroups:
+  - placement.windlass.dev
+  resources:
+  - clusterplacementlogs
+  - placementlogs
+  verbs:
+  - list
+  - watch
+  - create
+  - update
+  - delete
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - windlass-approvals
+  - windlass-decisions
+  - windlass-skips
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
+  verbs:
+  - get
+- apiGroups:
   - placement.kubernetes-fleet.io
   resources:
   - clusterresourceplacementevictions

@@ -442,7 +442,7 @@ spec:
     - jsonPath: .spec.chart.name
       name: Chart
       type: string
-    - jsonPath: .status.version
+    - jsonPath: .status.runningVersion
       name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -454,6 +454,10 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.version
+      name: Rendered Version
+      priority: 1
+      type: string
     - jsonPath: .status.availableVersion
       name: Available Version
       priority: 1
@@ -1465,6 +1469,28 @@ spec:
               renderedAt:
                 description: When the hub rendered the chart.
                 format: date-time
+                type: string
+              running:
+                description: The same for each resource snapshot that clusters run.
+                  Oldest first.
+                items:
+                  description: A version of the Addon that clusters run.
+                  properties:
+                    index:
+                      description: Index of the placement's resource snapshot.
+                      minimum: 0
+                      type: integer
+                    version:
+                      description: The chart's version. Unset if an earlier release
+                        has made the snapshot without recording it.
+                      type: string
+                  required:
+                  - index
+                  type: object
+                type: array
+              runningVersion:
+                description: 'The chart versions that clusters run, for people: `1.0.0`,
+                  or `1.0.0, 1.1.0` during a rollout.'
                 type: string
               skippedHooks:
                 description: Chart hooks that the hub skipped, as `kind/name (events)`.
@@ -2713,6 +2739,175 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: clusterplacementlogs.placement.windlass.dev
+spec:
+  conversion:
+    strategy: None
+  group: placement.windlass.dev
+  names:
+    categories:
+    - windlass
+    kind: ClusterPlacementLog
+    listKind: ClusterPlacementLogList
+    plural: clusterplacementlogs
+    shortNames:
+    - cplog
+    singular: clusterplacementlog
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .spec.entries[-1:].message
+      name: Last-Entry
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          ClusterPlacementLog records who has changed the ClusterResourcePlacement of the same name, and what the hub has
+          decided. Only the hub writes it.
+        properties:
+          apiVersion:
+            description: APIVersion defines the versioned schema of this representation
+              of an object.
+            type: string
+          kind:
+            description: Kind is a string value representing the REST resource this
+              object represents.
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: Desired state.
+            properties:
+              dropped:
+                description: The older entries, for which there was no room.
+                properties:
+                  count:
+                    description: Their number.
+                    minimum: 0
+                    type: integer
+                  until:
+                    description: The time of the newest one.
+                    format: date-time
+                    type: string
+                required:
+                - count
+                - until
+                type: object
+              entries:
+                description: The newest entries, oldest first.
+                items:
+                  properties:
+                    action:
+                      description: What happened, as one word, such as Placed, Approved
+                        or RolledBack.
+                      type: string
+                    automatic:
+                      description: The hub has decided or observed it, so there is
+                        no user.
+                      type: boolean
+                    id:
+                      description: Identifies the event, so that the hub records it
+                        once.
+                      type: string
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    late:
+                      description: The hub has not seen it happen, and nothing has
+                        recorded when it did. `time` is when the hub found it.
+                      type: boolean
+                    message:
+                      description: What happened, as a sentence.
+                      type: string
+                    reason:
+                      description: Why it happened.
+                      type: string
+                    run:
+                      description: Name of the update run.
+                      type: string
+                    stage:
+                      description: Name of the stage.
+                      type: string
+                    time:
+                      description: When it happened.
+                      format: date-time
+                      type: string
+                    user:
+                      description: The user who did it, if the write had a name.
+                      type: string
+                    verified:
+                      description: A guard rail was in force that compares that name
+                        with the writer's.
+                      type: boolean
+                    version:
+                      description: The name of that version. Only an entry with the
+                        action Placed has all of it.
+                      properties:
+                        author:
+                          description: Who wrote the change.
+                          type: string
+                        chartVersion:
+                          description: The version of an Addon's chart.
+                          type: string
+                        link:
+                          description: The HTTP or HTTPS address of the change.
+                          type: string
+                        message:
+                          description: What the change is for, in one line.
+                          type: string
+                        revision:
+                          description: The commit or tag that the version was made
+                            from.
+                          type: string
+                      type: object
+                  required:
+                  - action
+                  - id
+                  - message
+                  - time
+                  type: object
+                type: array
+              marks:
+                additionalProperties:
+                  properties:
+                    object:
+                      description: A digest of the UID of the object that had it.
+                      type: string
+                    value:
+                      description: A digest of the value.
+                      type: string
+                    version:
+                      description: That object's resource version at the time.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - object
+                  - value
+                  - version
+                  type: object
+                description: 'For the hub: the last recorded value of each decision
+                  that can change, such as a pause.'
+                type: object
+              unusedSince:
+                description: Since when the placement has not existed. The hub deletes
+                  the log 30 days later.
+                format: date-time
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: clusterresourcebindings.placement.kubernetes-fleet.io
 spec:
   conversion:
@@ -3335,6 +3530,50 @@ spec:
                   or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
+              running:
+                description: 'Extension: what the cluster runs. Unset if it has applied
+                  no version that the hub knows.'
+                properties:
+                  earlier:
+                    description: The versions that it replaces, while their Pods may
+                      still run. Oldest first.
+                    items:
+                      properties:
+                        imageSet:
+                          description: The ID of its images in the placement's status.versions.
+                            Unset if they are unknown.
+                          type: string
+                        index:
+                          description: Index of the resource snapshot.
+                          minimum: 0
+                          type: integer
+                        started:
+                          description: Whether it had started before it was replaced.
+                          type: boolean
+                      required:
+                      - index
+                      type: object
+                    type: array
+                  imageSet:
+                    description: The ID of its images in the placement's status.versions.
+                      Unset if they are unknown.
+                    type: string
+                  index:
+                    description: Index of the resource snapshot.
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the cluster got this version and these images.
+                      Unset if that is unknown.
+                    format: date-time
+                    type: string
+                  started:
+                    description: Whether its workloads have been available with these
+                      images.
+                    type: boolean
+                required:
+                - index
+                type: object
             type: object
         required:
         - spec
@@ -3948,6 +4187,50 @@ spec:
                   or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
+              running:
+                description: 'Extension: what the cluster runs. Unset if it has applied
+                  no version that the hub knows.'
+                properties:
+                  earlier:
+                    description: The versions that it replaces, while their Pods may
+                      still run. Oldest first.
+                    items:
+                      properties:
+                        imageSet:
+                          description: The ID of its images in the placement's status.versions.
+                            Unset if they are unknown.
+                          type: string
+                        index:
+                          description: Index of the resource snapshot.
+                          minimum: 0
+                          type: integer
+                        started:
+                          description: Whether it had started before it was replaced.
+                          type: boolean
+                      required:
+                      - index
+                      type: object
+                    type: array
+                  imageSet:
+                    description: The ID of its images in the placement's status.versions.
+                      Unset if they are unknown.
+                    type: string
+                  index:
+                    description: Index of the resource snapshot.
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the cluster got this version and these images.
+                      Unset if that is unknown.
+                    format: date-time
+                    type: string
+                  started:
+                    description: Whether its workloads have been available with these
+                      images.
+                    type: boolean
+                required:
+                - index
+                type: object
             type: object
         required:
         - spec
@@ -7975,6 +8258,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -8019,6 +8348,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -9373,6 +9772,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -9417,6 +9862,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -10004,6 +10519,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -10048,6 +10609,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -10610,6 +11241,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -10654,6 +11331,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -20133,6 +20880,174 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: placementlogs.placement.windlass.dev
+spec:
+  conversion:
+    strategy: None
+  group: placement.windlass.dev
+  names:
+    categories:
+    - windlass
+    kind: PlacementLog
+    listKind: PlacementLogList
+    plural: placementlogs
+    shortNames:
+    - plog
+    singular: placementlog
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .spec.entries[-1:].message
+      name: Last-Entry
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: PlacementLog records who has changed the ResourcePlacement of
+          the same name, and what the hub has decided. Only the hub writes it.
+        properties:
+          apiVersion:
+            description: APIVersion defines the versioned schema of this representation
+              of an object.
+            type: string
+          kind:
+            description: Kind is a string value representing the REST resource this
+              object represents.
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: Desired state.
+            properties:
+              dropped:
+                description: The older entries, for which there was no room.
+                properties:
+                  count:
+                    description: Their number.
+                    minimum: 0
+                    type: integer
+                  until:
+                    description: The time of the newest one.
+                    format: date-time
+                    type: string
+                required:
+                - count
+                - until
+                type: object
+              entries:
+                description: The newest entries, oldest first.
+                items:
+                  properties:
+                    action:
+                      description: What happened, as one word, such as Placed, Approved
+                        or RolledBack.
+                      type: string
+                    automatic:
+                      description: The hub has decided or observed it, so there is
+                        no user.
+                      type: boolean
+                    id:
+                      description: Identifies the event, so that the hub records it
+                        once.
+                      type: string
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    late:
+                      description: The hub has not seen it happen, and nothing has
+                        recorded when it did. `time` is when the hub found it.
+                      type: boolean
+                    message:
+                      description: What happened, as a sentence.
+                      type: string
+                    reason:
+                      description: Why it happened.
+                      type: string
+                    run:
+                      description: Name of the update run.
+                      type: string
+                    stage:
+                      description: Name of the stage.
+                      type: string
+                    time:
+                      description: When it happened.
+                      format: date-time
+                      type: string
+                    user:
+                      description: The user who did it, if the write had a name.
+                      type: string
+                    verified:
+                      description: A guard rail was in force that compares that name
+                        with the writer's.
+                      type: boolean
+                    version:
+                      description: The name of that version. Only an entry with the
+                        action Placed has all of it.
+                      properties:
+                        author:
+                          description: Who wrote the change.
+                          type: string
+                        chartVersion:
+                          description: The version of an Addon's chart.
+                          type: string
+                        link:
+                          description: The HTTP or HTTPS address of the change.
+                          type: string
+                        message:
+                          description: What the change is for, in one line.
+                          type: string
+                        revision:
+                          description: The commit or tag that the version was made
+                            from.
+                          type: string
+                      type: object
+                  required:
+                  - action
+                  - id
+                  - message
+                  - time
+                  type: object
+                type: array
+              marks:
+                additionalProperties:
+                  properties:
+                    object:
+                      description: A digest of the UID of the object that had it.
+                      type: string
+                    value:
+                      description: A digest of the value.
+                      type: string
+                    version:
+                      description: That object's resource version at the time.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - object
+                  - value
+                  - version
+                  type: object
+                description: 'For the hub: the last recorded value of each decision
+                  that can change, such as a pause.'
+                type: object
+              unusedSince:
+                description: Since when the placement has not existed. The hub deletes
+                  the log 30 days later.
+                format: date-time
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: resourcebindings.placement.kubernetes-fleet.io
 spec:
   conversion:
@@ -20755,6 +21670,50 @@ spec:
                   or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
+              running:
+                description: 'Extension: what the cluster runs. Unset if it has applied
+                  no version that the hub knows.'
+                properties:
+                  earlier:
+                    description: The versions that it replaces, while their Pods may
+                      still run. Oldest first.
+                    items:
+                      properties:
+                        imageSet:
+                          description: The ID of its images in the placement's status.versions.
+                            Unset if they are unknown.
+                          type: string
+                        index:
+                          description: Index of the resource snapshot.
+                          minimum: 0
+                          type: integer
+                        started:
+                          description: Whether it had started before it was replaced.
+                          type: boolean
+                      required:
+                      - index
+                      type: object
+                    type: array
+                  imageSet:
+                    description: The ID of its images in the placement's status.versions.
+                      Unset if they are unknown.
+                    type: string
+                  index:
+                    description: Index of the resource snapshot.
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the cluster got this version and these images.
+                      Unset if that is unknown.
+                    format: date-time
+                    type: string
+                  started:
+                    description: Whether its workloads have been available with these
+                      images.
+                    type: boolean
+                required:
+                - index
+                type: object
             type: object
         required:
         - spec
@@ -23825,6 +24784,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -23869,6 +24874,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object
@@ -25214,6 +26289,52 @@ spec:
                       type: string
                   type: object
                 type: array
+              rollback:
+                description: 'Extension: the rollback that the condition RolledBack
+                  is about.'
+                properties:
+                  back:
+                    description: How many of those have the target available, including
+                      those that never left it.
+                    minimum: 0
+                    type: integer
+                  id:
+                    description: Tells this rollback from others.
+                    type: string
+                  index:
+                    description: |-
+                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      takes each of its clusters back to what that had before.
+                    minimum: 0
+                    type: integer
+                  selected:
+                    description: Number of selected clusters.
+                    minimum: 0
+                    type: integer
+                  undoes:
+                    description: The version on the hub that the rollback takes from
+                      the clusters. Unset once the hub has another one.
+                    properties:
+                      digest:
+                        description: Digest of the resources and the overrides.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - digest
+                    - index
+                    type: object
+                  unreachable:
+                    description: How many of those don't answer.
+                    minimum: 0
+                    type: integer
+                required:
+                - back
+                - id
+                - selected
+                type: object
               selectedResources:
                 description: The resources of the snapshot that this status describes.
                 items:
@@ -25258,6 +26379,76 @@ spec:
                   - kind
                   - name
                   - version
+                  type: object
+                type: array
+              versions:
+                description: 'Extension: the latest version, and those that clusters
+                  run or are about to get. Oldest first.'
+                items:
+                  description: What people call a version. Authors write these texts,
+                    so nothing may depend on them.
+                  properties:
+                    author:
+                      description: Who wrote the change.
+                      type: string
+                    chartVersion:
+                      description: The version of an Addon's chart.
+                      type: string
+                    clusters:
+                      description: Number of clusters that have applied it, in whole
+                        or in part.
+                      minimum: 0
+                      type: integer
+                    imageSets:
+                      description: Its images after overrides, once for all clusters
+                        that have the same.
+                      items:
+                        properties:
+                          id:
+                            description: The name by which the status of a binding
+                              refers to these images.
+                            type: string
+                          images:
+                            description: The images, sorted. `${MEMBER-CLUSTER-NAME}`
+                              stands for the name of each cluster.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - id
+                        - images
+                        type: object
+                      type: array
+                    index:
+                      description: Index of the resource snapshot.
+                      minimum: 0
+                      type: integer
+                    link:
+                      description: The HTTP or HTTPS address of the change.
+                      type: string
+                    message:
+                      description: What the change is for, in one line.
+                      type: string
+                    remaining:
+                      description: Number of other clusters on which its Pods may
+                        still run, because a later version has not started.
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: The commit or tag that the version was made from.
+                      type: string
+                    started:
+                      description: On how many of those it has started.
+                      minimum: 0
+                      type: integer
+                    unknownImages:
+                      description: Number of clusters whose images are not in imageSets.
+                      minimum: 0
+                      type: integer
+                  required:
+                  - clusters
+                  - index
+                  - started
                   type: object
                 type: array
             type: object

@@ -102,6 +102,13 @@ spec:
       an approval can name only the approver '' + ''(docs/operations/security.md,
       who approved)'''
     reason: Forbidden
+  - expression: '!variables.approved || variables.by in ['''', request.userInfo.username]
+      || object.status.conditions.filter(c, c.type == ''Approved'').map(c, c.?message.orValue(''''))
+      == oldObject.?status.?conditions.orValue([]).filter(c, c.type == ''Approved'').map(c,
+      c.?message.orValue(''''))'
+    messageExpression: request.userInfo.username + " may not change the message of
+      another user's approval " + '(docs/operations/security.md, who approved)'
+    reason: Forbidden
   - expression: variables.approved || variables.acceptedBefore || !variables.accepted
     messageExpression: 'request.userInfo.username + '' may not set ApprovalAccepted
       on a request that nobody has approved: '' + ''set the condition Approved (docs/reference/update-runs.md)'''
@@ -242,13 +249,29 @@ spec:
       - resourceplacements
       - clusterstagedupdateruns
       - stagedupdateruns
+    - apiGroups:
+      - addons.windlass.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - addons
   validations:
   - expression: variables.decided.all(name, variables.now[?('windlass.dev/' + name
-      + '-by')].orValue('') == request.userInfo.username || (name == 'pause' && !('windlass.dev/pause-by'
-      in variables.now)))
+      + '-by')].orValue('') == request.userInfo.username || (name in variables.details
+      && variables.now[?('windlass.dev/' + name + '-by')].orValue('') == ''))
     messageExpression: 'request.userInfo.username + '' may record a decision about
-      a rollout only in their own name: use windlass pause, '' + ''resume, rollback
-      or run (docs/reference/decisions.md)'''
+      a rollout only in their own name: use windlass pause, '' + ''resume, rollback,
+      run or place, or remove the annotation windlass.dev/'' + variables.decided.filter(name,
+      variables.now[?(''windlass.dev/'' + name + ''-by'')].orValue('''') != request.userInfo.username)[0]
+      + ''-by (docs/reference/decisions.md)'''
+    reason: Forbidden
+  - expression: variables.stateBy in ['', variables.before[?'windlass.dev/state-by'].orValue(''),
+      string(object.metadata.?generation.orValue(1)) + '/' + request.userInfo.username]
+    messageExpression: 'request.userInfo.username + '' may stop or resume a run only
+      in their own name: use windlass run stop or '' + ''windlass run resume (docs/reference/decisions.md)'''
     reason: Forbidden
   - expression: '!variables.decided.exists(name, name.startsWith(''skip-'')) || authorizer.group(''placement.windlass.dev'').resource(
       request.?namespace.orValue('''') == '''' ? ''clustermetricchecks'' : ''metricchecks'').namespace(
@@ -261,11 +284,18 @@ spec:
     name: now
   - expression: 'request.operation == ''CREATE'' ? {} : oldObject.metadata.?annotations.orValue({})'
     name: before
-  - expression: '[''pause'', ''skip-windows'', ''skip-dependencies'', ''abort'', ''requested''].filter(name,
-      ([name, name + ''-by''] + (name == ''pause'' ? [''rollback-to''] : [])).map(key,
-      ''windlass.dev/'' + key).exists(key, key in variables.now && variables.now[?key]
-      != variables.before[?key]))'
+  - expression: '{''pause'': [''pause-reason'', ''rollback-to''], ''requested'': [''requested-reason'',
+      ''retry-of''], ''placed'': [''placed-content'']}'
+    name: details
+  - expression: '[''pause'', ''skip-windows'', ''skip-dependencies'', ''abort'', ''requested'',
+      ''placed''].filter(name, [name, name + ''-by''].map(key, ''windlass.dev/'' +
+      key).exists(key, key in variables.now && variables.now[?key] != variables.before[?key])
+      || variables.details[?name].orValue([]).map(key, ''windlass.dev/'' + key).exists(key,
+      variables.now[?key] != variables.before[?key] && (key in variables.now || name
+      != ''placed'')))'
     name: decided
+  - expression: variables.now[?'windlass.dev/state-by'].orValue('')
+    name: stateBy
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -574,6 +604,17 @@ spec:
       - clustermetricchecks/status
       - metricchecks/status
       - placementclasses/status
+    - apiGroups:
+      - placement.windlass.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - clusterplacementlogs
+      - placementlogs
   validations:
   - expression: "false"
     messageExpression: 'request.userInfo.username + '' may not '' + request.operation
