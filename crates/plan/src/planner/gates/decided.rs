@@ -35,9 +35,12 @@ impl Decided {
             let copy = copies.max_by_key(|it| policy_index(it));
             let own = Some(observed.placement.annotations()).filter(|it| has_it(it));
             let source = own.or(copy.map(|it| it.annotations()));
-            let values = keys
-                .iter()
-                .filter_map(|key| Some((*key, source?.get(*key)?.clone())));
+            let values = keys.iter().filter_map(|key| {
+                // A reason that somebody has written meanwhile must not appear under the restored name.
+                let is_there = observed.placement.annotations().contains_key(*key);
+                let value = source?.get(*key).cloned();
+                Some((*key, value.or_else(|| is_there.then(String::new))?))
+            });
             decided.0.extend(values);
         }
         decided
@@ -102,4 +105,28 @@ pub fn rollback_snapshot_name(observed: &ObservedState, target: &RollbackTarget)
         .filter(|(_, it)| it.is_complete() && it.hash() == Some(&target.hash));
     let (_, group) = groups.min_by_key(|(index, _)| **index != target.index)?;
     group.name()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use windlass_api::scoped::{Placement, PolicySnapshot};
+
+    use super::*;
+
+    #[test]
+    fn a_restored_pause_does_not_adopt_a_reason_from_another_write() {
+        let mut placement = Placement::new("web", Default::default());
+        let mut copy = PolicySnapshot::new("web-0", Default::default());
+        let own = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
+        placement
+            .annotations_mut()
+            .extend([(keys::PAUSE_REASON, "all clear")].map(own));
+        copy.annotations_mut()
+            .extend([(keys::PAUSE, "true"), (keys::PAUSE_BY, "admin")].map(own));
+        let mut observed = ObservedState::of(Arc::new(placement), jiff::Timestamp::UNIX_EPOCH);
+        observed.policies.push(Arc::new(copy));
+        assert_eq!(Decided::of(&observed).0[keys::PAUSE_REASON], "");
+    }
 }
