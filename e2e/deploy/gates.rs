@@ -71,6 +71,7 @@ pub(super) fn tests() -> Group {
         only_the_hub_marks_runs_as_automatic after [automatic_runs_start_and_wait_for_their_checks],
         record_can_be_dropped_or_restored_but_not_forged after [automatic_runs_start_and_wait_for_their_checks],
         tenant_cannot_change_what_classes_rely_on after [automatic_runs_start_and_wait_for_their_checks],
+        log_names_who_stops_and_resumes_a_run after [automatic_runs_start_and_wait_for_their_checks],
         check_is_skipped_once_and_in_the_name_of_the_user after [automatic_runs_start_and_wait_for_their_checks],
         decisions_need_the_own_name_and_skips_a_right after [automatic_runs_start_and_wait_for_their_checks],
         names_cover_reasons_versions_and_states after [automatic_runs_start_and_wait_for_their_checks],
@@ -474,8 +475,11 @@ fn names_cover_reasons_versions_and_states(bed: &Bed) {
     bed.expect("tenant", "create -f -", &addon("ann"), own_name);
 }
 
-fn log_has_verified_names_and_only_the_hub_writes_it(bed: &Bed) {
-    for (scope, log) in SCOPES.iter().zip(["cplog shop", "plog shop -n shop"]) {
+/// The log of each scope's placement.
+const LOGS: [&str; 2] = ["cplog shop", "plog shop -n shop"];
+
+fn log_names_who_stops_and_resumes_a_run(bed: &Bed) {
+    for (scope, log) in SCOPES.iter().zip(LOGS) {
         let name = bed.names(scope.runs);
         let hub = bed.fleet.kubeconfig("hub");
         let namespace = scope.runs.split(' ').skip(1);
@@ -488,6 +492,11 @@ fn log_has_verified_names_and_only_the_hub_writes_it(bed: &Bed) {
                 !bed.fleet.get("hub", log, &path).is_empty()
             });
         }
+    }
+}
+
+fn log_has_verified_names_and_only_the_hub_writes_it(bed: &Bed) {
+    for (scope, log) in SCOPES.iter().zip(LOGS) {
         // A guard rail counts only a few seconds after its installation.
         let mut attempt = 0;
         eventually("the log has a verified name", || {

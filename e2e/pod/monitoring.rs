@@ -60,6 +60,9 @@ const PROBLEMS: &str = "
 {API, kind: ClusterResourcePlacement, metadata: {name: dependent, annotations: {windlass.dev/depends-on: broken}},
  spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: checked}]}}
 ---
+{API, kind: ClusterResourcePlacement, metadata: {name: paused, annotations: {windlass.dev/pause: 'true'}},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: staged}], strategy: {type: External}}}
+---
 {apiVersion: v1, kind: Namespace, metadata: {name: data}}
 ---
 {API, kind: ResourceEnvelope, metadata: {name: claim, namespace: data},
