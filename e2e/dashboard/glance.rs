@@ -58,12 +58,21 @@ pub fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
 
     place(bed, "hello", "3333333");
     bed.open("/placements/pay").shows("#versions", "3333333");
-    runs::confirm(bed, "Resume", "This ends the rollback to version 0");
+    browser.click("Resume");
+    browser.shows("form", "The hub has version 2 (3333333");
+    browser.shows("form", "This ends the rollback to version 0");
+    browser.fill("[name=reason]", "the greeting is fixed");
+    browser.click_on("#confirm");
     browser.shows("#summary", "3333333 v2 on 3");
+    bed.open("/placements/pay/log")
+        .shows("#table-Log", "the greeting is fixed");
     browser.click("Pause");
     browser.fill("[name=reason]", "a freeze");
     browser.click_on("#confirm");
     browser.shows("#gate-Paused", "a freeze");
+    browser.click("Roll back");
+    browser.shows("form", "a freeze");
+    browser.shows("form", "The rollback replaces this pause");
     bed.browser
         .open(&bed.local.http.url("/placements/pay/pause"));
     browser.shows("#problem", "pay is already paused");

@@ -83,6 +83,7 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     browser.shows("form", "from version 0, 1 to version 0");
     browser.shows("form", "Run web-2 is in progress, and ends");
     bed.inspect("confirm");
+    browser.fill("[name=reason]", "too many replicas");
     browser.click_on("#confirm");
     browser.shows("h1", "web-rollback-0-");
     // Only the canary has the version.
@@ -93,4 +94,6 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
             .get("member-1", "deployment app -n web", "{.spec.replicas}"),
         "3"
     );
+    bed.open("/placements/web/log")
+        .shows("#table-Log", "too many replicas");
 }

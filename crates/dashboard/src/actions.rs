@@ -3,13 +3,18 @@
 //! A confirmation page carries a digest of its question. The action runs only if the question is still the same, so
 //! a page that stayed open can't approve another stage or roll back to another version.
 
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
+use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::rollback::{self, Rollback, rolling};
-use windlass_client::{Failure, checks, decisions, runs};
+use windlass_client::{Failure, api_failure, checks, decisions, objects, runs};
 use windlass_cluster::Writer;
+use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
 use windlass_status::decisions::paused_condition;
 use windlass_views::placement::is_external;
@@ -79,9 +84,13 @@ async fn prepare_for_run(
     let state = |step: Step| step.into_state().map(RunWrite::State);
     let (question, write) = match action {
         RunControlAction::Approve(request) => {
-            // The right to approve doesn't depend on the right to read checks.
+            // The right to approve doesn't depend on the right to read checks or the placement.
             let checks = checks::list(hub.client(), &run).await.unwrap_or_default();
-            let question = Confirmation::approve(&run, &view::with_checks(&run, &checks), request);
+            let placement = rollback::read_placement(hub, &placement_of_run(&run))
+                .await
+                .ok();
+            let view = view::with_checks(&run, &checks);
+            let question = Confirmation::approve(&run, &view, placement.as_ref(), request);
             let late = || format!("{key} does not wait for approval request {request}");
             (
                 question.ok_or_else(late)?,
@@ -106,10 +115,30 @@ async fn prepare_for_run(
 }
 
 async fn plan_rollback_run(hub: &Writer, placement: ObjectKey) -> Result<Rollback, Failure> {
-    let plan = rollback::plan(hub, &rollback::Request::new(placement)).await?;
+    let request = rollback::Request::new(placement);
+    let plan = rollback::plan(hub, &request).await;
+    let plan = plan.map_err(|it| with_rollback_command(it, &request.placement))?;
     plan.map_err(|same| {
         format!("{} already rolls back to version {}", same.name, same.index).into()
     })
+}
+
+/// Names the whole command in a refusal that recommends `--to`, because the dashboard has no such choice.
+fn with_rollback_command(refusal: Failure, placement: &ObjectKey) -> Failure {
+    match refusal.to_string() {
+        why if why.contains("with --to") => {
+            format!("{why}. To choose an index, use the command line: windlass rollback {placement} --to INDEX").into()
+        }
+        _ => refusal,
+    }
+}
+
+/// Reads the names from the status, because the right to resume doesn't depend on the right to read snapshots.
+async fn read_version_names(hub: &Writer, key: &ObjectKey) -> Result<PlacementExtension, Failure> {
+    let api = api_in::<Extended<Placement>>(hub.client().clone(), &key.namespace);
+    let found = objects::get(&api, &key.name).await;
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    Ok(found.map(|it| it.extension).unwrap_or_default())
 }
 
 async fn prepare_for_placement(
@@ -126,7 +155,8 @@ async fn prepare_for_placement(
             return Ok((question, ActionWrite::Create(Box::new(plan.run))));
         }
         PlacementAction::Rollback => {
-            let plan = rolling::plan(hub, &placement, &rollback::Request::new(key.clone())).await?;
+            let plan = rolling::plan(hub, &placement, &rollback::Request::new(key.clone())).await;
+            let plan = plan.map_err(|it| with_rollback_command(it, key))?;
             if plan.is_under_way {
                 return Err(
                     format!("{key} already rolls back to version {}", plan.target.index).into(),
@@ -146,13 +176,16 @@ async fn prepare_for_placement(
         PlacementAction::Resume if !is_paused && paused_condition(&placement).is_none() => {
             return Err(format!("{key} is not paused").into());
         }
-        PlacementAction::Resume => (prompts::resume(&placement), PlacementWrite::Resume),
+        PlacementAction::Resume => {
+            let names = read_version_names(hub, key).await?;
+            (prompts::resume(&placement, &names), PlacementWrite::Resume)
+        }
     };
     Ok((question, ActionWrite::Placement(Box::new(placement), write)))
 }
 
 impl PreparedAction {
-    /// Performs the action, and returns the page that shows its result. Only a pause has a reason.
+    /// Performs the action, and returns the page that shows its result. `reason` is for the log, and may be empty.
     pub async fn execute(
         self,
         hub: &Writer,
@@ -174,7 +207,12 @@ impl PreparedAction {
                 runs::set_state(hub, run, *state).await?;
             }
             ActionWrite::Create(new) => {
-                rollback::create(hub, new).await?;
+                let mut run = new.clone();
+                if !reason.is_empty() {
+                    run.annotations_mut()
+                        .insert(keys::REQUESTED_REASON.to_owned(), reason.to_owned());
+                }
+                rollback::create(hub, &run).await?;
                 return Ok(PageRoute::run(&ObjectKey::of(&**new)));
             }
             ActionWrite::Placement(placement, write) => {
@@ -208,10 +246,12 @@ impl PlacementWrite {
         match self {
             Self::Pause => decisions::pause(hub, placement, reason, None).await?,
             Self::RollBack(target) => {
-                let reason = format!("rollback to index {}", target.index);
+                // The log finds the user's reason by this form, which `windlass rollback` writes too.
+                let colon = if reason.is_empty() { "" } else { ": " };
+                let reason = format!("rollback to index {}{colon}{reason}", target.index);
                 decisions::pause(hub, placement, &reason, Some(target)).await?;
             }
-            Self::Resume => decisions::resume(hub, placement).await?,
+            Self::Resume => decisions::resume_because(hub, placement, reason).await?,
         }
         // The placement's page warns if no hub is running, so an unconfirmed decision needs no message.
         let is_paused = !matches!(self, Self::Resume);

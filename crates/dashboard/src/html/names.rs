@@ -38,7 +38,12 @@ pub fn named(index: Option<u64>, names: &PlacementExtension) -> Markup {
     }
 }
 
-pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>, names: &PlacementExtension) -> Markup {
+/// `compared` says how many of the clusters of each version are only compared with it.
+pub fn version_bar(
+    versions: &BTreeMap<Option<u64>, usize>,
+    compared: &BTreeMap<Option<u64>, usize>,
+    names: &PlacementExtension,
+) -> Markup {
     let parts = versions
         .iter()
         .rev()
@@ -47,7 +52,12 @@ pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>, names: &PlacementExt
         (stacked_bar(&parts.collect::<Vec<_>>()))
         div.legend {
             @for (index, count) in versions.iter().rev() {
-                span { @if index.is_some() { (named(*index, names)) } @else { "none" } " on " (count) } " "
+                @let only = index.and(compared.get(index)).copied().unwrap_or_default();
+                span {
+                    @if index.is_some() { (named(*index, names)) } @else { "none" }
+                    @if only < *count { " on " (count - only) @if only > 0 { "," } }
+                    @if only > 0 { " only compared on " (only) }
+                } " "
             }
         }
     }
@@ -171,6 +181,31 @@ pub fn started(running: Option<&ClusterRunning>) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::placement::ClusterContext;
+    use crate::model::testing::{app, entry};
+
+    #[test]
+    fn a_version_is_not_on_the_clusters_that_are_only_compared() {
+        for (a, b, expected) in [
+            ("Available", "Available", "> on 2<"),
+            (
+                "DiffReported",
+                "DiffReported=Unknown",
+                "> only compared on 2<",
+            ),
+            (
+                "DiffReported",
+                "ChangePending Available",
+                "> on 1, only compared on 1<",
+            ),
+        ] {
+            let placed = app("web", "", &[entry("a", "2", a), entry("b", "2", b)], &[]);
+            let context = ClusterContext::default();
+            let overview = placed.overview(&context);
+            let bar = version_bar(&overview.versions, &overview.compared, overview.names).0;
+            assert!(bar.contains(expected), "{bar}");
+        }
+    }
 
     #[test]
     fn an_author_can_add_neither_markup_nor_a_script_link() {

@@ -90,7 +90,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                 div {
                     h2 { (text::count(overview.cluster_count(), "cluster")) " by state" } (state_bar(&overview.states))
                 }
-                div { h2 { "By version" } (version_bar(&overview.versions, overview.names)) }
+                div { h2 { "By version" } (version_bar(&overview.versions, &overview.compared, overview.names)) }
             }
             @if let Some(why) = &overview.waits_for {
                 p #waits {

@@ -23,7 +23,7 @@ pub fn list_page(
                 th scope="row" { (placement_link(&line.key)) }
                 td { (line.state) }
                 td { (state_bar(&line.states)) }
-                td { (version_bar(&line.versions, line.names)) }
+                td { (version_bar(&line.versions, &line.compared, line.names)) }
                 td {
                     (relative_time(line.since)) @if let Some(why) = &line.waits_for { small { (truncate_long(why)) } }
                 }

@@ -33,6 +33,20 @@ fn origin(view: &View) -> Markup {
     html! { @if let Some(origin) = view.auto_run { " " span.tag { (origin.text()) } } }
 }
 
+/// A version leaves the placement's status when no cluster has it any more, but the run keeps a copy of its name.
+fn version_cell(view: &View, names: &PlacementExtension) -> Markup {
+    let index = index_of(view);
+    let own = index
+        .filter(|it| names.version(*it).is_none())
+        .zip(view.version_note());
+    html! {
+        (names::named(index, names))
+        @if let Some((index, note)) = own {
+            small { (truncate_brief(note.strip_prefix(&format!("Version {index}: ")).unwrap_or(note))) }
+        }
+    }
+}
+
 pub fn list_page(
     route: &PageRoute,
     runs: &[View],
@@ -50,7 +64,7 @@ pub fn list_page(
                     }
                 }
                 td { (placement_link(&placement_key(view))) }
-                td { (names::named(index_of(view), &names_of(&placement_key(view)))) }
+                td { (version_cell(view, &names_of(&placement_key(view)))) }
                 td { (view.stage) " of " (view.stages_total) }
                 td { (reported(view.counts)) }
                 td { (time_since(view.since.as_ref())) }
@@ -83,6 +97,7 @@ pub fn page(
             (origin(view))
         }
         p #message { (truncate_long(&view.message)) " " span.muted { (time_since(view.since.as_ref())) } }
+        @if let Some(pause) = &shown.pause { p.notice #paused { (truncate_long(pause)) } }
         (stage_line(&view.stages))
         p.actions #actions {
             @for (action, label) in &shown.actions {
@@ -182,6 +197,35 @@ fn task(task: &Task) -> Markup {
             @if let Some(length) = &task.wait_time { " " (length) }
             @if task.until.is_some() { ", ends " (time_since(task.until.as_ref())) }
             @if !task.message.is_empty() { small { (truncate_brief(&task.message)) } }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+    use windlass_api::registry::condition_types;
+    use windlass_views::run::view;
+
+    use super::*;
+    use crate::model::testing;
+
+    #[test]
+    fn a_run_names_a_version_that_has_left_the_placements_status() {
+        let mut run = Arc::unwrap_or_clone(testing::run(1, condition_types::VERSION, &[], ""));
+        run.status.as_mut().unwrap().conditions.as_mut().unwrap()[0].message =
+            "Version 2: copied by Ann".into();
+        for (index, shown, hidden) in [
+            (2, "current", "copied"),
+            (3, "<small>copied by Ann<", "current"),
+        ] {
+            let version =
+                json!({ "index": index, "revision": "current", "clusters": 1, "started": 1 });
+            let names = serde_json::from_value(json!({ "versions": [version] })).unwrap();
+            let cell = version_cell(&view::of(&run), &names).0;
+            assert!(cell.contains(shown) && !cell.contains(hidden), "{cell}");
         }
     }
 }

@@ -1,12 +1,15 @@
 //! The actions on a placement, and their confirmation prompts.
 
 use kube::ResourceExt;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
+use windlass_client::decisions::is_paused;
 use windlass_client::rollback::rolling::RollingUpdateRollback;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_status::decisions::paused_condition;
+use windlass_views::placement::{is_external, observed_index};
 
 use super::app::App;
 use super::run::Confirmation;
@@ -17,9 +20,8 @@ pub fn offered(app: &App<'_>) -> Vec<PlacementAction> {
     if app.overview.placement.metadata.deletion_timestamp.is_some() {
         return Vec::new();
     }
-    // The first version can fail through a change of its overrides, which a rollback undoes.
-    let newest = app.overview.versions.keys().flatten().max();
-    let can_go_back = newest.is_some_and(|index| *index > 0 || app.is_failing());
+    // Even the first version may have had other overrides, which a rollback restores.
+    let can_go_back = app.overview.versions.keys().any(Option::is_some);
     let pause = match app.is_paused() {
         true => PlacementAction::Resume,
         false => PlacementAction::Pause,
@@ -36,10 +38,48 @@ pub fn pause(placement: &Placement) -> Confirmation {
     question
 }
 
-/// The prompt ends only the pause that it names, and not a later one.
-pub fn resume(placement: &Placement) -> Confirmation {
-    let mut effects = Vec::from_iter(paused_condition(placement).map(|it| it.message.clone()));
+/// Says that a placement is paused, with the user and the reason once the hub has reported them.
+pub(super) fn pause_message(placement: &Placement) -> Option<&str> {
+    let reported = paused_condition(placement).map(|it| it.message.as_str());
+    reported.or_else(|| is_paused(placement).then_some("The placement is paused"))
+}
+
+/// Binds a prompt to the current pause, or to the lack of one.
+fn pause_terms(placement: &Placement) -> [String; 4] {
+    let all = placement.annotations();
+    [
+        keys::PAUSE,
+        keys::PAUSE_BY,
+        keys::PAUSE_REASON,
+        keys::ROLLBACK_TO,
+    ]
+    .map(|key| all.get(key).cloned().unwrap_or_default())
+}
+
+/// Names the latest version. Without `versions` in its status, only a rolling update reports the latest index.
+fn latest_version_note(placement: &Placement, names: &PlacementExtension) -> Option<String> {
+    let latest = match names.versions.last() {
+        Some(latest) => match latest.name.describe() {
+            Some(name) => format!("{} ({name})", latest.index),
+            None => latest.index.to_string(),
+        },
+        None if is_external(placement) => return None,
+        None => observed_index(placement)
+            .filter(|it| !it.is_empty())?
+            .to_owned(),
+    };
+    Some(format!("The hub has version {latest}."))
+}
+
+/// The prompt ends only the pause that it names, and releases only the version that it names.
+pub fn resume(placement: &Placement, names: &PlacementExtension) -> Confirmation {
+    let latest = latest_version_note(placement, names);
+    let mut effects = Vec::from_iter(pause_message(placement).map(str::to_owned));
+    effects.extend(latest.clone());
     effects.push(match rollback_target_of(placement) {
+        _ if is_external(placement) => {
+            "Update runs can continue. With automatic runs, a version that has not had its run gets one.".to_owned()
+        }
         Some(target) => format!(
             "This ends the rollback to version {}. The clusters get the version on the hub again, so fix or revert it first.",
             target.index
@@ -48,15 +88,10 @@ pub fn resume(placement: &Placement) -> Confirmation {
     });
     let what = ObjectKey::of(placement).to_string();
     let mut question = Confirmation::new(placement, "Resume", &what, effects);
-    let pause = [keys::PAUSE_BY, keys::PAUSE_REASON, keys::ROLLBACK_TO];
-    let terms = pause.map(|key| {
-        placement
-            .annotations()
-            .get(key)
-            .cloned()
-            .unwrap_or_default()
-    });
-    question.terms.extend(terms);
+    question.asks_for_reason = true;
+    question
+        .terms
+        .extend(pause_terms(placement).into_iter().chain(latest));
     question
 }
 
@@ -66,12 +101,124 @@ pub fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirm
         true => format!("back to the overrides that version {to} had before"),
         false => format!("from version {} to version {to}", text::list(&plan.from)),
     };
-    let effects = vec![
+    let mut effects = vec![
         format!("The rolling update takes the clusters {way}."),
         "The placement is paused until you resume it, so that the version on the hub doesn't come back.".to_owned(),
     ];
+    effects.extend(
+        pause_message(placement)
+            .map(|it| format!("{it}. The rollback replaces this pause and its reason.")),
+    );
     let what = format!("{} to version {to}", ObjectKey::of(placement));
     let mut question = Confirmation::new(placement, "Roll back", &what, effects);
+    question.asks_for_reason = true;
     question.terms.push(format!("{:?}", plan.target));
+    question.terms.extend(pause_terms(placement));
     question
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::{Value, json};
+    use windlass_api::decisions::RollbackTarget;
+
+    use super::*;
+    use crate::model::placement::ClusterContext;
+    use crate::model::testing::{app, entry, placement};
+
+    fn web(words: &str, annotations: &[(&str, &str)]) -> Placement {
+        let mut web = Arc::unwrap_or_clone(placement("web", "2", words, &[]));
+        let all = annotations
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        web.annotations_mut().extend(all);
+        web
+    }
+
+    fn names(versions: &[(u64, &str)]) -> PlacementExtension {
+        let version = |(index, revision): &(u64, &str)| json!({ "index": index, "revision": revision, "clusters": 0, "started": 0 });
+        let all: Value = versions.iter().map(version).collect();
+        serde_json::from_value(json!({ "versions": all })).unwrap()
+    }
+
+    #[test]
+    fn roll_back_is_offered_once_a_cluster_has_a_version() {
+        for (index, words, expected) in [
+            ("", "RolloutStarted=Unknown", false),
+            ("0", "Available", true),
+            ("2", "Available", true),
+        ] {
+            let placed = app("web", "Ready", &[entry("a", index, words)], &[]);
+            let context = ClusterContext::default();
+            let actions = offered(&App::of(placed.overview(&context)));
+            assert_eq!(
+                actions.contains(&PlacementAction::Rollback),
+                expected,
+                "{index}"
+            );
+        }
+    }
+
+    #[test]
+    fn roll_back_names_the_pause_that_it_replaces_and_no_later_one_passes() {
+        let plan = RollingUpdateRollback {
+            target: RollbackTarget::default(),
+            from: vec![1],
+            is_under_way: false,
+        };
+        let paused = |reason| [(keys::PAUSE, "true"), (keys::PAUSE_REASON, reason)];
+        let rows = [
+            (web("", &[]), None),
+            (web("", &paused("")), Some("The placement is paused")),
+            (web("Paused", &paused("a freeze")), Some("about Paused")),
+            (web("Paused", &paused("an audit")), Some("about Paused")),
+        ];
+        let mut digests = Vec::new();
+        for (placement, pause) in rows {
+            let question = roll_back(&placement, &plan);
+            let expected =
+                pause.map(|it| format!("{it}. The rollback replaces this pause and its reason."));
+            assert_eq!(question.effects.get(2), expected.as_ref());
+            assert!(!digests.contains(&question.digest()), "{question:?}");
+            digests.push(question.digest());
+        }
+    }
+
+    #[test]
+    fn resume_names_the_version_that_it_releases_and_no_later_one_passes() {
+        let rolling = web("Paused", &[]);
+        let mut external = rolling.clone();
+        external.spec.strategy = serde_json::from_value(json!({ "type": "External" })).unwrap();
+        let (named, unknown) = (names(&[(1, "aaa"), (3, "bbb")]), names(&[]));
+        for (placement, names, expected) in [
+            (
+                &rolling,
+                &named,
+                "The hub has version 3 (bbb). The clusters get the version",
+            ),
+            (
+                &rolling,
+                &unknown,
+                "The hub has version 2. The clusters get the version",
+            ),
+            (
+                &external,
+                &named,
+                "The hub has version 3 (bbb). Update runs can continue.",
+            ),
+            (
+                &external,
+                &unknown,
+                "about Paused Update runs can continue.",
+            ),
+        ] {
+            let effects = resume(placement, names).effects.join(" ");
+            assert!(effects.contains(expected), "{effects}");
+        }
+        let digest = |versions: &[(u64, &str)]| resume(&rolling, &names(versions)).digest();
+        assert_ne!(digest(&[(3, "bbb")]), digest(&[(3, "bbb"), (4, "bbb")]));
+        assert_eq!(digest(&[(3, "bbb")]), digest(&[(1, "aaa"), (3, "bbb")]));
+    }
 }

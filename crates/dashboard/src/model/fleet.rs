@@ -135,14 +135,18 @@ fn placements_by_cluster<'a>(
     let is_listed = |name: &str, state| match only {
         Some(only) => name == only,
         // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
-        None => !matches!(state, CopyState::Ready | CopyState::Unreachable),
+        None => !matches!(
+            state,
+            CopyState::Ready | CopyState::Compared | CopyState::Unreachable
+        ),
     };
     let mut all: HashMap<&str, ClusterPlacementSummary> = HashMap::new();
     for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
             let placements = all.entry(on.name).or_default();
             placements.total += 1;
-            placements.ready += usize::from(on.state == CopyState::Ready);
+            placements.ready +=
+                usize::from(matches!(on.state, CopyState::Ready | CopyState::Compared));
             placements
                 .listed
                 .extend(is_listed(on.name, on.state).then(|| {
@@ -260,6 +264,7 @@ pub struct PlacementRow<'a> {
     pub since: Option<Timestamp>,
     pub states: BTreeMap<CopyState, usize>,
     pub versions: BTreeMap<Option<u64>, usize>,
+    pub compared: BTreeMap<Option<u64>, usize>,
 }
 
 /// Builds the list of placements. Placements with failures come first.
@@ -275,6 +280,7 @@ pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementR
             since: overview.summary.as_ref().map(|summary| summary.since.0),
             states: overview.states.clone(),
             versions: overview.versions.clone(),
+            compared: overview.compared.clone(),
         })
         .collect();
     lines.stable_sort_by_key(|line| {

@@ -24,6 +24,7 @@ use windlass_plan::binding_status::running;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
@@ -56,6 +57,8 @@ pub enum CopyState {
     Leaving,
     /// The cluster runs a version other than the target, or the target with earlier overrides.
     Behind,
+    /// With ReportDiff: the cluster's differences from the target are reported, and nothing was applied.
+    Compared,
     Ready,
 }
 
@@ -69,6 +72,7 @@ impl CopyState {
             Self::Waiting => Badge(Tone::Waiting, "Waiting"),
             Self::Leaving => Badge(Tone::Waiting, "To be removed"),
             Self::Behind => Badge(Tone::Waiting, "Behind"),
+            Self::Compared => Badge(Tone::Good, "Only compared"),
             Self::Ready => Badge(Tone::Good, "Ready"),
         }
     }
@@ -203,6 +207,8 @@ pub struct Overview<'a> {
     pub states: BTreeMap<CopyState, usize>,
     /// How many clusters have each version.
     pub versions: BTreeMap<Option<u64>, usize>,
+    /// How many of those clusters are only compared with it.
+    pub compared: BTreeMap<Option<u64>, usize>,
 }
 
 /// The clusters that the status omits, and for which no binding was read.
@@ -348,15 +354,31 @@ impl PlacementWithEntries {
     pub fn overview<'a>(&'a self, context: &'a ClusterContext) -> Overview<'a> {
         let placement = &*self.placement;
         let clusters = self.clusters(context);
-        let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        let (mut states, mut versions, mut compared) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         let version = parse_index(observed_index(placement));
+        let apply = placement
+            .spec
+            .strategy
+            .as_ref()
+            .and_then(|it| it.apply_strategy.as_ref());
+        let reports_diff = EffectiveApply::of(apply).reports_diff();
+        let done = if reports_diff {
+            Stage::DiffReported
+        } else {
+            Stage::Available
+        };
         let unlisted = match view::is_reported_complete(placement) {
-            true => (state_when_available(version, self.target), version),
+            true => (state_when_done(done, version, self.target), version),
             false => (CopyState::Unknown, None),
         };
         let missing = omitted_cluster_count(placement).saturating_sub(self.restored.len());
-        let listed = clusters.iter().map(|on| (on.state, on.version));
-        for (state, version) in listed.chain(std::iter::repeat_n(unlisted, missing)) {
+        let listed = clusters
+            .iter()
+            .map(|on| ((on.state, on.version), is_compared(on.view.entry)));
+        let omitted = std::iter::repeat_n((unlisted, reports_diff), missing);
+        for ((state, version), is_compared) in listed.chain(omitted) {
+            *compared.entry(version).or_default() += usize::from(is_compared);
             *states.entry(state).or_default() += 1;
             *versions.entry(version).or_default() += 1;
         }
@@ -389,6 +411,7 @@ impl PlacementWithEntries {
             clusters,
             states,
             versions,
+            compared,
         }
     }
 }
@@ -437,9 +460,16 @@ fn status_entries(placement: &Placement) -> &[Entry] {
     }
 }
 
-/// The state of a cluster on which this version is available.
-fn state_when_available(version: Option<u64>, target: Option<u64>) -> CopyState {
+/// This asks the cluster's status, because a changed apply strategy reaches the clusters one by one.
+fn is_compared(entry: &Entry) -> bool {
+    let mut conditions = entry.conditions.iter().flatten();
+    conditions.any(|it| Stage::parse(&it.type_) == Some(Stage::DiffReported))
+}
+
+/// The state of a cluster that has passed its last stage with this version.
+fn state_when_done(last: Stage, version: Option<u64>, target: Option<u64>) -> CopyState {
     match target.is_none() || version == target {
+        true if last == Stage::DiffReported => CopyState::Compared,
         true => CopyState::Ready,
         false => CopyState::Behind,
     }
@@ -490,10 +520,12 @@ fn cluster_copy_view<'a>(
         _ if has_failing_workload(entry) => CopyState::Failed,
         None | Some((Stage::RolloutStarted, _)) if version.is_none() => CopyState::Waiting,
         None => CopyState::Unknown,
-        Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
+        Some((last @ (Stage::Available | Stage::DiffReported), condition))
+            if condition.status == "True" =>
+        {
             match is_change_pending(entry) {
                 true => CopyState::Behind,
-                false => state_when_available(version, target),
+                false => state_when_done(last, version, target),
             }
         }
         Some((stage, condition)) if has_failed(entry, stage, condition) => CopyState::Failed,

@@ -17,6 +17,7 @@ use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
 
 use super::Badge;
+use super::decisions::pause_message;
 use crate::route::RunControlAction;
 
 /// Lists update runs: unfinished runs first, then the newest.
@@ -57,6 +58,16 @@ pub struct RunPageView {
     pub is_truncated: bool,
     /// The versions that the run replaces.
     pub replaced: Vec<u64>,
+    /// Says that the placement is paused, while the run is not over.
+    pub pause: Option<String>,
+}
+
+/// A rollback pauses its own placement, so this must not suggest that every run needs a resume.
+fn pause_note(placement: Option<&Placement>) -> Option<String> {
+    Some(format!(
+        "{}. No cluster gets a new version until somebody resumes it. A rollback to what has run doesn't wait.",
+        pause_message(placement?)?
+    ))
 }
 
 /// Shows about `3 * rows` clusters, divided among the stages. Clusters that need attention are kept.
@@ -102,6 +113,7 @@ pub fn run_page_view(
         actions.push((RunControlAction::Rollback, "Roll back".to_owned()));
     }
     RunPageView {
+        pause: pause_note(placement).filter(|_| !view.is_over()),
         view,
         actions,
         is_truncated,
@@ -150,8 +162,8 @@ pub struct Confirmation {
     pub effects: Vec<String>,
     pub button: &'static str,
     pub asks_for_reason: bool,
-    /// Values that must not change before the user confirms: the object's UID, the runs that would end, and the overrides
-    /// that are restored.
+    /// Values that must not change before the user confirms: the object's UID, the runs that would end, the overrides
+    /// that are restored, the pause that ends, and the version that it releases.
     pub(super) terms: Vec<String>,
 }
 
@@ -172,7 +184,12 @@ impl Confirmation {
     }
 
     /// The prompt for approving a request. `None` if the run does not wait for that request.
-    pub fn approve(run: &UpdateRun, view: &View, request: &str) -> Option<Self> {
+    pub fn approve(
+        run: &UpdateRun,
+        view: &View,
+        placement: Option<&Placement>,
+        request: &str,
+    ) -> Option<Self> {
         let (name, _) = grantable_approvals(view)
             .into_iter()
             .find(|(_, pending)| *pending == request)?;
@@ -210,6 +227,7 @@ impl Confirmation {
             (view.state == Phase::Stopped)
                 .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),
         );
+        effects.extend(pause_note(placement));
         effects.extend(
             view.waits_for_check()
                 .then(|| "The run still waits until its metric checks pass.".to_owned()),
@@ -254,6 +272,7 @@ impl Confirmation {
         let what = format!("{} to version {}", spec.placement_name, plan.to);
         let mut question =
             Self::new(about, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
+        question.asks_for_reason = true;
         question
             .terms
             .extend(plan.undoes.iter().chain(&plan.warning).cloned());
@@ -280,7 +299,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::testing::{conditions, object};
+    use crate::model::testing::{conditions, object, placement};
 
     fn run(state: &str, words: &str, stage: &str, task: &str) -> Arc<UpdateRun> {
         let cluster = |name: usize| json!({ "clusterName": name.to_string(), "conditions": conditions(if name == 7 { "Started" } else { "" }) });
@@ -379,6 +398,36 @@ mod tests {
     }
 
     #[test]
+    fn an_approver_is_told_that_the_placement_is_paused() {
+        let waiting = run(
+            "Run",
+            "Progressing",
+            "Progressing",
+            "ApprovalRequestCreated",
+        );
+        let ended = run("Run", "Succeeded", "Succeeded", "");
+        for (words, expected) in [
+            (Some("Paused"), true),
+            (Some("Paused=False"), false),
+            (None, false),
+        ] {
+            let web = words.map(|it| placement("web", "2", it, &[]));
+            let web = web.as_deref();
+            let question = Confirmation::approve(&waiting, &view::of(&waiting), web, "q").unwrap();
+            let is_told = question
+                .effects
+                .iter()
+                .any(|it| it.starts_with("about Paused. No cluster gets"));
+            let on_page = |run: &UpdateRun| run_page_view(run, web, &[], 40).pause.is_some();
+            assert_eq!(
+                [is_told, on_page(&waiting), on_page(&ended)],
+                [expected, expected, false],
+                "{words:?}"
+            );
+        }
+    }
+
+    #[test]
     fn confirmation_is_bound_to_its_run_and_request() {
         let first = run(
             "Run",
@@ -389,7 +438,7 @@ mod tests {
         let mut second = (*first).clone();
         second.metadata.uid = Some("another".into());
         let digest = |run: &UpdateRun, request| {
-            Confirmation::approve(run, &view::of(run), request).map(|asked| asked.digest())
+            Confirmation::approve(run, &view::of(run), None, request).map(|asked| asked.digest())
         };
         assert_ne!(digest(&first, "q").unwrap(), digest(&second, "q").unwrap());
         assert_eq!(digest(&first, "other"), None);

@@ -54,6 +54,10 @@ pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(flee
     assert_contains(&text, &format!("/runs/{run}\n"));
     assert_contains(&http.get(&format!("/runs/{run}"), &[]).1, "above max 0.01");
     pages_name_the_versions(&http, run);
+    assert_contains(
+        &http.get("/placements/shop/rollback", &[]).1,
+        "windlass rollback shop --to INDEX",
+    );
     only_a_good_version_passes_the_canary(fleet, &text);
     the_failing_app_is_rolled_back_on_its_page(fleet, &http);
 }
@@ -110,7 +114,13 @@ fn the_failing_app_is_rolled_back_on_its_page(fleet: &Fleet, http: &Http) {
         422,
         "another question"
     );
+    let form = format!("{form}&reason=a+wrong+tag");
     assert_eq!(http.post(action, &own, &form).0, 303);
+    eventually("the log has the reason", || {
+        http.get("/placements/web/log", &[])
+            .1
+            .contains("a wrong tag")
+    });
     let image = "{.spec.template.spec.containers[0].image}";
     eventually("the broken cluster is back", || {
         fleet.get("demo/member-2", "deployment app -n web", image) == "example/web:2"

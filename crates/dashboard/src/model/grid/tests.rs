@@ -190,3 +190,23 @@ fn clusters_that_the_status_omits_have_a_column_of_their_own() {
         ["", "web: all v2 {Ready: 71}"]
     );
 }
+
+#[test]
+fn report_diff_is_only_compared_also_on_clusters_that_the_status_omits() {
+    let words = "ClusterResourcePlacementScheduled ClusterResourcePlacementDiffReported";
+    let mut large = Arc::unwrap_or_clone(placement(
+        "web",
+        "2",
+        words,
+        &[entry("a", "2", "DiffReported")],
+    ));
+    large.spec.strategy =
+        serde_json::from_value(json!({ "applyStrategy": { "type": "ReportDiff" } })).unwrap();
+    let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
+    scheduled.message += "; 70 clusters omitted to limit the size of the status";
+    let placed = [PlacementWithEntries::new(Arc::new(large), &[], &[])];
+    assert_eq!(
+        drawn(&placed, Some(&fleet()), "/grid"),
+        ["", "web: all v2 {Compared: 71}"]
+    );
+}

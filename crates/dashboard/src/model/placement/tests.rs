@@ -15,7 +15,12 @@ fn cluster_state_follows_conditions_index_and_health() {
             "Healthy",
             (Ready, Some(3)),
         ),
-        ("3", "Scheduled DiffReported", "Healthy", (Ready, Some(3))),
+        (
+            "3",
+            "Scheduled DiffReported",
+            "Healthy",
+            (Compared, Some(3)),
+        ),
         (
             "2",
             "Scheduled Applied Available",
