@@ -122,6 +122,19 @@ pub async fn pause(
     annotate(hub, placement, &values, "pausing the placement").await
 }
 
+/// Pauses a rolling update, and takes it back. The log finds the user's own reason after the colon.
+#[doc(hidden)]
+pub async fn roll_back(
+    hub: &Writer,
+    placement: &Placement,
+    target: &RollbackTarget,
+    why: &str,
+) -> Result<(), Failure> {
+    let colon = if why.is_empty() { "" } else { ": " };
+    let reason = format!("rollback to index {}{colon}{why}", target.index);
+    pause(hub, placement, &reason, Some(target)).await
+}
+
 /// Waits briefly until the hub reports that a placement is paused, or is not. None if it doesn't.
 ///
 /// A hub that is down or starting makes no copy of the decision, so a tool that replaces the placement would undo it.

@@ -245,12 +245,7 @@ impl PlacementWrite {
     async fn send(&self, hub: &Writer, placement: &Placement, reason: &str) -> Result<(), Failure> {
         match self {
             Self::Pause => decisions::pause(hub, placement, reason, None).await?,
-            Self::RollBack(target) => {
-                // The log finds the user's reason by this form, which `windlass rollback` writes too.
-                let colon = if reason.is_empty() { "" } else { ": " };
-                let reason = format!("rollback to index {}{colon}{reason}", target.index);
-                decisions::pause(hub, placement, &reason, Some(target)).await?;
-            }
+            Self::RollBack(target) => decisions::roll_back(hub, placement, target, reason).await?,
             Self::Resume => decisions::resume_because(hub, placement, reason).await?,
         }
         // The placement's page warns if no hub is running, so an unconfirmed decision needs no message.

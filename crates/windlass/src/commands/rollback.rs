@@ -248,9 +248,7 @@ async fn roll_back_rolling_update(
         }
         return Ok(());
     }
-    let why = why.map(|it| format!(": {it}")).unwrap_or_default();
-    let reason = format!("rollback to index {to}{why}");
-    decisions::pause(hub, placement, &reason, Some(&rolling.target)).await?;
+    decisions::roll_back(hub, placement, &rolling.target, why.unwrap_or_default()).await?;
     let way = match rolling.from == [to] {
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
