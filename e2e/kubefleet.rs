@@ -10,8 +10,9 @@ use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 use self::rules::{is_latest_of, is_policy_of, latest};
 use self::stored::{Objects, changes, load, now_stored};
 
-/// The limit on the writes of the first start: one for each Work and each status, plus the agents' rights.
-const MOST_WRITES: u64 = 90;
+/// The limit on the writes of the first start: one for each Work and each status, two for each of the seven logs, and
+/// the agents' rights.
+const MOST_WRITES: u64 = 90 + 2 * 7;
 /// One of the stored ResourceEnvelopes contains a ResourceQuota.
 const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
 
