@@ -5,14 +5,12 @@ use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
-use windlass_client::decisions::is_paused;
 use windlass_client::rollback::rolling::RollingUpdateRollback;
 use windlass_plan::planner::rollback::rollback_target_of;
-use windlass_status::decisions::paused_condition;
 use windlass_views::placement::{is_external, observed_index};
 
 use super::app::App;
-use super::run::Confirmation;
+use super::run::{Confirmation, pause_message};
 use crate::route::PlacementAction;
 
 /// The actions that a placement's page offers.
@@ -36,12 +34,6 @@ pub fn pause(placement: &Placement) -> Confirmation {
     let mut question = Confirmation::new(placement, "Pause", &what, vec![effect.to_owned()]);
     question.asks_for_reason = true;
     question
-}
-
-/// Says that a placement is paused, with the user and the reason once the hub has reported them.
-pub(super) fn pause_message(placement: &Placement) -> Option<&str> {
-    let reported = paused_condition(placement).map(|it| it.message.as_str());
-    reported.or_else(|| is_paused(placement).then_some("The placement is paused"))
 }
 
 /// Binds a prompt to the current pause, or to the lack of one.

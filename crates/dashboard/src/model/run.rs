@@ -9,7 +9,9 @@ use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::text::{agree, count};
+use windlass_client::decisions::is_paused;
 use windlass_client::rollback::Rollback;
+use windlass_status::decisions::paused_condition;
 use windlass_status::digest::Digest;
 use windlass_views::run::is_under_way;
 use windlass_views::run::state::{CheckState, ClusterState, Phase, StageState, TaskState};
@@ -17,7 +19,6 @@ use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
 
 use super::Badge;
-use super::decisions::pause_message;
 use crate::route::RunControlAction;
 
 /// Lists update runs: unfinished runs first, then the newest.
@@ -153,6 +154,12 @@ pub const fn task_badge(type_: TaskType, state: TaskState) -> Badge {
 pub const fn check_badge(state: CheckState) -> Badge {
     let (tone, text) = state.label();
     Badge(tone, text)
+}
+
+/// Says that a placement is paused, with the user and the reason once the hub has reported them.
+pub(super) fn pause_message(placement: &Placement) -> Option<&str> {
+    let reported = paused_condition(placement).map(|it| it.message.as_str());
+    reported.or_else(|| is_paused(placement).then_some("The placement is paused"))
 }
 
 /// A confirmation prompt.
