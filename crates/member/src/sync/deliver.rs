@@ -357,6 +357,10 @@ impl WorkSync<'_> {
         record_result(self.works, items, facts).await?;
         let (writer, works) = (&self.connection.writer, self.works);
         Box::pin(LeftObjects { writer, works }.forget_applied(&facts.inventory)).await?;
+        if works.is_listing() {
+            // A list of left objects wakes no placement when it arrives.
+            pruned.retry = Some(WAIT);
+        }
         Ok(pruned)
     }
 
