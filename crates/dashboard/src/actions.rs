@@ -126,9 +126,10 @@ async fn plan_rollback_run(hub: &Writer, placement: ObjectKey) -> Result<Rollbac
 /// Names the whole command in a refusal that recommends `--to`, because the dashboard has no such choice.
 fn with_rollback_command(refusal: Failure, placement: &ObjectKey) -> Failure {
     match refusal.to_string() {
-        why if why.contains("with --to") => {
-            format!("{why}. To choose an index, use the command line: windlass rollback {placement} --to INDEX").into()
-        }
+        why if why.contains("with --to") => format!(
+            "{why}. To choose an index, add --to to this command: windlass rollback {placement}"
+        )
+        .into(),
         _ => refusal,
     }
 }

@@ -136,6 +136,8 @@ impl Demo {
         let mut shell = Command::new("bash");
         shell.args(["-c", &script]).current_dir(root());
         shell.env("PATH", &self.path);
+        // Like /tmp, the folder is in no repository.
+        shell.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
         shell.env("KUBECONFIG", self.folder.join("hub.kubeconfig"));
         shell
     }

@@ -177,7 +177,10 @@ fn on_delete_keeps_a_version_from_starting(fleet: &Fleet) {
         eventually(&note, || {
             app.run("windlass status $NS").unwrap().contains(&note)
         });
-        finds(app, "vault", &["member-1 example/vault:1 NotStarted"]);
+        // The first version can't know which images the other Pods have.
+        let found = json_of(app, "status --image vault");
+        assert_eq!(found["matches"][0]["state"], "NotStarted", "{found}");
+        assert_eq!(found["unknown"][0]["cluster"], "member-1", "{found}");
     }
     report(2);
     finds(app, "vault", &["member-1 example/vault:1 Started"]);

@@ -17,7 +17,7 @@ pub struct PlacementExtension {
     /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<VersionStatus>,
-    /// Extension: the rollback that the condition RolledBack is about.
+    /// Extension: the rollback that the condition RollbackComplete is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<RollbackStatus>,
 }

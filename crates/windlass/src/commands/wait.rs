@@ -16,7 +16,7 @@ use crate::ready::rollback::AcceptedRollbacks;
 #[command(after_help = "Example:
   kubectl apply -f app.yaml && windlass wait web --timeout 10m
 
-After windlass rollback, it waits until the clusters are back, unless the hub has a newer version.
+After a rollback, it waits until the clusters are back, unless the hub has a newer version.
 
 Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
 pub struct WaitArgs {

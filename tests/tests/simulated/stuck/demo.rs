@@ -56,7 +56,7 @@ pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(flee
     pages_name_the_versions(&http, run);
     assert_contains(
         &http.get("/placements/shop/rollback", &[]).1,
-        "windlass rollback shop --to INDEX",
+        "add --to to this command: windlass rollback shop",
     );
     only_a_good_version_passes_the_canary(fleet, &text);
     the_failing_app_is_rolled_back_on_its_page(fleet, &http);
