@@ -505,7 +505,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack is about.'
+                description: 'Extension: the rollback that the condition RollbackComplete is about.'
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.
@@ -1150,7 +1150,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack is about.'
+                description: 'Extension: the rollback that the condition RollbackComplete is about.'
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.

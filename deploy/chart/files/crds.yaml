@@ -8259,7 +8259,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
@@ -9773,7 +9773,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
@@ -10520,7 +10520,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
@@ -11242,7 +11242,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
@@ -24785,7 +24785,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
@@ -26290,7 +26290,7 @@ spec:
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RolledBack
+                description: 'Extension: the rollback that the condition RollbackComplete
                   is about.'
                 properties:
                   back:
