@@ -1,9 +1,10 @@
 //! The log says who has placed, approved, paused and rolled back, and outlives everything else.
 
-use serde_json::Value;
+use jiff::SignedDuration;
+use serde_json::{Value, json};
 use windlass_tests::manifests::{self, Placement};
-use windlass_tests::place::{App, NAMESPACE, config_map};
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+use windlass_tests::place::{App, NAMESPACE, config_map, has_all};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, time};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const STRATEGY: &str = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy,
@@ -16,6 +17,9 @@ pub(crate) fn tests() -> Vec<Group> {
         approval_and_stages_outlive_their_run,
         restart_adds_only_what_has_happened_meanwhile after [rollback_of_a_rolling_update_stays_in_the_history],
         log_outlives_a_namespaced_placement after [rollback_of_a_rolling_update_stays_in_the_history],
+        log_is_deleted_30_days_after_its_placement,
+        refused_log_stops_no_rollout_and_catches_up,
+        history_without_the_right_to_the_log_has_the_versions,
     };
     vec![list.build()]
 }
@@ -163,4 +167,90 @@ fn log_outlives_a_namespaced_placement(fleet: &Fleet) {
     let expected = [&life[..], &["nobody: Deleted the placement"], &life].concat();
     assert_eq!(entries(fleet, log), expected);
     assert_eq!(unused(), "");
+}
+
+fn log_is_deleted_30_days_after_its_placement(fleet: &mut Fleet) {
+    let month = SignedDuration::from_hours(30 * 24);
+    let logs = [
+        ("expired", -SignedDuration::from_hours(1)),
+        ("expiring", SignedDuration::from_secs(30)),
+        ("recent", SignedDuration::from_hours(24)),
+    ];
+    for (name, _) in logs {
+        let log = format!("cplog {name}");
+        App::new(fleet, name).place(&[], "");
+        until_last(fleet, &log, "have index 0");
+        fleet.kubectl("hub", &format!("delete crp {name}"));
+        until_last(fleet, &log, "Deleted");
+    }
+    fleet.kill_hub();
+    for (name, left) in logs {
+        let patch = json!({"spec": {"unusedSince": time::now() - month + left}});
+        fleet.kubectl(
+            "hub",
+            &format!("patch cplog {name} --type=merge -p {patch}"),
+        );
+    }
+    fleet.start_hub();
+    let exists = |name: &str| !entries(fleet, &format!("cplog {name}")).is_empty();
+    eventually("the expired log is deleted", || !exists("expired"));
+    assert!(exists("expiring"));
+    eventually("the next log expires", || !exists("expiring"));
+    assert!(exists("recent"));
+}
+
+fn refused_log_stops_no_rollout_and_catches_up(fleet: &mut Fleet) {
+    let (app, log) = (App::new(fleet, "refused"), "cplog refused");
+    app.place(&[&config_map("settings", "1")], "");
+    until_last(fleet, log, "have index 0");
+    let mut expected = entries(fleet, log);
+    let only_read_logs = |rule: &mut Value| {
+        if rule["resources"][0] == "clusterplacementlogs" {
+            rule["verbs"] = json!(["list", "watch"]);
+        }
+    };
+    fleet.with_rules("hub", "windlass-hub-write", only_read_logs, || {
+        app.run("windlass pause $NS --reason lunch").unwrap();
+        app.run("windlass resume $NS").unwrap();
+        app.place(&[&config_map("settings", "2")], "");
+        eventually("the hub warns", || {
+            fleet.log().contains("can't write the placement's log")
+        });
+        assert_eq!(entries(fleet, log), expected);
+    });
+    until_last(fleet, log, "have index 1");
+    let missed = [
+        "user: Paused the placement: lunch",
+        "user: Resumed the placement",
+        "user: Placed index 1",
+        "hub: All clusters have index 1",
+    ];
+    expected.extend(missed.map(str::to_owned));
+    assert_eq!(entries(fleet, log), expected);
+    for id in fleet.get("hub", log, "{.spec.entries[*].id}").split(' ') {
+        assert_eq!(fleet.log().matches(id).count(), 1, "{id}");
+    }
+}
+
+/// A role from before there were logs.
+const READER: &str =
+    "{apiVersion: v1, kind: ServiceAccount, metadata: {name: reader, namespace: fleet-system}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader},
+ rules: [{apiGroups: [placement.kubernetes-fleet.io], resources: ['*'], verbs: [get, list]}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: reader},
+ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: reader},
+ subjects: [{kind: ServiceAccount, name: reader, namespace: fleet-system}]}";
+
+fn history_without_the_right_to_the_log_has_the_versions(fleet: &Fleet) {
+    let app = App::new(fleet, "unread");
+    app.place(&[], "--revision 3f2a9c1");
+    fleet.apply("hub", READER);
+    let kubeconfig = fleet.account("reader");
+    let history = format!("windlass history $NS --kubeconfig {}", kubeconfig.display());
+    has_all(
+        &app.run(&history).unwrap(),
+        &["3f2a9c1", "The log can't be shown", "clusterplacementlogs"],
+    );
 }
