@@ -200,8 +200,8 @@ spec:
             runbook_url: docs/operations/monitoring.md#windlassplacementpaused
         - alert: WindlassVersionNotRolledOut
           expr: >-
-            max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"}) == 1
-            unless on (placement) windlass_placement_held{reason="Paused"}
+            max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"}
+            unless on (placement) windlass_placement_held{reason="Paused"}) == 1
           for: 5m
           labels: {severity: warning}
           annotations:

@@ -779,8 +779,8 @@ spec:
         runbook_url: docs/operations/monitoring.md#windlassversionnotrolledout
         summary: The latest version of placement {{ $labels.placement }} was not rolled
           out.
-      expr: max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"})
-        == 1 unless on (placement) windlass_placement_held{reason="Paused"}
+      expr: max by (placement) (windlass_placement_held{reason="VersionNotRolledOut"}
+        unless on (placement) windlass_placement_held{reason="Paused"}) == 1
       for: 5m
       labels:
         severity: warning
