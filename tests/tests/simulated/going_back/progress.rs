@@ -341,9 +341,9 @@ pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
 }
 
 pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
-    for (name, has_fix, code, words) in [
-        ("unfixed", false, 4, "was not rolled out"),
-        ("fixed", true, 4, "is stalled"),
+    for (name, has_fix, words) in [
+        ("unfixed", false, "was not rolled out"),
+        ("fixed", true, "is stalled"),
     ] {
         let app = App::new(fleet, name);
         push(app, "0");
@@ -368,6 +368,6 @@ pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
         }
         let (found, text) = exit(app, "windlass wait $NS --timeout 20s");
         assert!(!text.contains("is rolled back"), "{text}");
-        assert!(found == code && text.contains(words), "{found}: {text}");
+        assert!(found == 4 && text.contains(words), "{found}: {text}");
     }
 }
