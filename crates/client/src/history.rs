@@ -3,9 +3,8 @@
 use serde::Serialize;
 use windlass_api::ObjectKey;
 use windlass_api::extension::Extended;
-use windlass_api::scoped::{Binding, Placement, Snapshot};
+use windlass_api::scoped::{Binding, Snapshot};
 use windlass_cluster::Writer;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::history::is_run_of;
 use windlass_views::history::History;
 use windlass_views::log::Log;
@@ -23,8 +22,7 @@ pub struct HistoryWithLog {
 
 /// The versions of a placement that the hub still has, and its log.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<HistoryWithLog, Failure> {
-    let api = api_in::<Extended<Placement>>(hub.client().clone(), &key.namespace);
-    let placement = objects::get(&api, &key.name).await;
+    let placement = objects::extended_placement(hub.client(), key).await;
     let placement = placement.map_err(|error| api_failure("reading the placement", &error))?;
     let placement = placement.ok_or_else(|| format!("placement {key} has just been deleted"))?;
     let (api, selector) = rollback::api_and_selector::<Snapshot>(hub, key);

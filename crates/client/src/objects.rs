@@ -7,6 +7,7 @@ use kube::api::{ListParams, PartialObjectMeta};
 use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
+use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, Unreadable};
@@ -67,6 +68,15 @@ pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placeme
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
     let found = get(&api, &key.name).await;
     found.map_err(|error| api_failure("reading the placement", &error))
+}
+
+/// Reads a placement with our own status fields, if it exists.
+#[doc(hidden)]
+pub async fn extended_placement(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<Option<Extended<Placement>>, ApiError> {
+    get(&api_in(client.clone(), &key.namespace), &key.name).await
 }
 
 /// Reads an object by name, if it exists. If it can't be decoded, the error names the field.

@@ -6,7 +6,6 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
-use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
@@ -14,7 +13,6 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::rollback::{self, Rollback, rolling};
 use windlass_client::{Failure, api_failure, checks, decisions, objects, runs};
 use windlass_cluster::Writer;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
 use windlass_status::decisions::paused_condition;
 use windlass_views::placement::is_external;
@@ -136,8 +134,7 @@ fn with_rollback_command(refusal: Failure, placement: &ObjectKey) -> Failure {
 
 /// Reads the names from the status, because the right to resume doesn't depend on the right to read snapshots.
 async fn read_version_names(hub: &Writer, key: &ObjectKey) -> Result<PlacementExtension, Failure> {
-    let api = api_in::<Extended<Placement>>(hub.client().clone(), &key.namespace);
-    let found = objects::get(&api, &key.name).await;
+    let found = objects::extended_placement(hub.client(), key).await;
     let found = found.map_err(|error| api_failure("reading the placement", &error))?;
     Ok(found.map(|it| it.extension).unwrap_or_default())
 }

@@ -11,7 +11,6 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::ObjectKey;
 use windlass_api::class::AUTO_RUN_RECORD;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::extension::Extended;
 use windlass_api::extension::placement::{RollbackStatus, UndoneVersion};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -146,7 +145,7 @@ impl RollbackFollower {
             return Ok((self == Self::Following)
                 .then(|| Readiness::new(State::Stalled, reasons::ROLLBACK_FAILED, message)));
         };
-        let Some(live) = read_extended(hub, placement).await? else {
+        let Some(live) = objects::extended_placement(hub, &ObjectKey::of(placement)).await? else {
             return Ok(None);
         };
         let reported = live
@@ -193,14 +192,6 @@ fn is_resumed(placement: &Placement, requested: &RequestedRollback) -> bool {
         && !decisions::is_paused(placement)
 }
 
-async fn read_extended(
-    hub: &Client,
-    placement: &Placement,
-) -> Result<Option<Extended<Placement>>, ApiError> {
-    let key = ObjectKey::of(placement);
-    objects::get(&api_in(hub.clone(), &key.namespace), &key.name).await
-}
-
 async fn read_request(
     hub: &Client,
     placement: &Placement,
@@ -226,7 +217,7 @@ async fn read_request(
     };
     // Only the bindings prove that a run from a manifest goes back, and the hub has read them.
     let is_reported = async || {
-        let live = read_extended(hub, placement).await?;
+        let live = objects::extended_placement(hub, &key).await?;
         Ok::<_, ApiError>(live.and_then(|it| it.extension.rollback).map(|it| it.id) == run.uid())
     };
     let goes_back = is_users_rollback(run, &[])
@@ -320,8 +311,7 @@ pub async fn refuse_undone_version(
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let is_undone = async {
-        let api = api_in::<Extended<Placement>>(hub.clone(), &key.namespace);
-        let Some(live) = objects::get(&api, &key.name).await? else {
+        let Some(live) = objects::extended_placement(hub, key).await? else {
             return Ok(false);
         };
         let requested = live.extension.rollback.filter(|it| it.index.is_some());

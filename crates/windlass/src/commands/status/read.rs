@@ -71,8 +71,7 @@ pub async fn placement(
     client: &Client,
     key: &ObjectKey,
 ) -> Result<Option<Extended<Placement>>, Failure> {
-    let api: Api<Extended<Placement>> = api_in(client.clone(), &key.namespace);
-    objects::get(&api, &key.name)
+    objects::extended_placement(client, key)
         .await
         .context("reading the placement")
 }
