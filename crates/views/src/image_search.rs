@@ -105,7 +105,8 @@ impl ImageSearch {
             BTreeSet::from_iter(open.map(|it| it.released.spec.target_cluster.clone()));
         for (cluster, running) in by_cluster(&placement.extension, bindings) {
             let mut seen = BTreeSet::new();
-            // An image that several versions have counts for one that has run it.
+            // An image that several versions have counts for one that has run it: the current version if that has
+            // started, and otherwise the oldest.
             let mut versions = Vec::from_iter(running.versions());
             versions.rotate_right(usize::from(running.started));
             for VersionWithState {

@@ -460,7 +460,7 @@ fn status_entries(placement: &Placement) -> &[Entry] {
     }
 }
 
-/// This asks the cluster's status, because a changed apply strategy reaches the clusters one by one.
+/// Reads the cluster's status instead of the spec, because a changed apply strategy reaches the clusters one by one.
 fn is_compared(entry: &Entry) -> bool {
     let mut conditions = entry.conditions.iter().flatten();
     conditions.any(|it| Stage::parse(&it.type_) == Some(Stage::DiffReported))

@@ -66,7 +66,7 @@ pub struct RunPageView {
 /// A rollback pauses its own placement, so this must not suggest that every run needs a resume.
 fn pause_note(placement: Option<&Placement>) -> Option<String> {
     Some(format!(
-        "{}. No cluster gets a new version until somebody resumes it. A rollback to what has run doesn't wait.",
+        "{}. No cluster gets a new version until somebody resumes it. The pause doesn't hold a rollback to a version that has already run.",
         pause_message(placement?)?
     ))
 }

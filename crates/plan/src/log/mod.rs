@@ -71,7 +71,8 @@ pub fn record<'a>(
     added
 }
 
-/// Removes what an edit by hand has left of the last pause. None if it has only removed that pause's name.
+/// An edit by hand can leave the user and the reason of the last pause on the placement. They don't belong in the new
+/// entry. Returns none if the edit has only removed the user.
 fn without_leftovers(log: &PlacementLogSpec, fact: &Fact) -> Option<Fact> {
     use LogAction::{Deleted, Paused, Resumed, RolledBack};
     let is_of_pause = |it: &&LogEntry| {

@@ -69,12 +69,13 @@ fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
         false if user.is_empty() => (digest(&[]), Novelty::IfKnown),
         false => (digest(&[]), Novelty::Always),
     };
-    // The reason of a pause starts with what the message already says. A resume by hand leaves the pause's reason.
+    // `windlass resume` removes the target. If it is still there, the name is that of the earlier rollback.
     let user = if is_paused || target.is_empty() {
         user
     } else {
         ""
     };
+    // The reason of a rollback starts with what the message already says. A resume by hand leaves the pause's reason.
     let said = index.map(|it| format!("rollback to index {it}"));
     let rest = said.and_then(|it| reason.strip_prefix(&it));
     let reason = match rest {

@@ -89,7 +89,7 @@ struct Lag {
 
 struct State {
     random: Random,
-    /// The requests for logs have their own dice, so that a new entry changes the course of no script.
+    /// The requests for logs have their own dice, so that a new kind of entry doesn't change how scripts run.
     log_random: Random,
     /// One in this many requests hits a fault. `None` disables faults.
     faults: Option<u64>,
