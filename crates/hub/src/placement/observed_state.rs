@@ -12,7 +12,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{Missing, PlacementPlan};
-use windlass_plan::planner::protection::{self, Protected};
+use windlass_plan::planner::protection;
 use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
@@ -367,7 +367,7 @@ impl Actor {
         let changed = overdue.is_none() && latest.and_then(Group::hash) != Some(&hash.to_string());
         let waiting =
             left_out::note(content_awaiting_next_version(latest, &selection, hash).iter());
-        // If an update run needs the latest content, its snapshot does not wait.
+        // If an update run needs the latest content, its snapshot waits only for the envelopes.
         let mut runs = observed.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some());
@@ -377,7 +377,8 @@ impl Actor {
             .filter(|_| outdated.is_some() && !is_due);
         // Preparing a snapshot costs requests, which each event during a sync would repeat.
         let is_syncing = self.is_syncing(&key);
-        let drops = match outdated.filter(|_| pause.is_none() && !is_syncing) {
+        let replaced = outdated.filter(|_| pause.is_none() && !is_syncing);
+        let drops = match replaced {
             Some(latest) => {
                 self.resources
                     .selection_drops_objects(&key, latest, &selected)
@@ -385,8 +386,15 @@ impl Actor {
             }
             None => false,
         };
-        let unconfirmed = (drops && !is_due).then_some(&selected);
-        let wait = self.watch_lag_delay(&key, unconfirmed).await?.or(pause);
+        // The watches of two kinds can report a change before one that came first. So the API server must confirm the
+        // envelopes, and for a deletion all objects: a workload may still need the deleted one.
+        let found = &selected.found.manifests;
+        let is_confirmed = match replaced {
+            Some(_) if drops && !is_due => self.resources.is_current(&key, found).await?,
+            Some(_) => self.resources.has_current_envelopes(&key).await?,
+            None => true,
+        };
+        let wait = self.watch_lag_delay(&key, is_confirmed).or(pause);
         if drops && wait.is_none() && self.was_edited(&observed.placement).await? {
             let why = SelectError::Pending("the last edit of the placement".to_owned());
             state.timers.push(LONGEST_LAG);
@@ -513,31 +521,20 @@ impl Actor {
         (!left.is_zero()).then_some(left)
     }
 
-    /// How long the snapshot of a selection that drops an object must wait for the watches.
-    ///
-    /// The watches of two kinds can report a deletion before an edit that came first. A snapshot of that state would
-    /// take an object away from a workload that still needs it. So the API server must confirm a selection that drops
-    /// an object. The wait is limited, because objects that change all the time are never confirmed.
-    async fn watch_lag_delay(
-        &self,
-        placement: &ObjectKey,
-        dropping: Option<&Protected>,
-    ) -> Result<Option<Duration>, ApiError> {
-        let is_lagging = match dropping.map(|it| &it.found.manifests) {
-            Some(found) => !self.resources.is_current(placement, found).await?,
-            None => false,
-        };
+    /// How long a snapshot must wait for the watches. The wait is limited, because objects that change all the time are
+    /// never confirmed.
+    fn watch_lag_delay(&self, placement: &ObjectKey, is_confirmed: bool) -> Option<Duration> {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
         let since = memory.lagging_since.take().unwrap_or(now);
         let waited = now.saturating_duration_since(since);
         let left = LONGEST_LAG.saturating_sub(waited);
-        if !is_lagging || left.is_zero() {
-            return Ok(None);
+        if is_confirmed || left.is_zero() {
+            return None;
         }
         memory.lagging_since = Some(since);
         // The watch wakes the placement, unless the change is in an object that it doesn't select.
-        Ok(Some(waited.max(LAG_RETRY).min(left)))
+        Some(waited.max(LAG_RETRY).min(left))
     }
 
     /// Whether the API server has another spec or protection for a placement. A user may protect an app and then delete

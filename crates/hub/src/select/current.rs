@@ -4,22 +4,23 @@
 //! resources that were written earlier. That does not matter if a later change triggers another decision. But before
 //! a decision is final, the hub must ask the API server.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use kube::api::ListParams;
 use kube::core::DynamicObject;
 use kube::{Api, ResourceExt};
-use windlass_api::ObjectKey;
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_plan::planner::protection::{Protected, missing};
 use windlass_plan::selection::chosen::Meta;
+use windlass_plan::selection::interest::Object;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::Resources;
-use crate::caches::metadata::{is_version_cached, list_all};
+use crate::caches::metadata::{apis_for_namespaces, is_version_cached, list_all};
 
 impl Resources {
     /// Whether a selection lacks an object of the `latest` snapshot.
@@ -39,8 +40,8 @@ impl Resources {
     /// same kinds in the selected namespaces. This takes one list of metadata per kind and namespace, and one read
     /// per cluster-scoped object. Watches must not have reported any later change either.
     ///
-    /// It does not find the first object of another kind in a namespace, because that would take a list for every
-    /// existing kind.
+    /// Except for envelopes, it does not find the first object of another kind in a namespace, because that would take
+    /// a list for every existing kind.
     ///
     /// # Errors
     /// The API server did not answer.
@@ -77,7 +78,50 @@ impl Resources {
                 }
             }
         }
-        Ok(self.inner.kept.is_valid(placement))
+        Ok(self.has_current_envelopes(placement).await? && self.inner.kept.is_valid(placement))
+    }
+
+    /// Whether the last selection has exactly the ResourceEnvelopes that the API server has for it. This takes one list
+    /// of metadata per namespace.
+    ///
+    /// If an ordinary object comes late, the next version makes up for that. But envelopes hold hooks, and a version
+    /// without its hook would start new Pods before their migration.
+    pub(crate) async fn has_current_envelopes(
+        &self,
+        placement: &ObjectKey,
+    ) -> Result<bool, ApiError> {
+        let inner = &self.inner;
+        let Some(interest) = inner.interests.lock().get(placement).cloned() else {
+            return Ok(true);
+        };
+        let namespaces = interest.whole.iter().chain(&interest.bound);
+        let namespaces = namespaces.map(String::as_str).collect();
+        for (kind, resource, cache) in inner.watches.used_by(placement) {
+            let is_envelope = kind.group == PLACEMENT_GROUP && kind.kind == "ResourceEnvelope";
+            // A selection goes on without a kind that it can't list only if it has no such objects.
+            if !is_envelope || !cache.is_synced() {
+                continue;
+            }
+            let is_selected = |it: &&Meta| {
+                let object = Object {
+                    kind: &kind,
+                    namespace: it.metadata.namespace.as_deref(),
+                    name: &it.name_any(),
+                    labels: it.labels(),
+                };
+                interest.selects(object) && inner.filter.skips(&kind, &it.metadata).is_none()
+            };
+            let mut live = HashMap::new();
+            for api in apis_for_namespaces(inner.watches.client(), &resource, &namespaces) {
+                let listed = list_all(&api, ListParams::default()).await?;
+                let selected = listed.iter().filter(is_selected);
+                live.extend(selected.map(|it| (ObjectKey::of(it), it.resource_version())));
+            }
+            if live != inner.store.selected_versions(placement, &kind) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 

@@ -205,6 +205,19 @@ impl FetchedObjectStore {
             .collect()
     }
 
+    /// The resource versions of the last selected objects of one kind.
+    pub(super) fn selected_versions(
+        &self,
+        placement: &ObjectKey,
+        kind: &GroupVersionKind,
+    ) -> HashMap<ObjectKey, Option<String>> {
+        let state = self.state.lock();
+        let held = state.held.get(placement).into_iter().flatten();
+        held.filter(|it| *it.kind == *kind && it.manifest.is_some())
+            .map(|it| (it.key.clone(), it.version.clone()))
+            .collect()
+    }
+
     /// The last selected workloads of a placement that have one replica only because nobody has set a count.
     pub(super) fn default_replica_workloads(&self, placement: &ObjectKey) -> HashSet<ManifestId> {
         let state = self.state.lock();

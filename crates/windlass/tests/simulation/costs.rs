@@ -27,8 +27,8 @@ const DELAY: Duration = Duration::from_millis(100);
 const LATE: Duration = Duration::from_millis(1);
 /// The number of clusters that each app is on.
 const EACH: usize = 10;
-/// The kinds in the app of [`cost_of`]. The hub reads each once before it drops an object.
-const KINDS: usize = 4;
+/// The kinds in the app of [`cost_of`], and envelopes. The hub reads each once before it drops an object.
+const KINDS: usize = 5;
 /// The writes of a log for one version: when it is placed, and when all clusters have it.
 const LOG: usize = 2;
 

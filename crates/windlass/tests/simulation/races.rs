@@ -92,6 +92,23 @@ fn prod_override() -> Value {
             { "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] }] } } })
 }
 
+/// Rolls out the placement `web`, and leaves its next versions to update runs.
+async fn start_with_runs(fleet: &Fleet, web: &mut Value) {
+    apply(fleet, web);
+    until_ready(fleet, "web").await;
+    web["spec"]["strategy"] = json!({ "type": "External" });
+    apply(fleet, web);
+    let strategy = json!({ "apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": { "name": "all" },
+        "spec": { "stages": [{ "name": "all", "labelSelector": {} }] } });
+    apply(fleet, &strategy);
+    rest().await;
+}
+
+fn run_of_latest() -> Value {
+    json!({ "apiVersion": API, "kind": "ClusterStagedUpdateRun", "metadata": { "name": "run" },
+        "spec": { "placementName": "web", "stagedRolloutStrategyName": "all", "state": "Run" } })
+}
+
 /// The version of the app `web` on each member that has it.
 fn versions(fleet: &Fleet) -> Vec<Value> {
     let on = |member| view::object(fleet.server(member), "configmaps", "web", "app");
@@ -159,6 +176,101 @@ fn first_version_has_the_override_that_was_written_before_its_placement() {
     }
 }
 
+/// An envelope with a hook that migrates to a version.
+fn migration(version: u64) -> Value {
+    let container = json!({ "name": "migrate", "image": format!("migrate:{version}") });
+    let job = json!({ "apiVersion": "batch/v1", "kind": "Job",
+        "metadata": { "name": "migrate", "namespace": "web", "annotations": { "windlass.dev/hook": "pre-upgrade" } },
+        "spec": { "template": { "spec": { "restartPolicy": "Never", "containers": [container] } } } });
+    json!({ "apiVersion": API, "kind": "ResourceEnvelope",
+        "metadata": { "name": "hook", "namespace": "web" }, "data": { "job": job } })
+}
+
+/// For each snapshot of the app `web`, its version and the image of its hook.
+fn versions_and_hooks(fleet: &Fleet) -> Vec<String> {
+    let snapshots = view::of_both_scopes(fleet.server(HUB), "resourcesnapshots");
+    let own = snapshots.iter().filter(|it| view::parent_of(it) == "web");
+    Vec::from_iter(own.map(|snapshot| {
+        let objects = || items(&snapshot["spec"]["selectedResources"]);
+        let field = |path| objects().find_map(|it| it.pointer(path)?.as_str());
+        let image = field("/data/job/spec/template/spec/containers/0/image");
+        [field("/data/version"), image]
+            .map(|it| it.unwrap_or("-"))
+            .join(" ")
+    }))
+}
+
+#[test]
+fn change_never_overtakes_the_hook_that_was_written_or_deleted_before_it() {
+    let envelopes = json!({ "group": "placement.kubernetes-fleet.io", "version": "v1beta1",
+        "kind": "ResourceEnvelope", "labelSelector": {} });
+    let parts = vec![
+        scoped("NamespaceWithResourceSelectors"),
+        named("ConfigMap", "app"),
+        envelopes,
+    ];
+    for selectors in [vec![named("Namespace", "web")], parts] {
+        // After the short lag, the watch reports between the selection and the hub's question to the API server.
+        for lag in [Duration::from_millis(2), LAG] {
+            let selectors = selectors.clone();
+            play(async move |fleet, net| {
+                write(fleet.server(HUB), "web", 1);
+                apply(fleet, &placement("web", &selectors));
+                for version in 2..=4 {
+                    rest().await;
+                    net.lag(HUB, "resourceenvelopes", lag);
+                    match version {
+                        4 => fleet.delete(&path(&migration(3))),
+                        _ => apply(fleet, &migration(version)),
+                    }
+                    write(fleet.server(HUB), "web", version);
+                }
+                rest().await;
+                let expected = ["1 -", "2 migrate:2", "3 migrate:3", "4 -"];
+                assert_eq!(versions_and_hooks(fleet), expected, "{lag:?} {selectors:?}");
+                assert_eq!(versions(fleet), ["4"; 3]);
+            });
+        }
+    }
+}
+
+#[test]
+fn new_run_does_not_overtake_a_hook() {
+    play(async |fleet, net| {
+        let mut web = placement("web", &[named("Namespace", "web")]);
+        write(fleet.server(HUB), "web", 1);
+        start_with_runs(fleet, &mut web).await;
+        net.lag(HUB, "resourceenvelopes", LAG);
+        apply(fleet, &migration(2));
+        write(fleet.server(HUB), "web", 2);
+        apply(fleet, &run_of_latest());
+        rest().await;
+        assert_eq!(versions_and_hooks(fleet), ["1 -", "2 migrate:2"]);
+        assert_eq!(versions(fleet), ["2"; 3]);
+    });
+}
+
+#[test]
+fn envelope_that_is_not_selected_delays_no_change() {
+    play(async |fleet, net| {
+        let envelope = json!({ "group": "placement.kubernetes-fleet.io", "version": "v1beta1",
+            "kind": "ResourceEnvelope", "name": "another" });
+        let selectors = [
+            scoped("NamespaceWithResourceSelectors"),
+            named("ConfigMap", "app"),
+            envelope,
+        ];
+        write(fleet.server(HUB), "web", 1);
+        apply(fleet, &placement("web", &selectors));
+        rest().await;
+        net.lag(HUB, "resourceenvelopes", LAG);
+        apply(fleet, &migration(2));
+        write(fleet.server(HUB), "web", 2);
+        clock::sleep(LAG / 4).await;
+        assert_eq!(versions_and_hooks(fleet), ["1 -", "2 -"]);
+    });
+}
+
 #[test]
 fn invalid_namespace_in_an_envelope_does_not_hold_up_the_first_version() {
     play(async |fleet, _| {
@@ -179,21 +291,12 @@ fn new_run_does_not_overtake_protection() {
     play(async |fleet, net| {
         let mut web = placement("web", &[named("Namespace", "web")]);
         write(fleet.server(HUB), "web", 1);
-        apply(fleet, &web);
-        until_ready(fleet, "web").await;
-        web["spec"]["strategy"] = json!({ "type": "External" });
-        apply(fleet, &web);
-        let strategy = json!({ "apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": { "name": "all" },
-            "spec": { "stages": [{ "name": "all", "labelSelector": {} }] } });
-        apply(fleet, &strategy);
-        rest().await;
+        start_with_runs(fleet, &mut web).await;
         net.lag(HUB, "clusterresourceplacements", LAG);
         web["metadata"]["annotations"] = json!({ "windlass.dev/deletion-protection": "true" });
         apply(fleet, &web);
         fleet.delete(CONFIG);
-        let run = json!({ "apiVersion": API, "kind": "ClusterStagedUpdateRun", "metadata": { "name": "run" },
-            "spec": { "placementName": "web", "stagedRolloutStrategyName": "all", "state": "Run" } });
-        apply(fleet, &run);
+        apply(fleet, &run_of_latest());
         rest().await;
         assert_eq!(versions(fleet), ["1"; 3]);
         let runs = view::of_both_scopes(fleet.server(HUB), "stagedupdateruns");
