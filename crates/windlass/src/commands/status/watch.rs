@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use kube::Api;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
+use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
@@ -13,8 +14,9 @@ use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::placement_text;
 use windlass_views::placement::progress::progress;
-use windlass_views::placement::view::{self, is_complete};
+use windlass_views::placement::view::is_complete;
 use windlass_views::placement::{self, of_clusters};
+use windlass_views::running::{RunningByCluster, groups};
 
 use crate::terminal::follow::{self, FollowProgress};
 use crate::terminal::output::Output;
@@ -24,7 +26,7 @@ use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 const SETTLE: Duration = Duration::from_secs(1);
 
 pub async fn follow(
-    api: Api<Placement>,
+    api: Api<Extended<Placement>>,
     key: &ObjectKey,
     output: Output,
     limit: Option<Duration>,
@@ -38,7 +40,7 @@ pub async fn follow(
     );
     let followed = follow_until_complete(&cache, key, changes, Screen::for_stdout(output));
     let result = follow::with_timeout(limit, followed, |seconds| {
-        let last = cache.get(key).map(|placement| progress(&placement));
+        let last = cache.get(key).map(|it| progress(&it.released));
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
         format!("the rollout did not complete within {seconds} s: {last}")
     });
@@ -48,7 +50,7 @@ pub async fn follow(
 }
 
 async fn follow_until_complete(
-    cache: &Cache<Placement>,
+    cache: &Cache<Extended<Placement>>,
     key: &ObjectKey,
     changes: watch::Receiver<()>,
     screen: Screen,
@@ -66,7 +68,7 @@ async fn follow_until_complete(
         if screen.show(&*placement, clock::now())? == PipeState::Gone {
             return Ok(FollowProgress::Over);
         }
-        Ok(if is_complete(&placement) {
+        Ok(if is_complete(&placement.released) {
             FollowProgress::Settles(SETTLE)
         } else {
             FollowProgress::Open
@@ -75,34 +77,55 @@ async fn follow_until_complete(
     follow::redraw_until_done(changes, screen, draw).await
 }
 
-impl ScreenContent for Placement {
+impl ScreenContent for Extended<Placement> {
     fn whole(&self, now: Timestamp) -> String {
         format!(
-            "{}\n\n{}",
-            progress(self),
-            of_clusters(self, now, Some(ROWS), None)
+            "{}\n\n{}{}",
+            progress(&self.released),
+            of_clusters(&self.released, now, Some(ROWS), None),
+            groups::text(
+                &self.extension.versions,
+                &RunningByCluster::new(),
+                false,
+                now
+            )
         )
     }
 
     fn line(&self) -> String {
-        progress(self)
+        progress(&self.released)
     }
 
     fn name(&self) -> String {
-        placement::name(self)
+        placement::name(&self.released)
     }
 
     fn json(&self) -> Result<String, Failure> {
-        Ok(serde_json::to_string(&view::of(self, None))?)
+        let view = super::view_with_versions(&self.released, &self.extension);
+        Ok(serde_json::to_string(&view)?)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::placements::{placement, rolling};
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::testing::placements;
+
+    fn rolling() -> Extended<Placement> {
+        let version = json!({ "index": 2, "revision": "3f2a9c1", "author": "Ann", "clusters": 1, "started": 1 });
+        let extension = serde_json::from_value(json!({ "versions": [version] }));
+        Extended::new(placements::rolling(), extension.unwrap())
+    }
+
+    #[test]
+    fn status_watch_names_the_versions() {
+        let whole = rolling().whole(Timestamp::UNIX_EPOCH);
+        assert!(whole.ends_with("\nindex 2: 3f2a9c1 by Ann\n"), "{whole}");
+        let json: Value = serde_json::from_str(&rolling().json().unwrap()).unwrap();
+        assert_eq!(json["versions"][0]["revision"], "3f2a9c1");
+    }
 
     #[test]
     fn status_watch_prints_each_change_once() {
@@ -123,8 +146,9 @@ mod tests {
         let first = terminal.next_output(&rolling(), now).unwrap().unwrap();
         assert!(first.starts_with("\x1b[?7l\x1b[Jweb 1/2"), "{first:?}");
         let drawn = first.matches('\n').count();
+        let empty = placements::placement("web", &json!({}));
         let second = terminal
-            .next_output(&placement("web", &json!({})), later)
+            .next_output(&Extended::new(empty, Default::default()), later)
             .unwrap()
             .unwrap();
         assert!(
