@@ -5,6 +5,7 @@ use windlass_aggregator::{is_change_pending, unlisted_objects};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
+use windlass_status::decisions::rollback_condition;
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
 
@@ -99,7 +100,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                     }
                 }
             }
-            @if let Some(back) = overview.rollback().filter(|it| !overview.waits_for.as_ref().is_some_and(|why| why.contains(&it.message))) {
+            @if let Some(back) = rollback_condition(overview.placement).filter(|it| !overview.waits_for.as_ref().is_some_and(|why| why.contains(&it.message))) {
                 p #rollback { (truncate_long(&back.message)) }
             }
             @if let Some(on) = overview.blocking_cluster() {

@@ -220,12 +220,6 @@ pub struct UnlistedClusters {
 }
 
 impl Overview<'_> {
-    /// The condition that says how far a rollback is.
-    pub fn rollback(&self) -> Option<&Condition> {
-        let conditions = self.placement.status.as_ref()?.conditions.as_deref()?;
-        find(conditions, condition_types::ROLLBACK_COMPLETE)
-    }
-
     /// What a cluster runs. None without its binding, or if it has applied no version that the hub knows.
     pub fn running(&self, cluster: &str) -> Option<ClusterRunning> {
         let binding = self.reporting.get(cluster)?.clone();
