@@ -3,6 +3,7 @@
 mod query;
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use serde_json::{Value, json};
 use windlass_api::extension::placement::ImageSet;
@@ -151,27 +152,45 @@ fn repository(image: &str) -> &str {
     tagged.map_or(name, |(repository, _)| repository)
 }
 
-/// One entry for each image that is new or gone, such as `web:1 -> web:2`.
+/// An image that is new or gone. It prints as `web:1 -> web:2`, for example.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ImageChange {
+    Replaced { old: String, new: String },
+    Added(String),
+    Removed(String),
+}
+
+impl fmt::Display for ImageChange {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Replaced { old, new } => write!(out, "{old} -> {new}"),
+            Self::Added(image) => out.write_str(image),
+            Self::Removed(image) => write!(out, "no longer {image}"),
+        }
+    }
+}
+
+/// One entry for each image that is new or gone.
 #[must_use]
-pub fn image_changes(old: &Images, new: &Images) -> Vec<String> {
-    let mut gone = Vec::from_iter(old.difference(new));
+pub fn image_changes(old: &Images, new: &Images) -> Vec<ImageChange> {
+    let mut gone = Vec::from_iter(old.difference(new).cloned());
     let mut changes = Vec::new();
-    for image in new.difference(old) {
+    for new in new.difference(old).cloned() {
         let before = gone
             .iter()
-            .position(|it| repository(it) == repository(image));
+            .position(|it| repository(it) == repository(&new));
         changes.push(match before.map(|at| gone.remove(at)) {
-            Some(before) => format!("{before} -> {image}"),
-            None => image.clone(),
+            Some(old) => ImageChange::Replaced { old, new },
+            None => ImageChange::Added(new),
         });
     }
-    changes.extend(gone.iter().map(|image| format!("no longer {image}")));
+    changes.extend(gone.into_iter().map(ImageChange::Removed));
     changes
 }
 
 /// The changes in one sentence.
-pub(crate) fn describe_changes(changes: &[String]) -> String {
-    match changes {
+pub(crate) fn describe_changes(changes: &[ImageChange]) -> String {
+    match &*Vec::from_iter(changes.iter().map(ToString::to_string)) {
         [] => "No image changes".to_owned(),
         all => format!("Images: {}", text::some_of(all, NAMED)),
     }

@@ -203,8 +203,9 @@ impl History {
 impl HistoryVersion {
     fn record_changes(&mut self, before: &ObjectsByName, now: &ObjectsByName) {
         self.images = images::images_in_objects(now.values());
-        self.changed_images =
+        let changes =
             images::image_changes(&images::images_in_objects(before.values()), &self.images);
+        self.changed_images = changes.iter().map(ToString::to_string).collect();
         for (name, object) in now {
             match before.get(name) {
                 None => self.added.push(name.clone()),

@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use windlass_api::class::class_of;
+use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
@@ -18,7 +19,7 @@ use windlass_status::runs::{
 };
 
 use super::gates::GatedRun;
-use crate::images::{self, Images};
+use crate::images::{self, ImageChange, Images};
 use crate::overrides::resolved::Resolved;
 use crate::planner::cluster::admission::is_requested_rollback;
 use crate::planner::context::PlanContext;
@@ -101,11 +102,14 @@ fn describe_image_changes(
 }
 
 /// An image that is new on one cluster may replace another elsewhere.
-fn without_repeated_targets(changes: &BTreeSet<String>) -> Vec<String> {
-    let targets = changes.iter().filter_map(|it| it.split_once(" -> "));
-    let targets = BTreeSet::from_iter(targets.map(|(_, new)| new));
-    let kept = changes.iter().filter(|it| !targets.contains(it.as_str()));
-    kept.cloned().collect()
+fn without_repeated_targets(changes: &BTreeSet<ImageChange>) -> Vec<ImageChange> {
+    let targets = BTreeSet::from_iter(changes.iter().filter_map(|it| match it {
+        ImageChange::Replaced { new, .. } => Some(ImageChange::Added(new.clone())),
+        _ => None,
+    }));
+    let mut kept = Vec::from_iter(changes.difference(&targets).cloned());
+    kept.stable_sort_by_key(ToString::to_string);
+    kept
 }
 
 /// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set
@@ -247,10 +251,18 @@ mod tests {
 
     #[test]
     fn image_that_replaces_another_is_not_also_listed_as_new() {
-        let changes = ["db:1", "web:1 -> web:2", "web:2"].map(str::to_owned);
+        let web = || "web:2".to_owned();
+        let changes = [
+            ImageChange::Added("db:1".to_owned()),
+            ImageChange::Replaced {
+                old: "web:1".to_owned(),
+                new: web(),
+            },
+            ImageChange::Added(web()),
+        ];
         assert_eq!(
-            without_repeated_targets(&changes.into()),
-            ["db:1", "web:1 -> web:2"]
+            without_repeated_targets(&changes.clone().into()),
+            changes[..2]
         );
     }
 }
