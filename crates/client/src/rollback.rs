@@ -13,6 +13,7 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
+use windlass_api::extension::Extended;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
 use windlass_api::run::{RunState, UpdateRunSpec};
@@ -206,10 +207,27 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
     }
 }
 
+/// A refusal to roll back by default, after which the user can still name an index.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct NeedsIndex(String);
+
 /// Reads a placement, which must exist.
 #[doc(hidden)]
 pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
-    objects::existing(hub.client(), key).await?.ok_or_else(|| {
+    Ok(read_extended_placement(hub, key).await?.released)
+}
+
+/// As [`read_placement`], with our own fields of the status.
+#[doc(hidden)]
+pub async fn read_extended_placement(
+    hub: &Writer,
+    key: &ObjectKey,
+) -> Result<Extended<Placement>, Failure> {
+    let found = objects::extended_placement(hub.client(), key).await;
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    found.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));
         format!("there is no {} {}", Placement::kind(&scope), key.name).into()
     })
@@ -393,11 +411,11 @@ fn choose_target_index(
         let earlier = |index: &&u64| ran.contains(*index);
         let earlier = indexes.range(..newest).rev().find(earlier).copied();
         return earlier.ok_or_else(|| {
-            format!(
+            NeedsIndex(format!(
                 "the clusters of placement {placement} run index {newest}, and no earlier version is known to have \
                  run on a cluster; choose one with --to; {}",
                 listed()
-            )
+            ))
             .into()
         });
     };

@@ -6,12 +6,12 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::extension::Extended;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_client::rollback::{self, Rollback, rolling};
-use windlass_client::{Failure, api_failure, checks, decisions, objects, runs};
+use windlass_client::rollback::{self, NeedsIndex, Rollback, rolling};
+use windlass_client::{Failure, checks, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
 use windlass_status::decisions::paused_condition;
@@ -123,20 +123,13 @@ async fn plan_rollback_run(hub: &Writer, placement: ObjectKey) -> Result<Rollbac
 
 /// Names the whole command in a refusal that recommends `--to`, because the dashboard has no such choice.
 fn with_rollback_command(refusal: Failure, placement: &ObjectKey) -> Failure {
-    match refusal.to_string() {
-        why if why.contains("with --to") => format!(
-            "{why}. To choose an index, add --to to this command: windlass rollback {placement}"
+    match refusal.is::<NeedsIndex>() {
+        true => format!(
+            "{refusal}. To choose an index, add --to to this command: windlass rollback {placement}"
         )
         .into(),
-        _ => refusal,
+        false => refusal,
     }
-}
-
-/// Reads the names from the status, because the right to resume doesn't depend on the right to read snapshots.
-async fn read_version_names(hub: &Writer, key: &ObjectKey) -> Result<PlacementExtension, Failure> {
-    let found = objects::extended_placement(hub.client(), key).await;
-    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
-    Ok(found.map(|it| it.extension).unwrap_or_default())
 }
 
 async fn prepare_for_placement(
@@ -144,7 +137,11 @@ async fn prepare_for_placement(
     key: &ObjectKey,
     action: PlacementAction,
 ) -> Result<(Confirmation, ActionWrite), Failure> {
-    let placement = rollback::read_placement(hub, key).await?;
+    // The names come from the status, because the right to resume doesn't depend on the right to read snapshots.
+    let Extended {
+        released: placement,
+        extension: names,
+    } = rollback::read_extended_placement(hub, key).await?;
     let is_paused = decisions::is_paused(&placement);
     let (question, write) = match action {
         PlacementAction::Rollback if is_external(&placement) => {
@@ -174,10 +171,7 @@ async fn prepare_for_placement(
         PlacementAction::Resume if !is_paused && paused_condition(&placement).is_none() => {
             return Err(format!("{key} is not paused").into());
         }
-        PlacementAction::Resume => {
-            let names = read_version_names(hub, key).await?;
-            (prompts::resume(&placement, &names), PlacementWrite::Resume)
-        }
+        PlacementAction::Resume => (prompts::resume(&placement, &names), PlacementWrite::Resume),
     };
     Ok((question, ActionWrite::Placement(Box::new(placement), write)))
 }

@@ -21,7 +21,7 @@ use windlass_status::conditions::is_true;
 
 use super::overrides::{self, SnapshotCreationTime};
 use super::{
-    Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
+    NeedsIndex, Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
     list_snapshot_metadata, running_indexes, unused_indexes,
 };
 use crate::Failure;
@@ -173,10 +173,10 @@ fn refuse_foreign_override(
 ) -> Result<(), Failure> {
     match changes.keys().find(|it| !may_restore(placement, it)) {
         None => Ok(()),
-        Some(parent) => Err(format!(
+        Some(parent) => Err(NeedsIndex(format!(
             "the last change came from ClusterResourceOverride {parent}, which the rollback of a ResourcePlacement \
              can't undo; ask an administrator to revert it, or choose an earlier index with --to"
-        ).into()),
+        )).into()),
     }
 }
 
@@ -189,10 +189,10 @@ fn refuse_removed_override(
     let mut removed = changes.iter().filter(|(_, [_, now])| now.is_none());
     match removed.find(|(parent, _)| !undone.contains(&parent.to_string())) {
         None => Ok(()),
-        Some((parent, _)) => Err(format!(
+        Some((parent, _)) => Err(NeedsIndex(format!(
             "the last change has removed override {parent} from clusters, which a rollback can't undo; apply the \
              override as it was, or choose an earlier index with --to"
-        )
+        ))
         .into()),
     }
 }
