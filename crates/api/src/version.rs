@@ -131,7 +131,13 @@ impl VersionName {
     pub fn note(&self, index: u64) -> Option<String> {
         let link = self.link.as_ref().map(|it| format!("({it})"));
         let parts = Vec::from_iter(self.describe().into_iter().chain(link));
-        (!parts.is_empty()).then(|| format!("Version {index}: {}", parts.join(" ")))
+        (!parts.is_empty()).then(|| note_prefix(index) + &parts.join(" "))
+    }
+
+    /// The name in a [note](Self::note), which is all that a run stores of it.
+    #[must_use]
+    pub fn text_of_note(note: &str, index: u64) -> &str {
+        note.strip_prefix(&note_prefix(index)).unwrap_or(note)
     }
 
     /// The name for a sentence: `3f2a9c1 by Alice: Fix the cart`.
@@ -224,4 +230,8 @@ fn short_revision(revision: &str) -> String {
         40 | 64 => format!("{}{}", &revision[..SHORT_HASH], &revision[digits..]),
         _ => text::cut_chars(revision, LONGEST_LABEL),
     }
+}
+
+fn note_prefix(index: u64) -> String {
+    format!("Version {index}: ")
 }

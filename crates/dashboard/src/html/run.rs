@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, Time, text};
 use windlass_views::run::state::Phase;
 use windlass_views::run::text::reported;
@@ -42,7 +43,7 @@ fn version_cell(view: &View, names: &PlacementExtension) -> Markup {
     html! {
         (names::named(index, names))
         @if let Some((index, note)) = own {
-            small { (truncate_brief(note.strip_prefix(&format!("Version {index}: ")).unwrap_or(note))) }
+            small { (truncate_brief(VersionName::text_of_note(note, index))) }
         }
     }
 }
