@@ -3,6 +3,8 @@
 //! RBAC gives the tenant all rights on the relevant kinds, so only the guard rails can reject its requests. The user
 //! `releaser` has only roles from the docs.
 
+mod names;
+
 use serde_json::{Value, json};
 use windlass_tests::charts::Web;
 use windlass_tests::{Fleet, Group, eventually, root, scenarios};
@@ -71,11 +73,11 @@ pub(super) fn tests() -> Group {
         only_the_hub_marks_runs_as_automatic after [automatic_runs_start_and_wait_for_their_checks],
         record_can_be_dropped_or_restored_but_not_forged after [automatic_runs_start_and_wait_for_their_checks],
         tenant_cannot_change_what_classes_rely_on after [automatic_runs_start_and_wait_for_their_checks],
-        log_names_who_stops_and_resumes_a_run after [automatic_runs_start_and_wait_for_their_checks],
+        names::log_names_who_stops_and_resumes_a_run after [automatic_runs_start_and_wait_for_their_checks],
         check_is_skipped_once_and_in_the_name_of_the_user after [automatic_runs_start_and_wait_for_their_checks],
-        decisions_need_the_own_name_and_skips_a_right after [automatic_runs_start_and_wait_for_their_checks],
-        names_cover_reasons_versions_and_states after [automatic_runs_start_and_wait_for_their_checks],
-        log_has_verified_names_and_only_the_hub_writes_it after [automatic_runs_start_and_wait_for_their_checks],
+        names::decisions_need_the_own_name_and_skips_a_right after [automatic_runs_start_and_wait_for_their_checks],
+        names::names_cover_reasons_versions_and_states after [automatic_runs_start_and_wait_for_their_checks],
+        names::log_has_verified_names_and_only_the_hub_writes_it after [automatic_runs_start_and_wait_for_their_checks],
         class_with_a_mistake_is_refused_and_only_the_hub_writes_its_status after [automatic_runs_start_and_wait_for_their_checks],
         example_policy_requires_a_class after [automatic_runs_start_and_wait_for_their_checks],
         held_placement_has_a_metric after [check_is_skipped_once_and_in_the_name_of_the_user],
@@ -366,168 +368,6 @@ fn check_is_skipped_once_and_in_the_name_of_the_user(bed: &Bed) {
             bed.condition(&bed.only(scope.runs), "Succeeded", "status") == "True"
                 && bed.condition(scope.placement, "AutoRun", "reason") == "UpToDate"
         });
-    }
-}
-
-fn decisions_need_the_own_name_and_skips_a_right(bed: &Bed) {
-    let role = "create clusterrole editor --verb=get,patch --resource=clusterresourceplacements,resourceplacements";
-    bed.fleet.kubectl("hub", role);
-    bed.fleet.kubectl(
-        "hub",
-        "create clusterrolebinding editor --clusterrole=editor --user=editor",
-    );
-    eventually("the role is in force", || {
-        bed.ask("editor", "get crp shop", "").is_ok()
-    });
-    let (own_name, right) = ("only in their own name", "may not skip windows");
-    for scope in &SCOPES {
-        for (who, decision, value, by, expected) in [
-            ("editor", "pause", "true", "editor", ""),
-            ("editor", "pause", "true", "tenant", own_name),
-            ("editor", "skip-windows", "latest", "editor", right),
-            ("editor", "skip-dependencies", "latest", "editor", right),
-            ("tenant", "skip-windows", "latest", "tenant", ""),
-            ("tenant", "skip-windows", "latest", "editor", own_name),
-        ] {
-            let key = format!("windlass.dev/{decision}");
-            let patch =
-                json!({ "metadata": { "annotations": { format!("{key}-by"): by, key: value } } });
-            bed.expect_patch(who, scope.placement, &patch, expected);
-        }
-        for (by, expected) in [("tenant", ""), ("editor", own_name)] {
-            let patch = annotation("windlass.dev/abort-by", Some(by));
-            bed.expect_patch("tenant", &bed.only(scope.runs), &patch, expected);
-        }
-    }
-}
-
-fn names_cover_reasons_versions_and_states(bed: &Bed) {
-    let own_name = "only in their own name";
-    let marks = |values: Value| {
-        let all = values.as_object().unwrap().iter();
-        let all =
-            Value::from_iter(all.map(|(key, it)| (format!("windlass.dev/{key}"), it.clone())));
-        json!({ "metadata": { "annotations": all } })
-    };
-    for scope in &SCOPES {
-        let write = |values| {
-            let patch = format!(
-                "patch {} --type=merge -p {}",
-                scope.placement,
-                marks(values)
-            );
-            bed.ask(ADMIN, &patch, "").unwrap();
-        };
-        write(
-            json!({"pause": "false", "pause-by": "ann", "pause-reason": "a", "placed-by": "ann", "placed-content": "a"}),
-        );
-        for (values, expected) in [
-            (json!({"pause-reason": "b"}), own_name),
-            (json!({"pause-reason": null}), own_name),
-            (json!({"pause-reason": "b", "pause-by": "tenant"}), ""),
-            (json!({"pause": "true", "pause-by": null}), ""),
-            (
-                json!({"pause": null, "pause-by": null, "pause-reason": null}),
-                "",
-            ),
-            (
-                json!({"placed-by": "bob"}),
-                "remove the annotation windlass.dev/placed-by",
-            ),
-            (json!({"placed-content": "b"}), own_name),
-            (json!({"placed-content": "b", "placed-by": "tenant"}), ""),
-            (json!({"placed-content": "b", "placed-by": null}), ""),
-            (json!({"placed-content": null, "revision": "b"}), ""),
-        ] {
-            bed.expect_patch("tenant", scope.placement, &marks(values), expected);
-        }
-        write(json!({"placed-by": null, "placed-content": null}));
-        let run = bed.only(scope.runs);
-        let generation = bed.fleet.get("hub", &run, "{.metadata.generation}");
-        let next = generation.parse::<u64>().unwrap() + 1;
-        for (by, expected) in [
-            (format!("{next}/tenant"), ""),
-            (format!("{next}/ann"), own_name),
-            (format!("{}/tenant", next + 1), own_name),
-        ] {
-            let mut patch = marks(json!({ "state-by": by }));
-            patch["spec"] = json!({ "state": "Stop" });
-            bed.expect_patch("tenant", &run, &patch, expected);
-        }
-    }
-    let role = "create clusterrole charts --verb=create --resource=addons.addons.windlass.dev";
-    bed.fleet.kubectl("hub", role);
-    let binding = "create clusterrolebinding charts --clusterrole=charts --user=tenant";
-    bed.fleet.kubectl("hub", binding);
-    let addon = |by: &str| {
-        let mut addon = marks(json!({ "placed-by": by }));
-        addon["metadata"]["name"] = json!("dns");
-        (addon["apiVersion"], addon["kind"]) =
-            (json!("addons.windlass.dev/v1alpha1"), json!("Addon"));
-        addon["spec"] = json!({ "chart": { "repository": "none", "name": "dns", "version": "1.0.0" }, "namespace": "dns", "placement": { "inline": {} } });
-        addon.to_string()
-    };
-    eventually("the tenant may create an Addon", || {
-        let question = "auth can-i create addons.addons.windlass.dev";
-        bed.ask("tenant", question, "").is_ok()
-    });
-    bed.expect("tenant", "create -f -", &addon("tenant"), "");
-    bed.expect("tenant", "create -f -", &addon("ann"), own_name);
-}
-
-/// The log of each scope's placement.
-const LOGS: [&str; 2] = ["cplog shop", "plog shop -n shop"];
-
-fn log_names_who_stops_and_resumes_a_run(bed: &Bed) {
-    for (scope, log) in SCOPES.iter().zip(LOGS) {
-        let name = bed.names(scope.runs);
-        let hub = bed.fleet.kubeconfig("hub");
-        let namespace = scope.runs.split(' ').skip(1);
-        for (command, action) in [("stop", "RunStopped"), ("resume", "RunResumed")] {
-            let args = ["run", command, &name, "--kubeconfig", hub.to_str().unwrap()];
-            let args = args.into_iter().chain(namespace.clone());
-            bed.fleet.windlass(&Vec::from_iter(args)).unwrap();
-            let path = format!("{{.spec.entries[?(@.action==\"{action}\")].user}}");
-            eventually("the log has the user", || {
-                !bed.fleet.get("hub", log, &path).is_empty()
-            });
-        }
-    }
-}
-
-fn log_has_verified_names_and_only_the_hub_writes_it(bed: &Bed) {
-    for (scope, log) in SCOPES.iter().zip(LOGS) {
-        // A guard rail counts only a few seconds after its installation.
-        let mut attempt = 0;
-        eventually("the log has a verified name", || {
-            attempt += 1;
-            let values = format!(
-                "windlass.dev/pause=true windlass.dev/pause-by=tenant windlass.dev/pause-reason={attempt}"
-            );
-            let pause = format!("annotate --overwrite {} {values}", scope.placement);
-            bed.ask("tenant", &pause, "").unwrap();
-            let path = "{.spec.entries[?(@.user==\"tenant\")].verified}";
-            bed.fleet.get("hub", log, path).contains("true")
-        });
-        let resume = format!(
-            "annotate --overwrite {} windlass.dev/pause=false",
-            scope.placement
-        );
-        bed.ask("tenant", &resume, "").unwrap();
-        let only_hub = "only the hub does";
-        bed.expect_patch(
-            "tenant",
-            log,
-            &json!({ "spec": { "entries": null } }),
-            only_hub,
-        );
-        bed.expect("tenant", &format!("delete {log}"), "", only_hub);
-        bed.expect(
-            "tenant",
-            "create -f -",
-            &bed.copy(log).to_string(),
-            only_hub,
-        );
     }
 }
 

@@ -28,6 +28,7 @@ mod changes;
 mod classes;
 mod log;
 mod moves;
+mod overrides;
 mod pull;
 pub(crate) mod recovery;
 
@@ -61,7 +62,6 @@ use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of
 use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::held::DELETE_HELD;
-use windlass_plan::selection::interest::Placements;
 use windlass_plan::selection::tool_objects::ToolMarks;
 use windlass_plan::shares;
 use windlass_plan::works::names::placements_of;
@@ -74,7 +74,6 @@ use self::changes::{
 use crate::caches::addons::AddonCaches;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::cached::CachedOverrideKind;
-use crate::caches::overrides::interest::{OverrideSubscriptions, affected_placements};
 use crate::caches::overrides::newest::{CurrentOverrideSnapshot, find_or_build_snapshot};
 use crate::caches::runs::{overrides_of, run_of};
 use crate::caches::scoped::ScopedCache;
@@ -560,55 +559,6 @@ impl caches::evictions::Triggers for Triggers {
                 || queues.failovers.is_subscribed(&change.key)
             {
                 enqueue(&queues.placements, ObjectKey::cluster(name), change.initial);
-            }
-        })
-    }
-}
-
-impl caches::overrides::Triggers for Triggers {
-    fn overrides<K: CachedOverrideKind>(
-        &self,
-        asking: &OverrideSubscriptions,
-        snapshots: &Cache<K::Snapshot>,
-    ) -> OnChange<K> {
-        let (queues, asking, snapshots) = (self.queues.clone(), asking.clone(), snapshots.clone());
-        Arc::new(move |change| {
-            enqueue(&queues.overrides, change.key.clone(), change.initial);
-            for placement in affected_placements(&asking, &snapshots, change) {
-                enqueue(&queues.placements, placement, change.initial);
-            }
-        })
-    }
-
-    /// A new snapshot affects the placements that it can apply to. A changed or deleted snapshot, which should not
-    /// happen, affects those that use it.
-    fn override_snapshot<K: CachedOverrideKind>(
-        &self,
-        asking: &OverrideSubscriptions,
-        bindings: &ScopedCache<Binding>,
-    ) -> OnChange<K::Snapshot> {
-        let (queues, asking, bindings) = (self.queues.clone(), asking.clone(), bindings.clone());
-        Arc::new(move |change| {
-            let (old, new) = (change.old.as_deref(), change.new.as_deref());
-            let parents = [old, new].into_iter().flatten();
-            for parent in parents.filter_map(caches::overrides::parent_of) {
-                enqueue(&queues.overrides, parent, change.initial);
-            }
-            // Changes of labels and owners don't matter to others, and the content of a snapshot never changes.
-            let same = matches!((old, new), (Some(old), Some(new))
-                if K::same_content(old, new) && old.meta().uid == new.meta().uid);
-            if same {
-                return;
-            }
-            let mut all = new.map_or_else(Placements::new, |new| {
-                asking.subscribers_of(&K::override_in(new))
-            });
-            for binding in bindings.by_index(BY_OVERRIDE, &change.key.to_string()) {
-                enqueue(&queues.bindings, ObjectKey::of(&*binding), change.initial);
-                all.extend(placement_of(&*binding));
-            }
-            for placement in all {
-                enqueue(&queues.placements, placement, change.initial);
             }
         })
     }

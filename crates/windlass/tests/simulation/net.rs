@@ -1,19 +1,15 @@
 //! The network between the API servers and the hubs and agents. It delays, drops and duplicates requests, and kills
 //! their senders.
 
+mod cable;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
-use http_body::Frame;
 use kube::client::{Body, DynBody};
 use parking_lot::{Mutex, MutexGuard};
 use windlass_cluster::clock;
@@ -121,35 +117,6 @@ struct State {
     refused: BTreeMap<(&'static str, String), u64>,
     /// A hash of all requests so far.
     course: u64,
-}
-
-/// A response body in transit. A watch stays open until the network is cut.
-struct Cable {
-    net: Arc<Net>,
-    name: &'static str,
-    uri: http::Uri,
-    body: Box<DynBody>,
-    lag: Option<BoxFuture<'static, ()>>,
-}
-
-impl http_body::Body for Cable {
-    type Data = Bytes;
-    type Error = Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        if self.net.is_apart(self.name) {
-            return Poll::Ready(Some(Err("the network is cut".into())));
-        }
-        if let Some(until) = self.net.lag_of(self.name, &self.uri) {
-            let sleep = || clock::sleep_until(until).boxed();
-            ready!(self.lag.get_or_insert_with(sleep).poll_unpin(context));
-        }
-        self.lag = None;
-        Pin::new(&mut self.body).poll_frame(context)
-    }
 }
 
 /// The network of one simulation. Its faults depend only on the seed.
@@ -518,21 +485,6 @@ impl Net {
             return Err("the connection was closed".into());
         }
         Ok(response.map(|body| self.cable(name, parts.uri, body)))
-    }
-
-    fn cable(
-        self: &Arc<Self>,
-        name: &'static str,
-        uri: http::Uri,
-        body: Box<DynBody>,
-    ) -> Box<DynBody> {
-        Box::new(Cable {
-            net: Arc::clone(self),
-            name,
-            uri,
-            body,
-            lag: None,
-        })
     }
 
     /// Tells the observer if a request fails, or is late.

@@ -1,0 +1,148 @@
+use serde_json::json;
+
+use super::*;
+use crate::testing::placements::{condition, placement, rolling};
+use crate::timeouts::{Ends, Running};
+
+fn now() -> Timestamp {
+    "2026-01-01T00:05:00Z".parse().unwrap()
+}
+
+#[test]
+fn list_shows_one_sorted_row_per_placement() {
+    let list = [rolling(), placement("new", &json!({}))];
+    let expected = "\
+PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
+new         -       0/0         Pending                -                      -
+web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
+";
+    assert_eq!(of_placements(&list, false, now()), expected);
+    assert_eq!(
+        of_placements(&[], false, now()),
+        "there are no placements\n"
+    );
+}
+
+#[test]
+fn clusters_that_the_status_omits_are_counted() {
+    let omits = "found 5; 4 clusters omitted to limit the size of the status";
+    for (available, expected) in [("True", (5, 5)), ("False", (1, 5))] {
+        let status = json!({
+            "conditions": [
+                condition("ClusterResourcePlacementScheduled", "True", "", omits),
+                condition("ClusterResourcePlacementAvailable", available, "", ""),
+            ],
+            "placementStatuses": [{ "clusterName": "west", "conditions": [condition("Available", "True", "", "")] }],
+        });
+        assert_eq!(
+            count_available_and_selected(&placement("web", &status)),
+            expected
+        );
+    }
+}
+
+#[test]
+fn cluster_table_keeps_unfinished_clusters_when_truncated() {
+    let expected = "\
+web: index 3, available on 1/2, RolloutStarted=False (RolloutNotStartedYet) for 5m
+  1 waits
+
+CLUSTER        INDEX   STATE             REASON                    AGE   MESSAGE
+east           3       Available=False   ResourceNotAvailableYet   5m    Deployment web/app is not ready
+west           2       Available         ResourceAvailable         5m
+(none found)   -       Scheduled=False   ScheduleFailed            5m    no cluster [2J fits
+";
+    assert_eq!(of_clusters(&rolling(), now(), None, None), expected);
+    let short = of_clusters(&rolling(), now(), Some(2), None);
+    assert!(
+        short.contains("east") && short.ends_with("and 1 more\n") && !short.contains("west"),
+        "what is done is left out first: {short}"
+    );
+    let text = of_clusters(&placement("new", &json!({})), now(), None, None);
+    assert_eq!(
+        text,
+        "new: index -, available on 0/0, Pending (-) for -\nno cluster has been selected\n"
+    );
+}
+
+#[test]
+fn status_shows_scheduling_and_protection_notes() {
+    let reported = |type_: &str, message: &str| condition(type_, "True", "R", message);
+    let status = json!({ "conditions": [
+            reported("ClusterResourcePlacementScheduled", "found 2; web-3 stays in use: no; one more"),
+            reported("ClusterResourcePlacementAvailable", "all; is well"),
+            reported("ClusterResourcePlacementDeletionHeld", "Namespace web stays"),
+            condition("ClusterResourcePlacementOther", "True", "R", "somebody's"),
+        ] });
+    let text = of_clusters(&placement("web", &status), now(), None, None);
+    let lines: Vec<&str> = text.lines().collect();
+    assert_eq!(
+        lines[1..4],
+        [
+            "  all; is well",
+            "  web-3 stays in use: no; one more",
+            "  Namespace web stays"
+        ]
+    );
+}
+
+#[test]
+fn cluster_table_shows_waiting_time_and_timeout() {
+    let running = |ends| Running {
+        since: "2026-01-01T00:02:00Z".parse().unwrap(),
+        digest: None,
+        ends,
+    };
+    let ends = Ends::At("2026-01-01T00:12:00Z".parse().unwrap());
+    let clocks = Clocks::from([("east".to_owned(), running(ends))]);
+    let mut shown = rolling();
+    let entries = shown.status.as_mut().unwrap().placement_statuses.as_mut();
+    let west = &mut entries.unwrap()[1].conditions.as_mut().unwrap()[2];
+    west.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
+    let text = of_clusters(&shown, now(), None, Some(&clocks));
+    let expected = "\
+CLUSTER        INDEX   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
+east           3       Available=False   ResourceNotAvailableYet   5m    3m        in 7m       Deployment web/app is not ready
+west           2       Available         ResourceAvailable         5m    -         -           All objects are available; ScaledToZero: Runtime shop/web
+(none found)   -       Scheduled=False   ScheduleFailed            5m    -         -           no cluster [2J fits
+";
+    assert!(text.ends_with(expected), "{text}");
+}
+
+#[test]
+fn deleted_placement_shows_the_deleting_condition() {
+    let deleting = condition(
+        placement_deleting(Scope::Cluster),
+        "True",
+        "Waiting",
+        "east can't be reached",
+    );
+    let mut leaving = placement("web", &json!({ "conditions": [deleting] }));
+    assert_eq!(
+        state_cell(of_placement(&leaving)),
+        "Pending",
+        "not while it is not being deleted"
+    );
+    leaving.metadata.deletion_timestamp =
+        serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
+    let text = of_clusters(&leaving, now(), None, None);
+    assert!(
+        text.contains("Deleting (Waiting) for 5m\n  east can't be reached\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn age_unit_grows_with_the_duration() {
+    let since = serde_json::from_value(condition("A", "True", "R", "")).unwrap();
+    for (seconds, expected) in [
+        (-1, "0s"),
+        (119, "119s"),
+        (120, "2m"),
+        (7200, "2h"),
+        (172_800, "2d"),
+    ] {
+        let now = Timestamp::from_second(1_767_225_600 + seconds).unwrap();
+        assert_eq!(age_cell(Some(&since), now), expected);
+    }
+}
