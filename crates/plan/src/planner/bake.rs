@@ -52,8 +52,13 @@ const NAMED: usize = 3;
 /// How long the first batch of a placement must stay available; none if no update of it waits.
 #[must_use]
 pub fn bake_time(observed: &ObservedState) -> Option<SignedDuration> {
+    configured_bake_time(observed).filter(|_| observed.bindings.len() > 1)
+}
+
+/// As [`bake_time`], but also for a single cluster, which another one may follow.
+fn configured_bake_time(observed: &ObservedState) -> Option<SignedDuration> {
     let length = period_of(&observed.placement).min(MAX_BAKE_TIME);
-    let is_on = length.is_positive() && !observed.is_external() && observed.bindings.len() > 1;
+    let is_on = length.is_positive() && !observed.is_external();
     (is_on && has_pod_template(&observed.manifests)).then_some(length)
 }
 
@@ -97,12 +102,33 @@ pub(super) fn hold_for_bake_time<'a>(
     let is_idle = plan.update.is_empty() && plan.held.is_empty();
     // During a pause, clusters only go back.
     let is_paused = !context.gates.allows_change(RolloutChange::NewTarget);
-    if is_idle || is_paused || plan.update.len() == clusters.len() {
+    if is_idle || is_paused {
         return BakePlan::default();
     }
-    bake_time(context.observed).map_or_else(BakePlan::default, |length| {
-        Bake::new(context, length, clusters).apply_to(clusters, plan)
-    })
+    match configured_bake_time(context.observed) {
+        None => BakePlan::default(),
+        Some(_) if plan.update.len() == clusters.len() => record_one_canary(context, clusters),
+        Some(length) => Bake::new(context, length, clusters).apply_to(clusters, plan),
+    }
+}
+
+/// If all clusters get a version at once, none waits. But a cluster may join a moment later with the old Pods, and it
+/// needs a canary to wait for. If all were canaries, the next version could reach all of them without a wait.
+fn record_one_canary(context: &PlanContext<'_>, clusters: &[BakeCandidate<'_>]) -> BakePlan {
+    let mut changed = clusters.iter().filter(|it| !it.is_updated);
+    let first = changed.find_map(|it| it.cluster.stored.filter(|it| it.has_copy()));
+    let record = |stored: &StoredBinding<'_>| {
+        let role = match is_broken(stored) {
+            true => BakeRole::Repair,
+            false => BakeRole::Canary,
+        };
+        let version = context.latest_version().digest.clone();
+        (stored.name.to_owned(), BakeRecord { role, version })
+    };
+    BakePlan {
+        records: first.into_iter().map(record).collect(),
+        ..BakePlan::default()
+    }
 }
 
 /// How far a canary is.
