@@ -16,6 +16,7 @@ use windlass_cluster::{ApiError, Cache};
 use windlass_plan::planner::protection::{Protected, missing};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::interest::Object;
+use windlass_plan::selection::written::is_created_for;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
@@ -102,7 +103,13 @@ impl Resources {
             if !is_envelope || !cache.is_synced() {
                 continue;
             }
+            let known = inner.store.selected_versions(placement, &kind);
             let is_selected = |it: &&Meta| {
+                // The selection may have omitted a generated envelope, and no user has written it before a change.
+                let is_generated = is_created_for(it.owner_references(), |_| true);
+                if is_generated && !known.contains_key(&ObjectKey::of(*it)) {
+                    return false;
+                }
                 let object = Object {
                     kind: &kind,
                     namespace: it.metadata.namespace.as_deref(),
@@ -117,7 +124,7 @@ impl Resources {
                 let selected = listed.iter().filter(is_selected);
                 live.extend(selected.map(|it| (ObjectKey::of(it), it.resource_version())));
             }
-            if live != inner.store.selected_versions(placement, &kind) {
+            if live != known {
                 return Ok(false);
             }
         }

@@ -272,6 +272,25 @@ fn envelope_that_is_not_selected_delays_no_change() {
 }
 
 #[test]
+fn generated_envelope_holds_up_no_run() {
+    play(async |fleet, _| {
+        let mut web = placement("web", &[named("Namespace", "web")]);
+        write(fleet.server(HUB), "web", 1);
+        let owner = view::object(fleet.server(HUB), "configmaps", "web", "app").unwrap();
+        let mut generated = migration(1);
+        generated["metadata"]["ownerReferences"] = json!([{ "apiVersion": "v1", "kind": "ConfigMap", "name": "app",
+            "uid": owner["metadata"]["uid"], "controller": true }]);
+        apply(fleet, &generated);
+        start_with_runs(fleet, &mut web).await;
+        write(fleet.server(HUB), "web", 2);
+        apply(fleet, &run_of_latest());
+        clock::sleep(LAG).await;
+        assert_eq!(versions_and_hooks(fleet), ["1 -", "2 -"]);
+        assert_eq!(versions(fleet), ["2"; 3]);
+    });
+}
+
+#[test]
 fn invalid_namespace_in_an_envelope_does_not_hold_up_the_first_version() {
     play(async |fleet, _| {
         let odd = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "odd", "namespace": "a b/?" } });
