@@ -34,6 +34,7 @@ pub(crate) fn tests() -> Vec<Group> {
         new_counts_of_divided_replicas_keep_the_time,
         cluster_that_starts_a_pod_is_not_broken,
         revert_does_not_wait_on_a_cluster_that_has_joined_since,
+        cluster_that_joins_with_old_pods_waits_for_one_with_new_pods,
         second_attempt_with_a_crashing_version_is_no_revert,
         restart_repeats_the_wait_only_with_an_agent_and_a_lost_first_batch_never,
         status_in_kubefleets_form_names_the_wait,
@@ -361,6 +362,19 @@ fn revert_does_not_wait_on_a_cluster_that_has_joined_since(fleet: &Fleet) {
     finishes(app, "2222", NO_WAIT);
     apply(app, &[&web("app:1")]);
     finishes(app, "1111", NO_WAIT);
+}
+
+fn cluster_that_joins_with_old_pods_waits_for_one_with_new_pods(fleet: &Fleet) {
+    let app = App::new(fleet, "found");
+    let on = |members| rolling("found", 2).on(&MEMBERS[..members]).yaml();
+    let pinned = patch(Some("member-1"), IMAGE, "'example/app:1'");
+    fleet.apply("member-3", &app.text(&[NAMESPACE, &web("app:1")]));
+    apply(app, &[NAMESPACE, &web("app:1"), &pinned, &on(2)]);
+    finishes(app, "111-", NO_WAIT);
+    apply(app, &[&web(CRASHING)]);
+    finishes(app, "121-", NO_WAIT);
+    apply(app, &[&on(3)]);
+    stays(app, "121-", 120);
 }
 
 fn second_attempt_with_a_crashing_version_is_no_revert(fleet: &Fleet) {

@@ -12,7 +12,8 @@
 //! | a canary of an earlier version has lasted with the same Pods | is a follower |
 //! | otherwise | is a canary |
 //!
-//! A canary that is unreachable or has failed doesn't count. It still uses the budget.
+//! A canary that is unreachable or has failed doesn't count. It still uses the budget. If all clusters get a
+//! version at once, only one of them is a canary.
 
 mod pods;
 
@@ -20,6 +21,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
@@ -114,20 +116,29 @@ pub(super) fn hold_for_bake_time<'a>(
 
 /// If all clusters get a version at once, none waits. But a cluster may join a moment later with the old Pods, and it
 /// needs a canary to wait for. If all were canaries, the next version could reach all of them without a wait.
-fn record_one_canary(context: &PlanContext<'_>, clusters: &[BakeCandidate<'_>]) -> BakePlan {
-    let mut changed = clusters.iter().filter(|it| !it.is_updated);
-    let first = changed.find_map(|it| it.cluster.stored.filter(|it| it.has_copy()));
-    let record = |stored: &StoredBinding<'_>| {
-        let role = match is_broken(stored) {
+fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate<'a>]) -> BakePlan {
+    let (pods, unreachable) = (PodComparison::new(context), &context.observed.unreachable);
+    let mut changed = Vec::from_iter(clusters.iter().filter_map(|it| {
+        let stored = it.cluster.stored.filter(|it| it.has_copy())?;
+        let counts = !it.is_updated && !unreachable.contains(&it.cluster.name);
+        counts.then_some((it.cluster, it.next?, is_broken(stored)))
+    }));
+    changed.stable_sort_by_key(|(.., is_broken)| *is_broken);
+    let first = changed
+        .iter()
+        .find(|(cluster, next, _)| pods.replaces_pods(cluster, next));
+    let records = first.map(|(cluster, _, is_broken)| {
+        let role = match is_broken {
             true => BakeRole::Repair,
             false => BakeRole::Canary,
         };
         let version = context.latest_version().digest.clone();
-        (stored.name.to_owned(), BakeRecord { role, version })
-    };
+        (cluster.binding_name.clone(), BakeRecord { role, version })
+    });
     BakePlan {
-        records: first.into_iter().map(record).collect(),
-        ..BakePlan::default()
+        records: records.into_iter().collect(),
+        message: None,
+        missing: pods.missing.into_inner(),
     }
 }
 
