@@ -119,19 +119,15 @@ pub(super) fn hold_for_bake_time<'a>(
 fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate<'a>]) -> BakePlan {
     let (pods, unreachable) = (PodComparison::new(context), &context.observed.unreachable);
     let mut changed = Vec::from_iter(clusters.iter().filter_map(|it| {
-        let stored = it.cluster.stored.filter(|it| it.has_copy())?;
-        let counts = !it.is_updated && !unreachable.contains(&it.cluster.name);
-        counts.then_some((it.cluster, it.next?, is_broken(stored)))
+        let has_copy = it.cluster.stored.is_some_and(StoredBinding::has_copy);
+        let counts = has_copy && !it.is_updated && !unreachable.contains(&it.cluster.name);
+        counts.then_some((it.cluster, it.next?, first_batch_role(it.cluster)))
     }));
-    changed.stable_sort_by_key(|(.., is_broken)| *is_broken);
+    changed.stable_sort_by_key(|(.., role)| *role == BakeRole::Repair);
     let first = changed
         .iter()
         .find(|(cluster, next, _)| pods.replaces_pods(cluster, next));
-    let records = first.map(|(cluster, _, is_broken)| {
-        let role = match is_broken {
-            true => BakeRole::Repair,
-            false => BakeRole::Canary,
-        };
+    let records = first.map(|&(cluster, _, role)| {
         let version = context.latest_version().digest.clone();
         (cluster.binding_name.clone(), BakeRecord { role, version })
     });
@@ -319,9 +315,8 @@ impl<'a> Bake<'a> {
         }
         let unfinished = self.canary(cluster);
         let unfinished = unfinished.filter(|it| it.1 != CanaryState::Lasted);
-        let is_broken = cluster.stored.is_some_and(is_broken);
         if !self.is_open && unfinished.is_none() {
-            let is_exempt = is_broken || self.goes_back(cluster, next);
+            let is_exempt = cluster.stored.is_some_and(is_broken) || self.goes_back(cluster, next);
             let is_untried =
                 || self.pods.replaces_pods(cluster, next) && !self.has_spread_before(next);
             return match !is_exempt && (is_waiting || is_untried()) {
@@ -335,10 +330,8 @@ impl<'a> Bake<'a> {
         let earlier = self.earlier_canary.filter(|_| self.awaited.is_empty());
         if earlier.is_some_and(|it| self.pods.runs_pods_of(it, cluster, next)) {
             update_as(BakeRole::Follower)
-        } else if is_broken {
-            update_as(BakeRole::Repair)
         } else {
-            update_as(BakeRole::Canary)
+            update_as(first_batch_role(cluster))
         }
     }
 
@@ -380,6 +373,13 @@ impl<'a> Bake<'a> {
             None => format!("for {names} to become available, and to stay so"),
         };
         format!("Waiting {what} for {seconds} s (unavailablePeriodSeconds)")
+    }
+}
+
+fn first_batch_role(cluster: &ClusterPlan<'_>) -> BakeRole {
+    match cluster.stored.is_some_and(is_broken) {
+        true => BakeRole::Repair,
+        false => BakeRole::Canary,
     }
 }
 
