@@ -134,7 +134,7 @@ impl VersionName {
         (!parts.is_empty()).then(|| note_prefix(index) + &parts.join(" "))
     }
 
-    /// The name in a [note](Self::note), which is all that a run stores of it.
+    /// A [note](Self::note) without its index. A run stores a version's name only as such a note.
     #[must_use]
     pub fn text_of_note(note: &str, index: u64) -> &str {
         note.strip_prefix(&note_prefix(index)).unwrap_or(note)

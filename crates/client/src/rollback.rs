@@ -207,7 +207,7 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
     }
 }
 
-/// A refusal to roll back by default, after which the user can still name an index.
+/// The rollback has no default target. The user can still choose one with `--to`.
 #[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

@@ -386,8 +386,8 @@ impl Actor {
             }
             None => false,
         };
-        // The watches of two kinds can report a change before one that came first. So the API server must confirm the
-        // envelopes, and for a deletion all objects: a workload may still need the deleted one.
+        // Watches of different kinds report in any order, so the API server must confirm the selected envelopes. If the
+        // version drops an object, it must confirm all objects: a workload may still need the dropped one.
         let found = &selected.found.manifests;
         let is_confirmed = match replaced {
             Some(_) if drops && !is_due => self.resources.is_current(&key, found).await?,

@@ -41,8 +41,8 @@ impl Resources {
     /// same kinds in the selected namespaces. This takes one list of metadata per kind and namespace, and one read
     /// per cluster-scoped object. Watches must not have reported any later change either.
     ///
-    /// Except for envelopes, it does not find the first object of another kind in a namespace, because that would take
-    /// a list for every existing kind.
+    /// It misses a new object of a kind that the selection doesn't have yet, unless that is an envelope. Finding those
+    /// would take a list for every existing kind.
     ///
     /// # Errors
     /// The API server did not answer.
@@ -99,13 +99,13 @@ impl Resources {
         let namespaces = namespaces.map(String::as_str).collect();
         for (kind, resource, cache) in inner.watches.used_by(placement) {
             let is_envelope = kind.group == PLACEMENT_GROUP && kind.kind == "ResourceEnvelope";
-            // A selection goes on without a kind that it can't list only if it has no such objects.
+            // Without a synced cache, the selection has succeeded only because the namespaces have no envelopes.
             if !is_envelope || !cache.is_synced() {
                 continue;
             }
             let known = inner.store.selected_versions(placement, &kind);
             let is_selected = |it: &&Meta| {
-                // The selection may have omitted a generated envelope, and no user has written it before a change.
+                // The selection omits an envelope whose controller is selected, too. Waiting for it would never end.
                 let is_generated = is_created_for(it.owner_references(), |_| true);
                 if is_generated && !known.contains_key(&ObjectKey::of(*it)) {
                     return false;

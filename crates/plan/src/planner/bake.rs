@@ -57,7 +57,7 @@ pub fn bake_time(observed: &ObservedState) -> Option<SignedDuration> {
     configured_bake_time(observed).filter(|_| observed.bindings.len() > 1)
 }
 
-/// As [`bake_time`], but also for a single cluster, which another one may follow.
+/// As [`bake_time`], but also for a placement with one cluster, because a second one may join.
 fn configured_bake_time(observed: &ObservedState) -> Option<SignedDuration> {
     let length = period_of(&observed.placement).min(MAX_BAKE_TIME);
     let is_on = length.is_positive() && !observed.is_external();
@@ -115,7 +115,8 @@ pub(super) fn hold_for_bake_time<'a>(
 }
 
 /// If all clusters get a version at once, none waits. But a cluster may join a moment later with the old Pods, and it
-/// needs a canary to wait for. If all were canaries, the next version could reach all of them without a wait.
+/// needs a canary to wait for. Only one cluster is recorded, because a canary that still bakes gets the next version
+/// without a wait.
 fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate<'a>]) -> BakePlan {
     let (pods, unreachable) = (PodComparison::new(context), &context.observed.unreachable);
     let mut changed = Vec::from_iter(clusters.iter().filter_map(|it| {

@@ -210,7 +210,7 @@ fn change_never_overtakes_the_hook_that_was_written_or_deleted_before_it() {
         envelopes,
     ];
     for selectors in [vec![named("Namespace", "web")], parts] {
-        // After the short lag, the watch reports between the selection and the hub's question to the API server.
+        // After the short lag, the watch reports after the selection, but before the hub lists the envelopes.
         for lag in [Duration::from_millis(2), LAG] {
             let selectors = selectors.clone();
             play(async move |fleet, net| {
