@@ -1,6 +1,50 @@
-//! Compiles the C code that makes random numbers repeatable in simulations. Only integration tests link it.
+//! Finds the commit for `windlass --version`, and compiles the C code of the simulations.
+
+use std::path::Path;
+use std::process::Command;
 
 fn main() {
+    println!(
+        "cargo::rustc-env=WINDLASS_VERSION={} (commit {})",
+        env!("CARGO_PKG_VERSION"),
+        commit().as_deref().unwrap_or("unknown")
+    );
+    link_repeatable_randomness();
+}
+
+/// The commit and its date. Sources without a repository can name them in `WINDLASS_COMMIT`.
+fn commit() -> Option<String> {
+    println!("cargo::rerun-if-env-changed=WINDLASS_COMMIT");
+    if let Ok(commit) = std::env::var("WINDLASS_COMMIT") {
+        return Some(commit);
+    }
+    // Unpacked sources can be inside an unrelated repository.
+    git(&["ls-files", "--error-unmatch", "build.rs"])?;
+    let branch = git(&["symbolic-ref", "HEAD"]);
+    for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
+        let path = git(&["rev-parse", "--git-path", name])?;
+        // Cargo takes a missing file for a change, and would build every time.
+        if Path::new(&path).exists() {
+            println!("cargo::rerun-if-changed={path}");
+        }
+    }
+    git(&[
+        "log",
+        "--max-count=1",
+        "--no-show-signature",
+        "--abbrev=8",
+        "--format=%h, %cs",
+    ])
+}
+
+fn git(args: &[&str]) -> Option<String> {
+    let output = Command::new("git").args(args).output().ok()?;
+    let text = String::from_utf8(output.stdout).ok()?;
+    output.status.success().then(|| text.trim().to_owned())
+}
+
+/// Makes random numbers repeatable in simulations. Only integration tests link this code.
+fn link_repeatable_randomness() {
     println!("cargo::rerun-if-changed=tests/simulation/getrandom.c");
     let objects = cc::Build::new()
         .file("tests/simulation/getrandom.c")

@@ -105,5 +105,6 @@ fn krew_manifest_installs_a_working_plugin() {
         archive = archive.display()
     );
     let version = run("bash", &["-c", &install], "").unwrap();
-    assert_eq!(spec["version"], version.trim().replace("windlass ", "v"));
+    let (number, _) = version.split_once(" (commit ").unwrap();
+    assert_eq!(spec["version"], number.replace("windlass ", "v"));
 }

@@ -63,7 +63,7 @@ use self::exit::ExitError;
 
 /// Places Kubernetes resources on a fleet of clusters, and reports what really runs where.
 #[derive(Parser)]
-#[command(name = "windlass", version, propagate_version = true)]
+#[command(name = "windlass", version = env!("WINDLASS_VERSION"), propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
     command: CliCommand,
