@@ -418,5 +418,7 @@ words! {
         StrategyNotExternal = "StrategyNotExternal",
         /// A user has paused the placement.
         Paused = "Paused",
+        /// A user has paused a cluster that the rollout would change.
+        ClusterPaused = "ClusterPaused",
     }
 }

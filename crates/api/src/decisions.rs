@@ -1,8 +1,11 @@
 //! What people decide about a rollout with commands, and how the hub reports it (docs/reference/decisions.md).
 //!
-//! A command writes annotations on a placement or an update run. Each decision has one annotation for its value, and
-//! one for the user, which an admission policy can compare with the request's.
+//! A command writes annotations on a placement, a cluster or an update run. Each decision has one annotation for its
+//! value, and one for the user, which an admission policy can compare with the request's.
 
+use std::fmt;
+
+use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::registry::keys;
@@ -19,6 +22,48 @@ pub const SKIP_ENDED: &str = "ended";
 #[must_use]
 pub const fn is_pausing_value(value: &str) -> bool {
     !value.is_empty() && !value.eq_ignore_ascii_case("false")
+}
+
+/// Maximum length of the reason for a pause in a message, in characters.
+const LONGEST_REASON: usize = 200;
+
+/// The pause of a cluster or a placement. Its text completes a sentence that ends with "is": `paused by alice (reason)`.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pause {
+    pub by: Option<String>,
+    /// One line of limited length.
+    pub reason: Option<String>,
+}
+
+impl Pause {
+    /// None unless the annotations of the object pause it.
+    #[must_use]
+    pub fn of(object: &impl ResourceExt) -> Option<Self> {
+        let get = |key| object.annotations().get(key).map(String::as_str);
+        get(keys::PAUSE)
+            .is_some_and(is_pausing_value)
+            .then(|| Self::new(get(keys::PAUSE_BY), get(keys::PAUSE_REASON)))
+    }
+
+    #[must_use]
+    pub fn new(by: Option<&str>, reason: Option<&str>) -> Self {
+        let line = |text: Option<&str>| {
+            text.filter(|it| !it.is_empty())
+                .map(|it| it.replace(char::is_control, " "))
+        };
+        Self {
+            by: line(by),
+            reason: line(reason).map(|it| crate::text::cut_chars(&it, LONGEST_REASON)),
+        }
+    }
+}
+
+impl fmt::Display for Pause {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "paused{}", by_user_suffix(self.by.as_deref()))?;
+        self.reason.iter().try_for_each(|it| write!(out, " ({it})"))
+    }
 }
 
 /// Name of the approval request that lets a rollback skip its waiting times and approvals.

@@ -30,13 +30,15 @@ entries! {
         }
     }
     "decisions": Setting {
-        on "a placement" by "a command" {
+        on "a placement or a MemberCluster" by "a command" {
             /// `true`; `false` after `resume`.
             PAUSE = "windlass.dev/pause", Annotation(Boolean);
             /// Who has paused or resumed it.
             PAUSE_BY = "windlass.dev/pause-by", Annotation(Name);
             /// Why it is paused, or was resumed.
             PAUSE_REASON = "windlass.dev/pause-reason", Annotation(Text);
+        }
+        on "a placement" by "a command" {
             /// The index, hash and overrides that a rolling update goes back to.
             ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);
             /// The version that needs no window: `latest`, which the hub replaces with the version's digest, and

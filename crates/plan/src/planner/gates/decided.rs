@@ -7,17 +7,13 @@ use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
 use windlass_api::decisions::{
-    OF_PLACEMENT, RollbackTarget, SkippableGate, by_user_suffix, is_pausing_value,
+    OF_PLACEMENT, Pause, RollbackTarget, SkippableGate, is_pausing_value,
 };
 use windlass_api::registry::keys;
-use windlass_api::text;
 
 use super::auto_run_record::digest;
 use crate::planner::observed_state::ObservedState;
 use crate::snapshots::policy_index;
-
-/// Maximum length of the reason for a pause, in characters.
-const LONGEST_REASON: usize = 200;
 
 /// The annotations that are in force.
 #[derive(Clone, Debug, Default)]
@@ -69,15 +65,7 @@ impl Decided {
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.
     pub fn pause_description(&self) -> String {
-        let reason = self
-            .get(keys::PAUSE_REASON)
-            .map(|it| it.replace(char::is_control, " "))
-            .map(|it| format!(" ({})", text::cut_chars(&it, LONGEST_REASON)));
-        format!(
-            "paused{}{}",
-            by_user_suffix(self.get(keys::PAUSE_BY)),
-            reason.unwrap_or_default()
-        )
+        Pause::new(self.get(keys::PAUSE_BY), self.get(keys::PAUSE_REASON)).to_string()
     }
 
     /// The version that a paused rolling update goes back to.
