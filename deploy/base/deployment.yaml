@@ -51,7 +51,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
           resources:
-            requests: {cpu: 100m, memory: 128Mi}
+            requests: {cpu: 100m, memory: 256Mi}
             # Two Helm processes of 512 MiB each may run alongside the hub.
             limits: {memory: 2Gi}
           securityContext:

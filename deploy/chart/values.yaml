@@ -14,9 +14,9 @@ imagePullSecrets: []
 replicas: 2
 # The Deployment's strategy. With hostNetwork, the default replaces Pods without adding one.
 strategy: {}
-# The request is for about 100 clusters. For larger fleets, see docs/reference/performance.md.
+# The request is for 100 small apps on 100 clusters each. For larger fleets, see docs/reference/performance.md.
 resources:
-  requests: {cpu: 100m, memory: 128Mi}
+  requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 2Gi}
 
 # Flags of the hub, without dashes (docs/reference/flags.md). For example, otlp-endpoint turns on traces.
