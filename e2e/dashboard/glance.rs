@@ -11,7 +11,7 @@ fn place(bed: &Bed, greeting: &str, revision: &str) {
     let placement = pages::placement("pay", "strategy: {rollingUpdate: {maxUnavailable: 100%}}");
     let mut placement: serde_json::Value = yaml_serde::from_str(&placement).unwrap();
     placement["metadata"]["annotations"] = annotations;
-    let map = json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
+    let map = json!({ "apiVersion": "version 1", "kind": "ConfigMap", "data": { "greeting": greeting },
         "metadata": { "name": "settings", "namespace": "pay" } });
     let mut objects = [placement, map];
     if greeting == "hi" {
@@ -27,7 +27,7 @@ pub fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
     bed.kubectl("create namespace pay");
     place(bed, "hi", "1111111");
     let browser = bed.open("/");
-    browser.shows("#g-pay", "1111111 v0 3 ready");
+    browser.shows("#g-pay", "1111111 version 0 3 ready");
     place(bed, "bad", "2222222");
     browser.shows("#news", "1 app fails: pay on 1 cluster");
     browser.shows("#g-pay", "2 ready 1 failed");
@@ -35,23 +35,26 @@ pub fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
     bed.fits_on_screen(&["#news a", "#g-pay td .bad"]);
     browser.click_on("#by-stage");
     browser.click("Show");
-    browser.shows("#g-pay [data-column=prod]", "2222222 v1 1 ready 1 failed");
-    browser.shows("#g-pay [data-column=canary]", "2222222 v1 1 ready");
+    browser.shows(
+        "#g-pay [data-column=prod]",
+        "2222222 version 1 1 ready 1 failed",
+    );
+    browser.shows("#g-pay [data-column=canary]", "2222222 version 1 1 ready");
     assert_eq!(browser.eval("location.search"), "?by=stage");
     bed.inspect("grid");
 
     browser.click("pay on 1 cluster");
     browser.shows(
         "#versions",
-        &format!("2222222 v1 Say bad by {MARKUP} Source"),
+        &format!("2222222 version 1 Say bad by {MARKUP} Source"),
     );
     bed.fits_on_screen(&["#blocker .bad", "#actions .primary"]);
     bed.inspect("named");
     runs::confirm(bed, "Roll back", "from version 1 to version 0");
     browser.shows("#summary", "3 ready");
-    browser.shows("#summary", "1111111 v0 on 3");
+    browser.shows("#summary", "1111111 version 0 on 3");
     browser.click("Whole log");
-    browser.shows("#table-Log", "Placed index 1 (2222222");
+    browser.shows("#table-Log", "Placed version 1 (2222222");
     browser.shows("#table-Log", "olled back");
     bed.inspect("log");
     bed.open("/").shows("#news", "1 rollout is paused: pay");
@@ -63,7 +66,7 @@ pub fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
     browser.shows("form", "This ends the rollback to version 0");
     browser.fill("[name=reason]", "the greeting is fixed");
     browser.click_on("#confirm");
-    browser.shows("#summary", "3333333 v2 on 3");
+    browser.shows("#summary", "3333333 version 2 on 3");
     bed.open("/placements/pay/log")
         .shows("#table-Log", "the greeting is fixed");
     browser.click("Pause");

@@ -50,11 +50,11 @@ pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
     );
     let browser = &bed.browser;
     browser.shows("#connection", "Live");
-    browser.shows("#p-shop", "v5 on 3");
+    browser.shows("#p-shop", "version 5 on 3");
 
     bed.fleet.control("stop", "hub");
     browser.shows("#warnings", "not up to date");
-    browser.shows("#p-shop", "v5 on 3");
+    browser.shows("#p-shop", "version 5 on 3");
     bed.inspect("stale");
     bed.fleet.control("start", "hub");
     eventually("the warning disappears", || {

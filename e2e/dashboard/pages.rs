@@ -13,10 +13,10 @@ const SECRET: [&str; 2] = ["hunter", "aHVudGVy"];
 /// The app `shop`. Its Role has markup in its name.
 pub fn shop(bed: &Bed, greeting: &str) {
     let objects = [
-        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": "shop" } }),
-        json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
+        json!({ "apiVersion": "version 1", "kind": "Namespace", "metadata": { "name": "shop" } }),
+        json!({ "apiVersion": "version 1", "kind": "ConfigMap", "data": { "greeting": greeting },
             "metadata": { "name": "settings", "namespace": "shop", "annotations": { "note": MARKUP } } }),
-        json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
+        json!({ "apiVersion": "version 1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
             "stringData": { "password": format!("{}-{greeting}", SECRET[0]) } }),
         json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
             "metadata": { "name": "<img id=injected src=x>&\"", "namespace": "shop" } }),
@@ -76,9 +76,9 @@ pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
         "hub",
         &placement("shop", "strategy: {rollingUpdate: {maxUnavailable: 1}}"),
     );
-    browser.shows("#p-shop", "Ready 3 ready v0 on 3");
+    browser.shows("#p-shop", "Ready 3 ready version 0 on 3");
     greet(bed, "hi");
-    browser.shows("#p-shop", "Ready 3 ready v1 on 3");
+    browser.shows("#p-shop", "Ready 3 ready version 1 on 3");
     assert_eq!(
         browser.eval("document.activeElement.value"),
         "typed",
@@ -92,7 +92,7 @@ pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
 
 /// Makes member-2 reject the greeting `bad`, with markup in its message.
 pub fn reject_bad_greetings(bed: &Bed) {
-    let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"] });
+    let rule = json!({ "apiGroups": [""], "apiVersions": ["version 1"], "operations": ["*"], "resources": ["configmaps"] });
     let check = json!({ "expression": "object == null || object.?data.?greeting.orValue('') != 'bad'", "message": MARKUP });
     for (kind, spec) in [
         (
@@ -126,9 +126,9 @@ pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     browser.shows("#failures", "ConfigMap shop/settings member-2 Failed");
     browser.shows("#failures", MARKUP);
     browser.shows("#summary", "1 ready 1 behind 1 failed");
-    browser.shows("#summary", "v2 on 2 v1 on 1");
+    browser.shows("#summary", "version 2 on 2 version 1 on 1");
     browser.shows("#summary", "Failed member-2 1 of 4 objects is not applied");
-    browser.shows("#c-member-2", "Failed v2");
+    browser.shows("#c-member-2", "Failed version 2");
     browser.shows("#c-member-2", "s ago, timeout in ");
     bed.inspect("failure");
     browser.click("ConfigMap shop/settings");
@@ -142,10 +142,10 @@ pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     browser.shows("#c-member-3", "Behind shop");
     bed.inspect("fleet");
     browser.click("member-3");
-    browser.shows("#p-shop", "Behind v1 v2");
+    browser.shows("#p-shop", "Behind version 1 version 2");
     bed.inspect("cluster");
     greet(bed, "hi");
-    browser.shows("#p-shop", "Ready v3 v3 none Started");
+    browser.shows("#p-shop", "Ready version 3 version 3 none Started");
 }
 
 pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
@@ -155,10 +155,10 @@ pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
     let rude = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceOverride",
         "metadata": { "name": "rude", "namespace": "shop" },
         "spec": { "placement": { "name": "shop" }, "policy": { "overrideRules": [rule] },
-            "resourceSelectors": [{ "group": "", "version": "v1", "kind": "ConfigMap", "name": "settings" }] } });
+            "resourceSelectors": [{ "group": "", "version": "version 1", "kind": "ConfigMap", "name": "settings" }] } });
     let browser = bed.open("/placements");
     bed.fleet.apply("hub", &rude.to_string());
-    browser.shows("#p-shop", "1 ready 1 behind 1 failed v3 on 3");
+    browser.shows("#p-shop", "1 ready 1 behind 1 failed version 3 on 3");
     bed.open("/placements/shop")
         .shows("#c-member-3", "Waits for changed overrides");
     let object = "object?kind=ConfigMap&in=shop&name=settings";
@@ -168,18 +168,18 @@ pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
         .shows("#difference", "matches");
     bed.kubectl("delete resourceoverride rude -n shop");
     bed.open("/placements")
-        .shows("#p-shop", "Ready 3 ready v3 on 3");
+        .shows("#p-shop", "Ready 3 ready version 3 on 3");
 }
 
 pub fn version_diff_redacts_secret_values(bed: &mut Bed) {
     let browser = bed.open("/placements/shop/versions");
     bed.kubectl(r#"patch secret login -n shop -p {"stringData":{"password":"hunter-2"}}"#);
-    browser.shows("#v-4", "3 Compare with v3");
+    browser.shows("#v-4", "3 Compare with version 3");
     bed.inspect("versions");
     browser.click_on("#from0");
     browser.click_on("#to4");
     browser.click("Compare");
-    browser.shows("main", "from v0 to v4");
+    browser.shows("main", "from version 0 to 4");
     browser.shows("main", "- greeting: hello + greeting: hi");
     browser.shows("main", "+ password: '*** (after)'");
     has_no_secret(bed);

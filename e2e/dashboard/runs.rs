@@ -59,21 +59,22 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     bed.inspect("placement");
     bed.open("/runs/web-2")
         .shows(".stages", "Waits for approval");
-    browser.shows("#change", "3f2a9c1 v1 Add a replica by Demo");
-    browser.shows("#change", "Compare with v0");
+    browser.shows("#change", "3f2a9c1 version 1 Add a replica by Demo");
+    browser.shows("#change", "Compare with version 0");
     browser.shows("#stage-line", "prod Waiting");
     bed.fits_on_screen(&["#stage-line", "#change", "#actions .primary"]);
     bed.inspect("run");
     bed.open("/")
         .shows("#news", "1 approval waits: web in prod");
-    browser.shows("#g-web [data-column=canary]", "3f2a9c1 v1 1 ready");
+    browser.shows("#g-web [data-column=canary]", "3f2a9c1 version 1 1 ready");
     browser.shows(
         "#g-web [data-column=prod]",
-        "v0 2 behind prod waits for approval",
+        "version 0 2 behind prod waits for approval",
     );
     bed.fits_on_screen(&["#news a", "#g-web [data-column=prod] a"]);
     bed.inspect("approval");
-    bed.open("/placements").shows("#p-web", "v1 on 1 v0 on 2");
+    bed.open("/placements")
+        .shows("#p-web", "version 1 on 1 version 0 on 2");
     bed.inspect("placements");
     bed.open("/runs").shows("#r-web-2", "Waiting for approval");
     bed.inspect("runs");

@@ -38,7 +38,7 @@ pub fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
     let mut updates = bed.local.http.follow("/placements%3Frows=1000", &[]);
     updates.until("p-app-499");
     store::<ClusterResourcePlacement>(&bed.fleet, [placement(499, 0..10, 7)]);
-    bed.browser.shows("#p-app-499", "v7 on 10");
+    bed.browser.shows("#p-app-499", "version 7 on 10");
     let update = updates.until("p-app-499");
     assert!(
         update.len() < 2000,

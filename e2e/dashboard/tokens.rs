@@ -90,8 +90,8 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     browser.shows("h1", "web-rollback-0-");
     // The canary has rolled back, and the other clusters still have the newer version.
     browser.open(&bed.served.url("/placements/web"));
-    browser.shows("#c-member-1", "Ready v0");
-    browser.shows("#c-member-2", "Behind 3f2a9c1 v1");
+    browser.shows("#c-member-1", "Ready version 0");
+    browser.shows("#c-member-2", "Behind 3f2a9c1 version 1");
     let passed = bed.served.get("/", &[("x-forwarded-access-token", &token)]);
     assert!(
         passed.1.contains("member-1") && !passed.1.contains("Sign out"),
@@ -106,7 +106,7 @@ pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     for namespace in ["shop", "cache"] {
         let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourcePlacement",
             "metadata": { "name": format!("of-{namespace}"), "namespace": namespace },
-            "spec": { "resourceSelectors": [{ "group": "", "version": "v1", "kind": "ServiceAccount", "name": "none" }] } });
+            "spec": { "resourceSelectors": [{ "group": "", "version": "version 1", "kind": "ServiceAccount", "name": "none" }] } });
         bed.fleet.apply("hub", &placement.to_string());
     }
     let token = account(bed, "cache", "tenant");

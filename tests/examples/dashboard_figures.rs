@@ -94,7 +94,7 @@ fn latency(fleet: &Fleet, browser: &Browser) {
     let times = sorted((100..100 + ROUNDS).map(|index| {
         browser.eval(&format!(
             "void (window.seen = new Promise(done => new MutationObserver(() => \
-             document.getElementById('p-app-001').textContent.includes('v{index}') && requestAnimationFrame(() => done(Date.now()))) \
+             document.getElementById('p-app-001').textContent.includes('version {index}') && requestAnimationFrame(() => done(Date.now()))) \
              .observe(document.body, {{ subtree: true, childList: true, characterData: true }})))"
         ));
         store::<ClusterResourcePlacement>(fleet, [placement(1, 0..10, index)]);
@@ -127,7 +127,7 @@ fn cost(fleet: &Fleet, viewers: usize) {
         store::<ClusterResourcePlacement>(fleet, [placement(1, 0..10, index)]);
         pages
             .iter_mut()
-            .for_each(|page| drop(page.until(&format!("v{index}"))));
+            .for_each(|page| drop(page.until(&format!("version {index}"))));
     }
     eventually("the watches are open", || watches() > idle);
     let (opened, open_watches) = (lists(), watches() - idle);

@@ -99,7 +99,7 @@ pub fn external_strategy_rollup<'a>(
         && latest.index != index
     {
         let newer = format!(
-            "; the latest is index {}; {}",
+            "; the latest is version {}; {}",
             latest.index,
             controlling_run_message(view)
         );
@@ -204,7 +204,7 @@ fn conditions_without_common_index(
             status: Status::Unknown,
             reason: words::condition_reason(*stage, Status::Unknown),
             message:
-                "Unknown for the placement as a whole until all its clusters observe the same resource index; see \
+                "Unknown for the placement as a whole until all its clusters have the same version; see \
                  the entry of each cluster"
                     .to_owned(),
         },
@@ -242,7 +242,7 @@ fn index_mismatch_message(view: &AggregateView<'_>, clusters: &[ClusterStatusEnt
         .into_iter()
         .take(NAMED)
         .map(|(index, count)| match index {
-            Some(index) => format!("index {index} on {}", words::format_cluster_count(count)),
+            Some(index) => format!("version {index} on {}", words::format_cluster_count(count)),
             None => format!("none on {}", words::format_cluster_count(count)),
         })
         .collect();
@@ -250,7 +250,7 @@ fn index_mismatch_message(view: &AggregateView<'_>, clusters: &[ClusterStatusEnt
         parts.push(format!("{more} more"));
     }
     format!(
-        "Clusters observe different resource indexes: {}; {who}",
+        "Clusters have different versions: {}; {who}",
         parts.join(", ")
     )
 }

@@ -335,9 +335,9 @@ impl Summary {
         let done = match (self.mode, self.goal) {
             (_, Goal::Rollback) => "rolled back".to_owned(),
             (Mode::Apply, Goal::Latest) => "updated".to_owned(),
-            (Mode::Apply, Goal::Index(index)) => format!("updated to index {index}"),
+            (Mode::Apply, Goal::Index(index)) => format!("updated to version {index}"),
             (Mode::ReportDiff, Goal::Latest) => "compared".to_owned(),
-            (Mode::ReportDiff, Goal::Index(index)) => format!("compared with index {index}"),
+            (Mode::ReportDiff, Goal::Index(index)) => format!("compared with version {index}"),
         };
         let total = text::count(counts.total, "cluster");
         write!(out, "{} of {total} {done}", counts.updated)?;

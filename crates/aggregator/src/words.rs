@@ -104,7 +104,7 @@ impl UnknownStatusCause {
         match self {
             Self::Unbound => "The cluster has no binding for the current policy yet".to_owned(),
             Self::NotRolledOut => {
-                "No resource snapshot has been rolled out to the cluster yet".to_owned()
+                "No version has been rolled out to the cluster yet".to_owned()
             }
             Self::Unreported => {
                 format!(

@@ -14,7 +14,7 @@ use crate::placement::{
 use crate::schema;
 use crate::snapshot::ClusterDecision;
 
-/// ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
+/// ClusterResourceBinding records which version of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -54,7 +54,7 @@ use crate::snapshot::ClusterDecision;
 pub struct BindingSpec {
     /// Lifecycle state of the binding.
     pub state: BindingState,
-    /// Master resource snapshot that the cluster runs. Empty until the first rollout.
+    /// Name of the resource snapshot with the version that the cluster runs. Empty until the first rollout.
     pub resource_snapshot_name: String,
     /// ResourceOverride snapshots in effect, sorted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -148,7 +148,7 @@ pub struct BindingStatus {
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_digest: Option<String>,
-    /// Extension: resource snapshot that the cluster has applied, in whole or in part.
+    /// Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_snapshot_name: Option<String>,
     /// Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready

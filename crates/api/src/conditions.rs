@@ -40,7 +40,7 @@ impl Status {
 words! {
     /// Condition types of a binding and of a cluster's entry, in the order in which they follow each other.
     Stage {
-        /// The cluster has been assigned its snapshot.
+        /// The cluster has been assigned its version.
         RolloutStarted = "RolloutStarted",
         /// The overrides were applied.
         Overridden = "Overridden",
@@ -108,8 +108,8 @@ impl Stage {
     }
 }
 
-/// Extension: ends the message of a cluster's RolloutStarted if the cluster has the latest snapshot, but waits for
-/// changed overrides or a changed apply strategy. Its index does not show that.
+/// Extension: ends the message of a cluster's RolloutStarted if the cluster has the latest version, but waits for
+/// changed overrides or a changed apply strategy. Its number does not show that.
 pub const AWAITS_CHANGE: &str =
     "; a change of overrides or of the apply strategy waits for its turn";
 

@@ -204,7 +204,7 @@ fn namespaced_crds() -> Result<Vec<Value>, serde_json::Error> {
                 kind: "ResourceBinding",
                 plural: "resourcebindings",
                 short: "rb",
-                about: "ResourceBinding records which snapshot of a ResourcePlacement one cluster runs, and its status \
+                about: "ResourceBinding records which version of a ResourcePlacement one cluster runs, and its status \
                         there.",
             },
             &[STORAGE_VERSION][..],

@@ -104,7 +104,7 @@ pub struct LogEntry {
     /// The hub has decided or observed it, so there is no user.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub automatic: bool,
-    /// Index of the resource snapshot.
+    /// Number of the version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<u64>,
     /// The name of that version. Only an entry with the action Placed has all of it.
@@ -125,7 +125,7 @@ impl LogEntry {
         LogAction::parse(&self.action)
     }
 
-    /// The message with the version's name and the reason: `Placed index 3 (3f2a9c1): Fix the cart`.
+    /// The message with the version's name and the reason: `Placed version 3 (3f2a9c1): Fix the cart`.
     #[must_use]
     pub fn sentence(&self) -> String {
         let version = self.version.as_ref();

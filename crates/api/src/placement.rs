@@ -80,7 +80,7 @@ pub use self::strategy::*;
         json_path = r#".status.conditions[?(@.type=="Ready")].status"#
     ),
     printcolumn(
-        name = "Index",
+        name = "Version",
         type_ = "string",
         json_path = ".status.observedResourceIndex"
     ),
@@ -88,6 +88,13 @@ pub use self::strategy::*;
         name = "Status",
         type_ = "string",
         json_path = r#".status.conditions[?(@.type=="Ready")].message"#
+    ),
+    // The released name of the column Version, for programs that look it up.
+    printcolumn(
+        name = "Index",
+        type_ = "string",
+        json_path = ".status.observedResourceIndex",
+        priority = 1
     )
 )]
 #[serde(rename_all = "camelCase")]
@@ -101,7 +108,7 @@ pub struct PlacementSpec {
     /// How changes reach the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strategy: Option<RolloutStrategy>,
-    /// Number of old policy and resource snapshots to keep. Defaults to 10.
+    /// Number of old versions to keep, of the resources and of the policy. Defaults to 10.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000), extend("default" = 10))]
     pub revision_history_limit: Option<i32>,

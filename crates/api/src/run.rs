@@ -87,7 +87,7 @@ pub struct UpdateRunSpec {
     /// Name of the placement; it must use strategy External. Immutable.
     #[schemars(length(max = 255))]
     pub placement_name: String,
-    /// Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+    /// Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
     /// initialized. Immutable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_snapshot_index: Option<String>,
@@ -187,7 +187,7 @@ pub struct UpdateRunStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(transform = crate::raw::remove_integer_format)]
     pub policy_observed_cluster_count: Option<i64>,
-    /// Index of the resource snapshot that the run rolls out.
+    /// Number of the version that the run rolls out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_snapshot_index_used: Option<String>,
     /// The placement's apply strategy at the time the run was initialized.

@@ -131,7 +131,7 @@ pub async fn roll_back(
     why: &str,
 ) -> Result<(), Failure> {
     let colon = if why.is_empty() { "" } else { ": " };
-    let reason = format!("rollback to index {}{colon}{why}", target.index);
+    let reason = format!("rollback to version {}{colon}{why}", target.index);
     pause(hub, placement, &reason, Some(target)).await
 }
 

@@ -27,8 +27,7 @@ pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<HistoryWithLog, Failu
     let placement = placement.ok_or_else(|| format!("placement {key} has just been deleted"))?;
     let (api, selector) = rollback::api_and_selector::<Snapshot>(hub, key);
     let snapshots = objects::list(&api, Some(&selector)).await;
-    let snapshots =
-        snapshots.map_err(|error| api_failure("reading the resource snapshots", &error))?;
+    let snapshots = snapshots.map_err(|error| api_failure("reading the versions", &error))?;
     let (api, selector) = rollback::api_and_selector::<Extended<Binding>>(hub, key);
     let bindings = objects::list(&api, Some(&selector)).await;
     let bindings = bindings.map_err(|error| api_failure("reading the bindings", &error))?;

@@ -273,7 +273,7 @@ async fn list_snapshot_metadata(
         .await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the resource snapshots", &error))?;
+        .map_err(|error| api_failure("reading the versions", &error))?;
     Ok(list.items)
 }
 
@@ -397,7 +397,7 @@ fn choose_target_index(
     let listed = || {
         let all: Vec<String> = indexes.iter().map(u64::to_string).collect();
         match all.as_slice() {
-            [] => "it has no resource snapshots".to_owned(),
+            [] => "it has no versions".to_owned(),
             all => format!("available: {}", all.join(", ")),
         }
     };
@@ -412,7 +412,7 @@ fn choose_target_index(
         let earlier = indexes.range(..newest).rev().find(earlier).copied();
         return earlier.ok_or_else(|| {
             NeedsIndex(format!(
-                "the clusters of placement {placement} run index {newest}, and no earlier version is known to have \
+                "the clusters of placement {placement} run version {newest}, and no earlier version is known to have \
                  run on a cluster; choose one with --to; {}",
                 listed()
             ))
@@ -420,14 +420,12 @@ fn choose_target_index(
         });
     };
     if !indexes.contains(&to) {
-        return Err(format!(
-            "placement {placement} has no resource snapshot with index {to}; {}",
-            listed()
-        )
-        .into());
+        return Err(format!("placement {placement} has no version {to}; {}", listed()).into());
     }
     if running.iter().eq([&to]) {
-        return Err(format!("the clusters of placement {placement} already run index {to}").into());
+        return Err(
+            format!("the clusters of placement {placement} already run version {to}").into(),
+        );
     }
     Ok(to)
 }

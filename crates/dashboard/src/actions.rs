@@ -125,7 +125,7 @@ async fn plan_rollback_run(hub: &Writer, placement: ObjectKey) -> Result<Rollbac
 fn with_rollback_command(refusal: Failure, placement: &ObjectKey) -> Failure {
     match refusal.is::<NeedsIndex>() {
         true => format!(
-            "{refusal}. To choose an index, add --to to this command: windlass rollback {placement}"
+            "{refusal}. To choose a version, add --to to this command: windlass rollback {placement}"
         )
         .into(),
         false => refusal,

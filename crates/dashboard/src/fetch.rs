@@ -50,7 +50,7 @@ pub async fn version_content(
         let part = api
             .get(&part.name_any())
             .await
-            .map_err(|error| problem_from_get_error("resource snapshots", error))?;
+            .map_err(|error| problem_from_get_error("versions", error))?;
         objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
     }
     let hashes = hashes_of(&objects);

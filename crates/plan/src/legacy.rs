@@ -35,6 +35,11 @@ pub(crate) fn failed_index(auto_run: &Condition) -> Option<u64> {
     index.parse().ok()
 }
 
+/// The start of the reason with which earlier releases have paused a placement for a rollback.
+pub(crate) fn rollback_reason(index: u64) -> String {
+    format!("rollback to index {index}")
+}
+
 /// The reason of a placement's condition `VersionNotRolledOut`.
 pub(crate) fn index_reason(index: u64) -> String {
     format!("Index:{index}")

@@ -285,7 +285,7 @@ fn rollout_started_event(
         is_warning: false,
         reason: Reason::RolloutStarted.as_str().to_owned(),
         action: "RollOut",
-        note: format!("Rolling out resource snapshot {is} to {clusters}"),
+        note: format!("Rolling out version {is} to {clusters}"),
         cluster: None,
         index: is.to_owned(),
     })
@@ -313,7 +313,7 @@ fn rollout_completed_event(
             return None;
         }
         let clusters = text::count(selected_clusters(new), "cluster");
-        let note = format!("{what}: resource snapshot {is}, on {clusters}");
+        let note = format!("{what}: version {is}, on {clusters}");
         Some(Transition {
             note,
             index: is.to_owned(),

@@ -167,8 +167,8 @@ impl ImageSearch {
         let heading = cells([
             "PLACEMENT",
             "IMAGE",
-            "INDEX",
             "VERSION",
+            "REVISION",
             "PODS",
             "AGE",
             "CLUSTERS",
@@ -240,10 +240,10 @@ mod tests {
     #[test]
     fn an_image_still_runs_where_its_successor_has_not_started() {
         let expected = "\
-PLACEMENT   IMAGE                  INDEX   VERSION   PODS             AGE   CLUSTERS
-web         canary.example/web:1   0       v1.0      started          5m    canary
-web         web:1                  0       v1.0      started          5m    east, north
-web         web:1                  0       v1.0      being replaced   -     west
+PLACEMENT   IMAGE                  VERSION   REVISION   PODS             AGE   CLUSTERS
+web         canary.example/web:1   0         v1.0       started          5m    canary
+web         web:1                  0         v1.0       started          5m    east, north
+web         web:1                  0         v1.0       being replaced   -     west
 ";
         assert_eq!(search("web:1", 4), expected);
         let shared = search("db", 4);

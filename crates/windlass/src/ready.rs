@@ -331,7 +331,7 @@ fn compare_with_plan(
     }
     if is_new || !state.pending.is_empty() {
         return waiting_readiness(
-            "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
+            "The hub has not stored the current objects and overrides as a version; check that it runs, and that this \
              command has the same flags for what can be placed",
         );
     }
@@ -380,7 +380,7 @@ fn compare_with_bindings(visible: &Visible, reported: Readiness) -> Readiness {
     match tenant::is_status_current(state) || reported.state != State::Ready {
         true => reported,
         false => {
-            waiting_readiness("The rollout of the latest snapshot has not reached all clusters")
+            waiting_readiness("The rollout of the latest version has not reached all clusters")
         }
     }
 }

@@ -300,7 +300,7 @@ data:
             {
               "refId": "A",
               "expr": "topk(20, placement_index:windlass_placement_clusters_by_index:max{placement=~\"$placement\"})",
-              "legendFormat": "{{placement}} index {{index}}"
+              "legendFormat": "{{placement}} version {{index}}"
             }
           ],
           "fieldConfig": {"defaults": {"unit": "short", "decimals": 0, "min": 0}, "overrides": []}

@@ -295,8 +295,8 @@ fn addon_shows_the_chart_version_that_runs(bed: &Bed) {
     let log = || windlass("history addon/db");
     eventually("the log has the end", || log().contains("are back on"));
     let entries = [
-        "Placed index 1 (chart 1.1.0)",
-        "rolled back to index 0 (chart 1.0.0)",
+        "Placed version 1 (chart 1.1.0)",
+        "rolled back to version 0 (chart 1.0.0)",
     ];
     windlass_tests::place::has_all(&log(), &entries);
 }

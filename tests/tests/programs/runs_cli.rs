@@ -139,7 +139,7 @@ fn after(fleet: &Fleet, command: &str, said: &str) {
         "windlass run approve web-1" => "web-1-before-prod is approved by ",
         "windlass run watch web-1" | "windlass run watch web-2" => "Succeeded",
         "windlass rollback web" => {
-            "rolls placement web back from index 1 to 0, with strategy careful"
+            "rolls placement web back from version 1 to 0, with strategy careful"
         }
         "windlass run list web" => "web-rollback-0-",
         _ => "",
@@ -161,7 +161,7 @@ fn rollback_command_restores_the_previous_version(fleet: &Fleet) {
     assert!(name.starts_with("web-rollback-0-"), "{name}");
     let again = run(fleet, "windlass rollback web --to 0");
     assert!(
-        again.contains(&format!("{name} already goes back to index 0")),
+        again.contains(&format!("{name} already goes back to version 0")),
         "{again}"
     );
     asked(fleet, name);
@@ -190,13 +190,13 @@ fn invalid_run_and_rollback_commands_are_rejected(fleet: &Fleet) {
         ),
         (
             &["rollback", "web"],
-            "the clusters of placement web run index 0, and no earlier version",
+            "the clusters of placement web run version 0, and no earlier version",
         ),
         (
             &["rollback", "web", "--to", "7"],
-            "no resource snapshot with index 7; available: 0, 1",
+            "no version 7; available: 0, 1",
         ),
-        (&["rollback", "web", "--to", "0"], "already run index 0"),
+        (&["rollback", "web", "--to", "0"], "already run version 0"),
         (
             &["rollback", "web", "--to", "1", "--strategy", "nope"],
             "there is no ClusterStagedUpdateStrategy nope",

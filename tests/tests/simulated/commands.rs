@@ -95,7 +95,7 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
             fleet,
             &format!("status {form}"),
             0,
-            &[&format!("{key}: index")],
+            &[&format!("{key}: version")],
         );
         expect(
             fleet,
@@ -135,7 +135,7 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
         );
     }
     // This namespace has the name of a kind.
-    expect(fleet, "status services/app", 0, &["services/app: index"]);
+    expect(fleet, "status services/app", 0, &["services/app: version"]);
     expect(
         fleet,
         "status configmaps/c -n team",

@@ -111,21 +111,24 @@ fn placement_becomes_available_on_every_member(fleet: &Fleet) {
         "AVAILABLE-GEN",
         "AGE",
         "READY",
-        "INDEX",
+        "VERSION",
         "STATUS",
     ] {
         assert!(table.contains(column), "{table}");
     }
-    eventually("the row ends with Ready, the index and the summary", || {
-        let summary = fleet.get(
-            "hub",
-            "crp web",
-            r#"{.status.conditions[?(@.type=="Ready")].message}"#,
-        );
-        let row = fleet.kubectl("hub", "get crp web --no-headers");
-        let row = row.split_whitespace().collect::<Vec<_>>().join(" ");
-        row.ends_with(&format!(" True 0 {summary}"))
-    });
+    eventually(
+        "the row ends with Ready, the version and the summary",
+        || {
+            let summary = fleet.get(
+                "hub",
+                "crp web",
+                r#"{.status.conditions[?(@.type=="Ready")].message}"#,
+            );
+            let row = fleet.kubectl("hub", "get crp web --no-headers");
+            let row = row.split_whitespace().collect::<Vec<_>>().join(" ");
+            row.ends_with(&format!(" True 0 {summary}"))
+        },
+    );
     let clusters = fleet.kubectl("hub", "get cluster");
     for column in [
         "JOINED",

@@ -231,7 +231,7 @@ fn rollback_passes_over_a_version_that_failed_its_check(fixture: &Fixture) {
             &app.wait().unwrap_err(),
             &[
                 "is stalled",
-                "Index 1 was not rolled out; to try again: windlass run retry",
+                "Version 1 was not rolled out; to try again: windlass run retry",
             ],
         );
         let run = app.run(1);
@@ -270,7 +270,7 @@ fn rollback_passes_over_a_version_that_failed_its_check(fixture: &Fixture) {
             &["StagedUpdateStrategy typo"],
         );
         let output = rollback("").unwrap();
-        contains(&output, &["from index 2 to 0, with strategy staged"]);
+        contains(&output, &["from version 2 to 0, with strategy staged"]);
         let run = output
             .split_whitespace()
             .find(|word| word.contains("-rollback-"));

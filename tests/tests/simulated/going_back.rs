@@ -285,7 +285,7 @@ fn fix_takes_over_from_a_rollback_that_cannot_start(fleet: &Fleet) {
             app.says("A newer version waits");
             has_all(
                 &app.run("windlass status $NS").unwrap(),
-                &["A newer version waits: index 2", "to start it"],
+                &["A newer version waits: version 2", "to start it"],
             );
         }
         until_image(app, "3");
@@ -307,7 +307,7 @@ fn rolling_update_names_the_fix_and_takes_it_after_a_resume(fleet: &Fleet) {
     app.run("windlass rollback $NS").unwrap();
     app.says("Blocked on");
     push_image(app, "3");
-    app.says("A newer version waits: index 2");
+    app.says("A newer version waits: version 2");
     app.run("windlass resume $NS").unwrap();
     until_image(app, "3");
 }

@@ -209,7 +209,7 @@ fn status_says_if_a_pre_hook_keeps_an_unfinished_version(fleet: &Fleet) {
 
     app.send(&[deployment("app:2"), hook("app:2")]);
     app.started("migrate", "app:2");
-    let note = "The delivery of index 1 did not finish";
+    let note = "The delivery of version 1 did not finish";
     app.says(note);
     eventually("the entry says so, too", || {
         entry("conditions").contains(note)

@@ -116,7 +116,7 @@ fn an_image_runs_until_its_successor_has_started(fleet: &Fleet) {
     );
     has_all(
         &app.run("windlass status $NS").unwrap(),
-        &["index 0: one by Author"],
+        &["version 0: one by Author"],
     );
     let history = app.run("windlass history $NS").unwrap();
     let row = history.lines().find(|it| it.starts_with("1 ")).unwrap();

@@ -64,34 +64,34 @@ fn rollback_of_a_rolling_update_stays_in_the_history(fleet: &Fleet) {
     let (app, log) = (App::new(fleet, "pay"), "cplog pay");
     let at_once = "--set spec.strategy.rollingUpdate.maxUnavailable=2";
     app.place(&[&config_map("settings", "1")], at_once);
-    until_last(fleet, log, "have index 0");
+    until_last(fleet, log, "have version 0");
     app.place(&[&config_map("settings", "2")], at_once);
-    until_last(fleet, log, "have index 1");
+    until_last(fleet, log, "have version 1");
     app.run("windlass rollback $NS --reason slow").unwrap();
-    until_last(fleet, log, "back on index 0");
+    until_last(fleet, log, "back on version 0");
     app.place(
         &[&config_map("settings", "3")],
         &format!("{at_once} --no-wait"),
     );
-    until_last(fleet, log, "Placed index 2");
+    until_last(fleet, log, "Placed version 2");
     app.run("windlass resume $NS --reason fixed").unwrap();
-    until_last(fleet, log, "have index 2");
+    until_last(fleet, log, "have version 2");
     assert_eq!(
         entries(fleet, log),
         [
-            "user: Placed index 0",
-            "hub: All clusters have index 0",
-            "user: Placed index 1",
-            "hub: All clusters have index 1",
-            "user: Paused the placement, and rolled back to index 0: slow",
-            "hub: All clusters are back on index 0",
-            "user: Placed index 2",
+            "user: Placed version 0",
+            "hub: All clusters have version 0",
+            "user: Placed version 1",
+            "hub: All clusters have version 1",
+            "user: Paused the placement, and rolled back to version 0: slow",
+            "hub: All clusters are back on version 0",
+            "user: Placed version 2",
             "user: Resumed the placement: fixed",
-            "hub: All clusters have index 2",
+            "hub: All clusters have version 2",
         ]
     );
     let history = app.run("windlass history $NS").unwrap();
-    let is_it = |it: &str| it.contains("(unverified)") && it.contains("rolled back to index 0");
+    let is_it = |it: &str| it.contains("(unverified)") && it.contains("rolled back to version 0");
     assert!(history.lines().any(is_it), "{history}");
     let json = app.run("windlass history $NS -o json").unwrap();
     let json: Value = serde_json::from_str(&json).unwrap();
@@ -122,13 +122,13 @@ fn approval_and_stages_outlive_their_run(fleet: &Fleet) {
     assert_eq!(
         Vec::from_iter(found.map(|it| it.replace(&run, "RUN"))),
         [
-            "nobody: Placed index 0",
-            "hub: Created run RUN to roll out index 0",
-            "hub: Stage canary (1 cluster) has index 0",
+            "nobody: Placed version 0",
+            "hub: Created run RUN to roll out version 0",
+            "hub: Stage canary (1 cluster) has version 0",
             "user: Stopped run RUN",
             "user: Resumed run RUN",
-            "user: Approved the start of stage prod for index 0",
-            "hub: Stage prod (1 cluster) has index 0",
+            "user: Approved the start of stage prod for version 0",
+            "hub: Stage prod (1 cluster) has version 0",
             "hub: Run RUN succeeded",
         ]
     );
@@ -157,13 +157,16 @@ fn log_outlives_a_namespaced_placement(fleet: &Fleet) {
         resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: own}]}}";
     let manifests = app.text(&[NAMESPACE, &config_map("own", "1"), placement]);
     fleet.apply("hub", &manifests);
-    until_last(fleet, log, "have index 0");
+    until_last(fleet, log, "have version 0");
     fleet.kubectl("hub", "delete rp own -n pay");
     let unused = || fleet.get("hub", log, "{.spec.unusedSince}");
     eventually("the log is unused", || !unused().is_empty());
     fleet.apply("hub", &manifests);
-    until_last(fleet, log, "have index 0");
-    let life = ["nobody: Placed index 0", "hub: All clusters have index 0"];
+    until_last(fleet, log, "have version 0");
+    let life = [
+        "nobody: Placed version 0",
+        "hub: All clusters have version 0",
+    ];
     let expected = [&life[..], &["nobody: Deleted the placement"], &life].concat();
     assert_eq!(entries(fleet, log), expected);
     assert_eq!(unused(), "");
@@ -179,7 +182,7 @@ fn log_is_deleted_30_days_after_its_placement(fleet: &mut Fleet) {
     for (name, _) in logs {
         let log = format!("cplog {name}");
         App::new(fleet, name).place(&[], "");
-        until_last(fleet, &log, "have index 0");
+        until_last(fleet, &log, "have version 0");
         fleet.kubectl("hub", &format!("delete crp {name}"));
         until_last(fleet, &log, "Deleted");
     }
@@ -202,7 +205,7 @@ fn log_is_deleted_30_days_after_its_placement(fleet: &mut Fleet) {
 fn refused_log_stops_no_rollout_and_catches_up(fleet: &mut Fleet) {
     let (app, log) = (App::new(fleet, "refused"), "cplog refused");
     app.place(&[&config_map("settings", "1")], "");
-    until_last(fleet, log, "have index 0");
+    until_last(fleet, log, "have version 0");
     let mut expected = entries(fleet, log);
     let only_read_logs = |rule: &mut Value| {
         if rule["resources"][0] == "clusterplacementlogs" {
@@ -218,12 +221,12 @@ fn refused_log_stops_no_rollout_and_catches_up(fleet: &mut Fleet) {
         });
         assert_eq!(entries(fleet, log), expected);
     });
-    until_last(fleet, log, "have index 1");
+    until_last(fleet, log, "have version 1");
     let missed = [
         "user: Paused the placement: lunch",
         "user: Resumed the placement",
-        "user: Placed index 1",
-        "hub: All clusters have index 1",
+        "user: Placed version 1",
+        "hub: All clusters have version 1",
     ];
     expected.extend(missed.map(str::to_owned));
     assert_eq!(entries(fleet, log), expected);

@@ -280,7 +280,7 @@ fn status_watch_follows_a_rollout_to_completion(metrics: &Metrics) {
     let lines = followed.unwrap();
     let last = lines.lines().last().unwrap();
     assert!(
-        last.ends_with("shop 2/2 clusters on index 1; available 2/2; complete"),
+        last.ends_with("shop 2/2 clusters on version 1; available 2/2; complete"),
         "{lines}"
     );
     assert!(lines.lines().count() > 1, "{lines}");

@@ -142,7 +142,7 @@ fn status_events_metrics_and_dashboard_name_the_blocking_cluster(fleet: &mut Fle
     let table = fleet.kubectl("hub", "get crp web");
     let heading: Vec<&str> = table.lines().next().unwrap().split_whitespace().collect();
     assert!(
-        heading.ends_with(&["AGE", "READY", "INDEX", "STATUS"]),
+        heading.ends_with(&["AGE", "READY", "VERSION", "STATUS"]),
         "{table}"
     );
     assert_contains(&table, &summary);

@@ -270,7 +270,7 @@ fn counts_name_what_the_clusters_are_heading_for() {
         (Goal::Latest, "8 of 40 clusters updated, 32 waiting."),
         (
             Goal::Index(2),
-            "8 of 40 clusters updated to index 2, 32 waiting.",
+            "8 of 40 clusters updated to version 2, 32 waiting.",
         ),
         (Goal::Rollback, "8 of 40 clusters rolled back, 32 waiting."),
     ] {

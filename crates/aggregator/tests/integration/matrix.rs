@@ -327,7 +327,7 @@ fn external_strategy_conditions_are_unknown_while_snapshots_differ() {
         ],
     );
     assert!(
-        message.contains("index 0 on 1 cluster, none on 1 cluster; "),
+        message.contains("version 0 on 1 cluster, none on 1 cluster; "),
         "{message}"
     );
 
@@ -345,7 +345,7 @@ fn external_strategy_conditions_are_unknown_while_snapshots_differ() {
         ],
     );
     assert!(
-        message.contains("index 0 on 2 clusters, index 1 on 1 cluster"),
+        message.contains("version 0 on 2 clusters, version 1 on 1 cluster"),
         "{message}"
     );
 }

@@ -119,8 +119,8 @@ fn omitted_clusters_are_counted() {
     let events = of_placement(Scope::Cluster, None, &complete.status);
     let notes: Vec<_> = events.iter().map(|event| &*event.note).collect();
     let expected = [
-        "Rolling out resource snapshot 1 to 5000 clusters",
-        "Available: resource snapshot 1, on 5000 clusters",
+        "Rolling out version 1 to 5000 clusters",
+        "Available: version 1, on 5000 clusters",
     ];
     assert_eq!(notes, expected);
     let failing = run(World::rolling("1"), 5_000, 12, [AVAILABLE, FAILED]);

@@ -110,7 +110,7 @@ pub struct AddonStatusExtension {
     /// The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running_version: Option<String>,
-    /// The same for each resource snapshot that clusters run. Oldest first.
+    /// The same for each version that clusters run. Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub running: Vec<RunningChart>,
 }
@@ -119,9 +119,9 @@ pub struct AddonStatusExtension {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RunningChart {
-    /// Index of the placement's resource snapshot.
+    /// Number of the placement's version.
     pub index: u64,
-    /// The chart's version. Unset if an earlier release has made the snapshot without recording it.
+    /// The chart's version. Unset if an earlier release has stored the version without it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 }

@@ -50,7 +50,7 @@ pub struct EarlierVersion {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RunningVersion {
-    /// Index of the resource snapshot.
+    /// Number of the version.
     pub index: u64,
     /// The ID of its images in the placement's status.versions. Unset if they are unknown.
     #[serde(skip_serializing_if = "Option::is_none")]

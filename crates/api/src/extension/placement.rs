@@ -11,7 +11,7 @@ pub struct PlacementExtension {
     /// Extension: what this status has no entries for, while the condition StatusTruncated is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted: Option<OmittedEntries>,
-    /// Extension: index of the snapshot that the condition AutoRun reports as not rolled out.
+    /// Extension: number of the version that the condition AutoRun reports as not rolled out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_resource_index: Option<u64>,
     /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
@@ -32,7 +32,7 @@ impl PlacementExtension {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct VersionStatus {
-    /// Index of the resource snapshot.
+    /// Number of the version.
     pub index: u64,
     #[serde(flatten)]
     pub name: VersionName,
@@ -88,7 +88,7 @@ pub struct OmittedEntries {
 pub struct RollbackStatus {
     /// Tells this rollback from others.
     pub id: String,
-    /// Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+    /// Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
     /// takes each of its clusters back to what that had before.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<u64>,
@@ -107,7 +107,7 @@ pub struct RollbackStatus {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct UndoneVersion {
-    /// Index of the resource snapshot.
+    /// Number of the version.
     pub index: u64,
     /// Digest of the resources and the overrides.
     pub digest: String,

@@ -35,9 +35,9 @@ pub struct AppliedRevision {
     /// UID of the placement.
     #[serde(rename = "placementUID")]
     pub placement_uid: String,
-    /// Index of the resource snapshot.
+    /// Number of the version.
     pub index: u64,
-    /// The first eight digits of the resource snapshot's hash.
+    /// The first eight digits of the version's hash.
     pub hash: String,
     /// The first eight characters of the binding's UID.
     #[serde(rename = "bindingUID")]

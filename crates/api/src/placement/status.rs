@@ -13,10 +13,10 @@ use crate::schema;
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = extension::add_to_schema::<PlacementExtension>)]
 pub struct PlacementStatus {
-    /// The resources of the snapshot that this status describes.
+    /// The resources of the version that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub selected_resources: Option<Vec<ResourceIdentifier>>,
-    /// Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+    /// Number of the version that this status describes. Empty if clusters run different versions (strategy External).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_index: Option<String>,
     /// One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
@@ -98,7 +98,7 @@ pub struct PerClusterPlacementStatus {
     /// Name of the cluster. Unset if the scheduler found no cluster for this entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_name: Option<String>,
-    /// Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+    /// Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
     /// waits for a hook, the conditions describe that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_index: Option<String>,

@@ -98,7 +98,7 @@ entries! {
         on "a cluster of a placement" by "the hub" {
             /// False while the cluster doesn't answer; its other conditions are its last report. Absent otherwise.
             REACHABLE = "Reachable", Condition;
-            /// True while the cluster has the latest snapshot, but waits for changed overrides or a changed apply
+            /// True while the cluster has the latest version, but waits for changed overrides or a changed apply
             /// strategy. Not with `--status-form=kubefleet`.
             CHANGE_PENDING = "ChangePending", Condition;
         }

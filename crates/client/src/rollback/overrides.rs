@@ -60,7 +60,7 @@ pub async fn require_snapshots(
             SnapshotCreationTime::Gone
         ) {
             return Err(format!(
-                "the clusters can't get back what they ran with index {index}, because override snapshot {key} no \
+                "the clusters can't get back what they ran with version {index}, because override snapshot {key} no \
                  longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
             )
             .into());
@@ -85,7 +85,7 @@ fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<Stri
     clusters.dedup();
     (!clusters.is_empty()).then(|| {
         format!(
-            "No update run records that index {index} ran on {}, so the overrides that it had on other clusters apply there, or else the current overrides",
+            "No update run records that version {index} ran on {}, so the overrides that it had on other clusters apply there, or else the current overrides",
             some_of(&clusters, NAMED)
         )
     })

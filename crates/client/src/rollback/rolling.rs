@@ -175,7 +175,7 @@ fn refuse_foreign_override(
         None => Ok(()),
         Some(parent) => Err(NeedsIndex(format!(
             "the last change came from ClusterResourceOverride {parent}, which the rollback of a ResourcePlacement \
-             can't undo; ask an administrator to revert it, or choose an earlier index with --to"
+             can't undo; ask an administrator to revert it, or choose an earlier version with --to"
         )).into()),
     }
 }
@@ -191,7 +191,7 @@ fn refuse_removed_override(
         None => Ok(()),
         Some((parent, _)) => Err(NeedsIndex(format!(
             "the last change has removed override {parent} from clusters, which a rollback can't undo; apply the \
-             override as it was, or choose an earlier index with --to"
+             override as it was, or choose an earlier version with --to"
         ))
         .into()),
     }
@@ -290,7 +290,7 @@ pub async fn plan(
     }
     if index > newest {
         return Err(format!(
-            "index {index} is later than what the clusters of placement {key} run, so it is no rollback; to see the versions: \
+            "version {index} is later than what the clusters of placement {key} run, so it is no rollback; to see the versions: \
              windlass history {key}"
         )
         .into());

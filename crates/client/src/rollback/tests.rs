@@ -56,9 +56,9 @@ fn rollback_target_is_the_requested_or_last_deployed_index() {
             &[1, 3],
             &[3],
             &[3],
-            Err("no resource snapshot with index 7; available: 1, 3"),
+            Err("no version 7; available: 1, 3"),
         ),
-        (Some(3), &[1, 3], &[3], &[3], Err("already run index 3")),
+        (Some(3), &[1, 3], &[3], &[3], Err("already run version 3")),
         (Some(2), &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
     ];
     for (to, there, running, ran, expected) in rows {

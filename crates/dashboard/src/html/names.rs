@@ -18,12 +18,12 @@ pub const IMAGES_PER_ROW: usize = 4;
 /// How many versions the summary of a placement describes, and how many earlier ones a cluster lists.
 const VERSIONS: usize = 4;
 
-/// A version's label, and its index, which commands take. Two versions can have the same label.
+/// A version's label, and its number, which commands take. Two versions can have the same label.
 pub fn labelled(index: u64, name: &VersionName) -> Markup {
     html! {
         @match name.label() {
             Some(label) => span class={ "v " (colour_class(Some(index))) } title=[name.describe()] {
-                span.label { (label) } " " span.muted { "v" (index) }
+                span.label { (label) } " " span.muted { "version " (index) }
             },
             None => (version(Some(index))),
         }

@@ -104,7 +104,7 @@ pub fn version_diff_page(
     [from, to]: [u64; 2],
     changes: &[VersionObjectDiff],
 ) -> PageContent {
-    let title = format!("{key}: from v{from} to v{to}");
+    let title = format!("{key}: from version {from} to {to}");
     let body = html! {
         h1 { (title) }
         p.muted {

@@ -55,7 +55,9 @@ pub fn or_dash(value: Option<impl Render>) -> Markup {
 }
 
 pub fn version(index: Option<u64>) -> Markup {
-    or_dash(index.map(|index| html! { span class={ "v v" (index % COLOURS) } { "v" (index) } }))
+    or_dash(
+        index.map(|index| html! { span class={ "v v" (index % COLOURS) } { "version " (index) } }),
+    )
 }
 
 pub fn placement_link(key: &ObjectKey) -> Markup {

@@ -304,7 +304,7 @@ pub fn versions_tab(route: &PageRoute, overview: &Overview<'_>, history: &[Versi
         html! {
             select name=(name) {
                 @for (at, of) in history.iter().enumerate() { option id={ (name) (of.index) } value=(of.index) selected[at == chosen] {
-                    "v" (of.index) @if let Some(label) = of.name.label() { ", " (label) }
+                    "version " (of.index) @if let Some(label) = of.name.label() { ", " (label) }
                 } }
             }
         }

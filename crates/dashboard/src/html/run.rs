@@ -147,7 +147,7 @@ fn change(shown: &RunPageView, names: &PlacementExtension) -> Markup {
             @for from in shown.replaced.iter().copied() {
                 p {
                     a href=(PageRoute::placement(&placement_key(view), Tab::Diff { from, to })) {
-                        "Compare with " @if let Some(label) = names.version(from).and_then(|it| it.name.label()) { (label) " " } "v" (from)
+                        "Compare with " @if let Some(label) = names.version(from).and_then(|it| it.name.label()) { (label) ", " } "version " (from)
                     }
                 }
             }

@@ -225,7 +225,7 @@ impl Confirmation {
         );
         effects.extend(view.checks().map(|(stage, check)| {
             format!(
-                "Check {} in {stage}: {}.",
+                "The check \"{}\" in {stage}: {}.",
                 check.name,
                 check_badge(check.state).1
             )

@@ -147,7 +147,7 @@ fn describe_run_plan(run: &UpdateRunStatus) -> String {
     let stages = run.stages_status.iter().flatten();
     let used = stages.filter(|stage| !stage.clusters.is_empty()).count();
     format!(
-        "It rolls out index {} to {} in {}",
+        "It rolls out version {} to {} in {}",
         run.resource_snapshot_index_used.as_deref().unwrap_or("?"),
         text::count(clusters_in(run).count(), "cluster"),
         text::count(used, "stage")

@@ -259,7 +259,7 @@ fn slack_text_has_the_event_its_cause_and_the_next_step() {
             "moving",
             &[
                 "has started",
-                "It rolls out index 3 to 2 clusters in 2 stages",
+                "It rolls out version 3 to 2 clusters in 2 stages",
                 watch,
             ],
         ),

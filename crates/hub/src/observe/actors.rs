@@ -62,7 +62,7 @@ impl ActorMetrics {
             rollouts: Histogram::with_opts(
                 HistogramOpts::new(
                     "windlass_rollout_duration_seconds",
-                    "Time from a new resource index of a placement until it is available on all its clusters.",
+                    "Time from a new version of a placement until it is available on all its clusters.",
                 )
                 .buckets(vec![
                     1.0, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0, 14_400.0, 86_400.0,

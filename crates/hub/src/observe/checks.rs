@@ -105,14 +105,14 @@ impl Observer {
                 } else {
                     ""
                 };
-                let note = format!("Check {name} of stage {stage} failed{dry}: {message}");
+                let note = format!("The check \"{name}\" of stage {stage} failed{dry}: {message}");
                 Transition {
                     cluster: status.measurements.last().and_then(|it| it.cluster.clone()),
                     ..Transition::warning(reasons::CHECK_FAILED, "Measure", note)
                 }
             }
             CheckPhase::Skipped => {
-                let note = format!("Check {name} of stage {stage} was {message}");
+                let note = format!("The check \"{name}\" of stage {stage} was {message}");
                 Transition::normal(reasons::CHECK_SKIPPED, "Skip", note)
             }
             _ => return,

@@ -57,8 +57,8 @@ impl FleetSeries {
             )?,
             by_index: new_gauge_vec(
                 "windlass_placement_clusters_by_index",
-                "Clusters of a placement by the index of the resource snapshot that they last reported: the newest \
-                 indexes, `older` or `none`.",
+                "Clusters of a placement by the number of the version that they last reported: the newest \
+                 versions, `older` or `none`.",
                 &["placement", "index"],
             )?,
             failed: new_gauge_vec(
@@ -68,7 +68,7 @@ impl FleetSeries {
             )?,
             lagging: new_gauge_vec(
                 "windlass_cluster_lagging_placements",
-                "Placements for which a cluster has not reported the desired index or digest yet.",
+                "Placements for which a cluster has not reported the desired version or digest yet.",
                 &["cluster"],
             )?,
             failing: new_gauge_vec(

@@ -237,7 +237,7 @@ impl Actor {
                 let content = ObjectKey::namespaced(&key.namespace, name);
                 let content = self.contents.get(&content).await;
                 let content = content.unwrap_or_else(|error| {
-                    tracing::debug!(%error, "can't read a snapshot that the status shows");
+                    tracing::debug!(%error, "can't read a version that the status shows");
                     state.timers.push(CONTENT_RETRY);
                     state.content_error = Some(error);
                     None

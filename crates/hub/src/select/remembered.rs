@@ -24,7 +24,7 @@ pub(crate) async fn previously_selected_objects<'a>(
         return Ok(Cow::Borrowed(listed));
     }
     let stored = stored.await.map_err(|error| SelectError::Api {
-        message: format!("can't read the latest snapshot: {}", error.message()),
+        message: format!("can't read the latest version: {}", error.message()),
         retry: true,
     })?;
     let mut seen = HashSet::new();

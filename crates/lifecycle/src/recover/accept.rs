@@ -56,7 +56,7 @@ pub async fn deliver_hub_version(
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
         if settings.type_ == RolloutStrategyType::External && !chosen {
             let back = earlier::find_downgrades(hub.client(), &placement, &kept).await;
-            let back = back.context("reading resource snapshots")?;
+            let back = back.context("reading the versions")?;
             for back in &back {
                 print_line(&back.explain(&placement));
             }

@@ -70,7 +70,7 @@ impl DesiredManifests {
         let content = match self.contents.get(&master_snapshot_key(binding)) {
             Some(Ok(content)) => content,
             Some(Err(why)) => return Err(why.clone()),
-            None => return Err("its snapshot was not read".to_owned()),
+            None => return Err("its version was not read".to_owned()),
         };
         let find = |key| match &self.overrides {
             Some(overrides) => overrides.version_for(binding, key),

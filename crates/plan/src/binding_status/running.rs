@@ -121,11 +121,13 @@ fn note_partial_version(status: &mut BindingStatus, placement: &str) {
         return;
     };
     let note = format!(
-        ". The delivery of index {index} did not finish, so objects may be missing or have another version"
+        ". The delivery of version {index} did not finish, so objects may be missing or have another version"
     );
+    // A stored condition can have the note of an earlier release, which starts with other words.
+    let noted = format!(" {index} did not finish, ");
     for condition in status.conditions.iter_mut().flatten() {
         if [Stage::Applied.as_str(), HOOKS_SUCCEEDED].contains(&condition.type_.as_str())
-            && !condition.message.contains(&note)
+            && !condition.message.contains(&noted)
         {
             condition.message = format!("{}{note}", condition.message.trim_end_matches('.'));
         }

@@ -83,7 +83,8 @@ fn without_leftovers(log: &PlacementLogSpec, fact: &Fact) -> Option<Fact> {
     let Some(last) = last.filter(|it| fact.mark.is_some() && it.reason == entry.reason) else {
         return Some(fact);
     };
-    if entry.user.is_none() && last.user.is_some() && last.message == entry.message {
+    let is_same = last.action == entry.action && last.index == entry.index;
+    if entry.user.is_none() && last.user.is_some() && is_same {
         return None;
     }
     if entry.action() == Some(Resumed) && entry.reason.take().is_some() && entry.user == last.user {

@@ -58,7 +58,7 @@ fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
     let (action, message) = match index {
         Some(index) => (
             LogAction::RolledBack,
-            format!("Paused the placement, and rolled back to index {index}"),
+            format!("Paused the placement, and rolled back to version {index}"),
         ),
         None if is_paused => (LogAction::Paused, "Paused the placement".to_owned()),
         None => (LogAction::Resumed, "Resumed the placement".to_owned()),
@@ -76,8 +76,10 @@ fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
         ""
     };
     // The reason of a rollback starts with what the message already says. A resume by hand leaves the pause's reason.
-    let said = index.map(|it| format!("rollback to index {it}"));
-    let rest = said.and_then(|it| reason.strip_prefix(&it));
+    let rest = index.and_then(|index| {
+        let said = reason.strip_prefix(&format!("rollback to version {index}"));
+        said.or_else(|| reason.strip_prefix(&crate::legacy::rollback_reason(index)))
+    });
     let reason = match rest {
         _ if !is_paused && user.is_empty() => "",
         Some("") => "",
@@ -140,7 +142,7 @@ fn arrival(placement: &Placement, reported: Option<u64>, seen: Sighting) -> Opti
         false => ("All reachable", Novelty::PartOf(value("All"))),
     };
     let fact = Fact::state(of, LogAction::Reached, "reached", value(which), seen);
-    let message = format!("{which} clusters {have} index {index}");
+    let message = format!("{which} clusters {have} version {index}");
     Some(fact.counting(novelty).saying(&message).about(Some(index)))
 }
 
@@ -153,7 +155,7 @@ pub fn of_snapshot(snapshot: &SnapshotMeta) -> Option<Fact> {
     }
     let (time, user) = (created(of), annotation(of, keys::PLACED_BY));
     let fact = Fact::event(of, LogAction::Placed, "", time).by(user, GuardRail::Decisions, time);
-    let mut fact = fact.saying(&format!("Placed index {index}"));
+    let mut fact = fact.saying(&format!("Placed version {index}"));
     let name = VersionName::from_annotations(snapshot.annotations());
     fact.entry.version = Some(name).filter(|it| *it != VersionName::default());
     Some(fact.about(Some(index)))

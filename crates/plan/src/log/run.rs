@@ -92,7 +92,7 @@ fn beginning(run: &UpdateRun, status: &UpdateRunStatus) -> Option<Fact> {
         .filter(|it| conditions::status(it) != Status::Unknown)?;
     let named = || run.spec.resource_snapshot_index.as_ref()?.parse().ok();
     let index = index_used(run).or_else(named);
-    let version = index.map_or_else(|| "a version".to_owned(), |it| format!("index {it}"));
+    let version = index.map_or_else(|| "a version".to_owned(), |it| format!("version {it}"));
     let (of, name) = (&run.metadata, run.name_any());
     let has = |key| run.annotations().contains_key(key);
     let is_return = AutoRunIntent::of(run).is_some_and(|it| it.is_return);
@@ -179,8 +179,8 @@ fn arrival(run: &UpdateRun, stage: &StageStatus, is_back: bool) -> Option<Fact> 
     };
     let index = index_used(run)?;
     let message = match is_back {
-        true => format!("Stage {name} ({clusters}) is back on what it had before index {index}"),
-        false => format!("Stage {name} ({clusters}) has index {index}"),
+        true => format!("Stage {name} ({clusters}) is back on what it had before version {index}"),
+        false => format!("Stage {name} ({clusters}) has version {index}"),
     };
     let id = format!("{name} {is_back}");
     let fact = Fact::event(&run.metadata, LogAction::Reached, &id, last?);
@@ -249,7 +249,7 @@ pub fn of_request(run: &UpdateRun, request: &ApprovalRequest, seen: Sighting) ->
     let time = stored.unwrap_or_else(|| seen.time());
     let (stage, index) = (&request.spec.target_stage, index_used(run));
     let version = index
-        .map(|it| format!(" for index {it}"))
+        .map(|it| format!(" for version {it}"))
         .unwrap_or_default();
     let mut fact = if request.name_any() == rollback_now_request_name(&name) {
         let message = format!("Skipped the waiting times and approvals of run {name}");
@@ -279,7 +279,7 @@ pub fn of_check(run: &UpdateRun, check: &MetricCheck, seen: Sighting) -> Vec<Fac
     }
     let (name, stage, index) = (&spec.check_name, &spec.stage_name, index_used(run));
     let version = index
-        .map(|it| format!(" for index {it}"))
+        .map(|it| format!(" for version {it}"))
         .unwrap_or_default();
     let failed = check
         .status
@@ -291,13 +291,17 @@ pub fn of_check(run: &UpdateRun, check: &MetricCheck, seen: Sighting) -> Vec<Fac
             .last()
             .map_or(created(of), |it| it.time.0);
         let fact = Fact::event(of, LogAction::CheckFailed, "", time).because(&status.message);
-        fact.saying(&format!("Check {name} failed in stage {stage}{version}"))
+        fact.saying(&format!(
+            "The check \"{name}\" failed in stage {stage}{version}"
+        ))
     });
     let skipped = spec.skipped_by.as_ref().map(|user| {
         let slot = slot(run, &uid_digest(of));
         let fact = Fact::state(&run.metadata, LogAction::Skipped, &slot, digest(&[]), seen);
         let fact = fact.by(user, GuardRail::Skips, seen.earliest(of));
-        fact.saying(&format!("Skipped check {name} in stage {stage}{version}"))
+        fact.saying(&format!(
+            "Skipped the check \"{name}\" in stage {stage}{version}"
+        ))
     });
     let all = failed.into_iter().chain(skipped);
     all.map(|it| in_run(it.in_stage(stage).about(index), run))

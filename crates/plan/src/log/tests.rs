@@ -73,7 +73,7 @@ fn log_has_each_decision_once() {
         "bob: Resumed the placement: fixed",
         "ann: Skipped the windows for one version",
     );
-    let went_back = "ann: Paused the placement, and rolled back to index 1";
+    let went_back = "ann: Paused the placement, and rolled back to version 1";
     let with_reason = format!("{went_back}: slow");
     for (states, expected) in [
         (
@@ -109,8 +109,12 @@ fn log_has_each_decision_once() {
             vec![paused, "?: Resumed the placement"],
         ),
         (vec![unnamed], vec![]),
+        (vec![back("rollback to version 1")], vec![went_back]),
         (vec![back("rollback to index 1")], vec![went_back]),
-        (vec![back("rollback to index 1: slow")], vec![&with_reason]),
+        (
+            vec![back("rollback to version 1: slow")],
+            vec![&with_reason],
+        ),
         (
             ["latest", "digest", "ended", "latest"].map(skip).into(),
             vec![skipped, skipped],
@@ -142,9 +146,9 @@ fn log_says_when_a_rolling_update_has_reached_all_clusters() {
     assert_eq!(
         lines_of_states(&states.map(status), make),
         [
-            "hub: All clusters have index 0",
-            "hub: All reachable clusters have index 2",
-            "hub: All clusters have index 2"
+            "hub: All clusters have version 0",
+            "hub: All reachable clusters have version 2",
+            "hub: All clusters have version 2"
         ]
     );
 }
@@ -234,15 +238,15 @@ fn log_has_what_a_run_says() {
     let (none, plain) = (json!({}), json!([going]));
     #[rustfmt::skip]
     let rows = [
-        (none.clone(), "Run", created.clone(), &idle, "?: Created run web to roll out index 3"),
-        (json!({"requested-by": "ann", "requested-reason": "slow"}), "Run", created.clone(), &idle, "ann: Created run web to roll back to index 3: slow"),
-        (json!({"requested-by": "ann", "retry-of": ""}), "Run", created, &idle, "ann: Created run web to retry index 3"),
+        (none.clone(), "Run", created.clone(), &idle, "?: Created run web to roll out version 3"),
+        (json!({"requested-by": "ann", "requested-reason": "slow"}), "Run", created.clone(), &idle, "ann: Created run web to roll back to version 3: slow"),
+        (json!({"requested-by": "ann", "retry-of": ""}), "Run", created, &idle, "ann: Created run web to retry version 3"),
         (json!({"state-by": "2/ann"}), "Stop", plain.clone(), &idle, "ann: Stopped run web"),
         (json!({"state-by": "1/ann"}), "Stop", plain.clone(), &idle, "?: Stopped run web"),
         (json!({"state-by": "2/ann"}), "Run", plain.clone(), &idle, "ann: Resumed run web"),
         (json!({"state-by": "2/ann"}), "Run", json!([]), &idle, "ann: Started run web"),
         (json!({"skip-dependencies-by": "ann"}), "Run", plain.clone(), &idle, "ann: Skipped the dependencies for run web"),
-        (none.clone(), "Run", plain, &done, "hub: Stage prod (1 of 3 clusters) has index 3"),
+        (none.clone(), "Run", plain, &done, "hub: Stage prod (1 of 3 clusters) has version 3"),
         (json!({"abort-by": "ann"}), "Run", after(condition("Aborted", "True", "AbortedByUser", 12)), &idle, "ann: Aborted run web"),
         (none.clone(), "Run", after(condition("Aborted", "True", "VersionWithdrawn", 12)), &idle, "hub: Aborted run web: why"),
         (none.clone(), "Run", after(condition("RolledBack", "Unknown", "Any", 12)), &idle, "hub: Started to roll back run web: why"),
@@ -285,12 +289,12 @@ fn log_has_accepted_approvals_and_the_results_of_checks() {
     assert_eq!(
         lines(&facts),
         [
-            "ann: Placed index 3 (v2)",
-            "ann: Approved the start of stage prod for index 3 (v2)",
-            "?: Approved the result of stage prod for index 3 (v2)",
+            "ann: Placed version 3 (v2)",
+            "ann: Approved the start of stage prod for version 3 (v2)",
+            "?: Approved the result of stage prod for version 3 (v2)",
             "bob: Skipped the waiting times and approvals of run web",
-            "hub: Check errors failed in stage prod for index 3 (v2): too high",
-            "cy: Skipped check errors in stage prod for index 3 (v2)",
+            "hub: The check \"errors\" failed in stage prod for version 3 (v2): too high",
+            "cy: Skipped the check \"errors\" in stage prod for version 3 (v2)",
         ]
     );
 }
@@ -298,8 +302,8 @@ fn log_has_accepted_approvals_and_the_results_of_checks() {
 #[test]
 fn log_lets_a_tool_name_only_a_version_without_a_user() {
     for (user, expected) in [
-        ("ann", "ann: Placed index 3"),
-        ("", "?: Placed index 3 (v2)"),
+        ("ann", "ann: Placed version 3"),
+        ("", "?: Placed version 3 (v2)"),
     ] {
         let named = snapshot(3).by(user, GuardRail::Decisions, at(3));
         let mut first = named.clone();

@@ -280,13 +280,13 @@ impl AutoRunPlanner<'_> {
                 plan.report.newer = Some(wanted::newer_version_message(self.context));
                 run_in_progress_note(
                     run,
-                    &format!("; index {index} with the current overrides is next"),
+                    &format!("; version {index} with the current overrides is next"),
                 )
             }
             (None, None) if is_held => {
                 plan.report.newer = Some(wanted::newer_version_message(self.context));
                 let message = format!(
-                    "Index {} waits until the placement is resumed",
+                    "Version {} waits until the placement is resumed",
                     latest.index
                 );
                 GateNote::new(GateReason::Paused, &message)
@@ -511,7 +511,7 @@ impl AutoRunPlanner<'_> {
     fn idle_note(&self, is_behind: bool) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
         let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
-            format!("Index {} was not rolled out", latest.index)
+            format!("Version {} was not rolled out", latest.index)
         } else if is_behind {
             "Some clusters could not catch up".to_owned()
         } else if self.has_work() {
@@ -535,7 +535,9 @@ impl AutoRunPlanner<'_> {
 fn run_in_progress_note(run: &UpdateRun, rest: &str) -> GateNote {
     let index = index_used(run).map(|index| index.to_string());
     let index = index.or_else(|| run.spec.resource_snapshot_index.clone());
-    let what = index.map_or("the latest version".to_owned(), |it| format!("index {it}"));
+    let what = index.map_or("the latest version".to_owned(), |it| {
+        format!("version {it}")
+    });
     let message = format!("Update run {} rolls out {what}{rest}", run.name_any());
     GateNote::new(GateReason::RunInProgress, &message)
 }

@@ -38,7 +38,7 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         };
         if version != SKIP_ENDED {
             let which = match version == SKIP_LATEST || version == context.latest_version().digest {
-                true => format!("Index {}", context.latest.index),
+                true => format!("Version {}", context.latest.index),
                 false if !context.observed.is_external() => "The rollback".to_owned(),
                 false => "The version of the active run".to_owned(),
             };

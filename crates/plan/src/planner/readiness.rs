@@ -256,7 +256,8 @@ fn unmet_scheduled_condition<'a>(
 /// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
 fn pending_selection_readiness(observed: &ObservedState) -> Option<Readiness> {
     let (reason, message) = if observed.snapshot_waits {
-        let message = "The selected resources have changed; waiting for their snapshot";
+        let message =
+            "The selected resources have changed; waiting until they are stored as a version";
         (reasons::SNAPSHOT_PENDING, message)
     } else if observed.manifests.is_empty() {
         let message = "The resource selectors match no object on the hub";
@@ -279,7 +280,7 @@ fn why_no_run_progresses(
             return Some(note.message.clone());
         }
         return Some(format!(
-            "Waiting for an update run to roll out index {} and the current overrides",
+            "Waiting for an update run to roll out version {} and the current overrides",
             latest.index
         ));
     };
@@ -326,7 +327,7 @@ fn report_failed_index(
             type_: failed,
             status: Status::True,
             reason: &legacy::index_reason(latest.index),
-            message: format!("The condition AutoRun is about index {}", latest.index),
+            message: format!("The condition AutoRun is about version {}", latest.index),
             observed_generation: observed.placement.metadata.generation,
         };
         conditions::set(list, new, observed.now);

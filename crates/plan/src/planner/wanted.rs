@@ -56,7 +56,7 @@ pub(super) fn is_fix_waiting(context: &PlanContext<'_>) -> bool {
 
 /// What a run and its placement report while the version on the hub waits for that run.
 pub(super) fn newer_version_message(context: &PlanContext<'_>) -> String {
-    format!("A newer version waits: index {}", context.latest.index)
+    format!("A newer version waits: version {}", context.latest.index)
 }
 
 /// Whether a run's rollback gives way to a fix before it is stuck. With `Replace`, it does once all its bindings are

@@ -225,17 +225,17 @@ fn clusters_to_remove<'a>(view: &InitView<'a>) -> BTreeSet<&'a str> {
 
 fn missing_snapshot_message(run: &UpdateRun, known: &[u64]) -> String {
     match run.spec.resource_snapshot_index.as_deref() {
-        None | Some("") => "the placement has no resource snapshot yet".to_owned(),
+        None | Some("") => "the placement has no version yet".to_owned(),
         Some(text) if text.parse::<u64>().is_err() => {
             format!("resourceSnapshotIndex {text:?} is not a whole number of 0 or more")
         }
         Some(text) if known.is_empty() => {
-            format!("there is no complete resource snapshot with index {text} or any other index")
+            format!("there is no complete version {text}, nor any other")
         }
         Some(text) => {
             let known: Vec<String> = known.iter().map(u64::to_string).collect();
             format!(
-                "there is no complete resource snapshot with index {text}; available: {}",
+                "there is no complete version {text}; available: {}",
                 known.join(", ")
             )
         }

@@ -28,9 +28,9 @@ const FIELD_MANAGER: &str = "windlass-rollback";
 pub struct RollbackArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
-    /// Index of the resource snapshot to go back to. Default: the version that the clusters ran before, also if
+    /// Number of the version to go back to. Default: the version that the clusters ran before, also if
     /// only overrides have changed since. Without this flag, a cluster that has an even earlier version keeps it.
-    #[arg(long)]
+    #[arg(long, value_name = "VERSION")]
     to: Option<u64>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.
     #[arg(long)]
@@ -98,7 +98,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
             create_run(hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {
-            print_line(&format!("{name} already goes back to index {index}"));
+            print_line(&format!("{name} already goes back to version {index}"));
             name
         }
     };
@@ -140,8 +140,8 @@ async fn create_run(
     }
     let name = run.name_any();
     let way = match undoes {
-        Some(undone) => format!("to the overrides that index {to} had before {undone}"),
-        None => format!("from index {from} to {to}"),
+        Some(undone) => format!("to the overrides that version {to} had before {undone}"),
+        None => format!("from version {from} to {to}"),
     };
     print_line(&format!(
         "{} {name} rolls placement {placement} back {way}, with strategy {}",
@@ -241,7 +241,7 @@ async fn roll_back_rolling_update(
     let to = rolling.target.index;
     if rolling.is_under_way {
         print_line(&format!(
-            "placement {key} already goes back to index {to}; to go further, name an index with --to"
+            "placement {key} already goes back to version {to}; to go further, name a version with --to"
         ));
         if let Some(message) = closed_gate_message(placement, flags) {
             print_line(&message);
@@ -250,8 +250,8 @@ async fn roll_back_rolling_update(
     }
     decisions::roll_back(hub, placement, &rolling.target, why.unwrap_or_default()).await?;
     let way = match rolling.from == [to] {
-        true => format!("to the overrides that index {to} had before"),
-        false => format!("from index {} to {to}", text::list(&rolling.from)),
+        true => format!("to the overrides that version {to} had before"),
+        false => format!("from version {} to {to}", text::list(&rolling.from)),
     };
     let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!("placement {key} rolls back {way}"));

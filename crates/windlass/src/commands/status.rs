@@ -74,7 +74,7 @@ pub struct StatusArgs {
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
-    /// Follow the placement until its latest index is available on every cluster. On a terminal, the table is updated
+    /// Follow the placement until its latest version is available on every cluster. On a terminal, the table is updated
     /// in place. Otherwise, each change is a line with the time in UTC. For lists and other kinds, print each change
     /// until you press Ctrl-C.
     #[arg(long, short, env = "WINDLASS_WATCH")]

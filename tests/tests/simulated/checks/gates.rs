@@ -35,7 +35,7 @@ pub fn a_bad_value_on_one_cluster_rolls_the_run_back(bed: &Bed) {
             !bed.events(name, "CheckFailed").is_empty()
         });
         let note = format!(
-            "Check errors of stage canary failed: {found}; 1 measurement failed, and at most 0 may fail"
+            "The check \"errors\" of stage canary failed: {found}; 1 measurement failed, and at most 0 may fail"
         );
         assert_eq!(bed.events(name, "CheckFailed"), [note]);
     }
@@ -151,7 +151,7 @@ pub fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
         notes.sort();
         notes
             == ["first", "second"]
-                .map(|name| format!("Check {name} of stage canary was skipped by ann"))
+                .map(|name| format!("The check \"{name}\" of stage canary was skipped by ann"))
     });
 }
 

@@ -47,7 +47,7 @@ pub fn each_version_of_resources_or_overrides_gets_one_run(fleet: &Fleet) {
 pub fn active_run_finishes_and_then_only_the_newest_version_runs(fleet: &Fleet) {
     let app = App::new(fleet, "queue").place("windlass.dev/class: approved", EXTERNAL);
     app.wait_for_versions("1 - -");
-    for (version, index) in [("2", "index 1 "), ("3", "index 2 ")] {
+    for (version, index) in [("2", "version 1 "), ("3", "version 2 ")] {
         app.push(version);
         eventually("the version is queued", || {
             app.condition("AutoRun", "message").contains(index)

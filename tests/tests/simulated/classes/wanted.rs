@@ -71,7 +71,7 @@ pub fn settle_time_collects_changes(fleet: &Fleet) {
     );
     for (index, version) in [(1, "2"), (2, "3")] {
         app.push(version);
-        let waits = format!("index {index} when it has not changed for 1h");
+        let waits = format!("version {index} when it has not changed for 1h");
         windlass_tests::eventually(&waits, || {
             app.condition("AutoRun", "message").contains(&waits)
         });

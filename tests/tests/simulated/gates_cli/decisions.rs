@@ -52,7 +52,7 @@ pub fn rollback_holds_until_a_person_resumes(fixture: &Fixture) {
         app.write(2);
         contains(
             &app.wait().unwrap_err(),
-            &["is stalled", "paused by ", "(rollback to index 0)"],
+            &["is stalled", "paused by ", "(rollback to version 0)"],
         );
         app.place("");
         contains(&command(app, "status"), &["paused by "]);
@@ -110,7 +110,7 @@ pub fn skip_lets_one_version_pass_a_freeze(fixture: &Fixture) {
         ));
         app.write(1);
         let printed = command(app, "run skip --windows");
-        contains(&printed, &["Index 1 passes the windows, as decided by "]);
+        contains(&printed, &["Version 1 passes the windows, as decided by "]);
         app.wait().unwrap();
         app.write(2);
         app.until(

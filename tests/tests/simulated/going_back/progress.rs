@@ -86,7 +86,7 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     }
     has_all(
         &app.run("windlass status $NS").unwrap(),
-        &["counted: index 0, available on 2/2, RolledBack", ALL_BACK],
+        &["counted: version 0, available on 2/2, RolledBack", ALL_BACK],
     );
     expect(app, "windlass status | grep counted", 0, ALL_BACK);
     let json = app.run("windlass status $NS -o json").unwrap();
@@ -175,7 +175,7 @@ pub fn wait_never_takes_a_rollback_for_the_success_of_a_version(fleet: &Fleet) {
         app,
         "windlass wait $NS",
         4,
-        "A newer version waits: index 2",
+        "A newer version waits: version 2",
     );
     expect(app, "windlass wait $NS --status-only", 4, "is stalled");
 
@@ -280,7 +280,7 @@ pub fn run_of_an_earlier_index_counts_towards_that_index(fleet: &Fleet) {
     start_run(app, 1, "approved");
     app.says("1 of 2 clusters updated, 1 waiting.");
     push(app, "2");
-    app.says("1 of 2 clusters updated to index 1, 1 waiting.");
+    app.says("1 of 2 clusters updated to version 1, 1 waiting.");
     until_rollback(app, "", "");
 }
 
@@ -356,7 +356,7 @@ pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
         until_rollback(app, "RollingBack", "1 of 2 clusters rolled back");
         if has_fix {
             push(app, "2");
-            app.says("index 2");
+            app.says("version 2");
         }
         app.run("windlass run abort $NS").unwrap();
         until_indexes(app, "1 1");

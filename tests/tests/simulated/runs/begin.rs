@@ -41,7 +41,7 @@ pub fn invalid_run_reports_why_initialization_failed(fleet: &Fleet) {
         (
             "no-snapshot",
             run("no-snapshot", "web", "gated", "resourceSnapshotIndex: '99'"),
-            "index 99",
+            "version 99",
         ),
         (
             "no-number",

@@ -170,7 +170,7 @@ pub fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &Fixture
     );
     let output = roll_back(&app, &["--to", "1", "--strategy", "lost"], "1/second");
     assert!(
-        output.starts_with("No update run records that index 1 ran on member-1, member-2"),
+        output.starts_with("No update run records that version 1 ran on member-1, member-2"),
         "{output}"
     );
 }

@@ -91,7 +91,7 @@ fn describe(running: &[RunningChart]) -> Option<String> {
         let name = chart
             .version
             .clone()
-            .unwrap_or_else(|| format!("index {}", chart.index));
+            .unwrap_or_else(|| format!("version {}", chart.index));
         if !names.contains(&name) {
             names.push(name);
         }
@@ -189,7 +189,7 @@ mod tests {
             (
                 "an earlier release",
                 json!([version(0, None, 1)]),
-                Some("index 0"),
+                Some("version 0"),
             ),
             (
                 "known from before",

@@ -57,7 +57,7 @@ pub async fn read(
     .await?;
     if !unknown.is_empty() {
         warnings.push(format!(
-            "can't read the snapshot that runs on {}, so objects may be deleted there that this preview does not list",
+            "can't read the version that runs on {}, so objects may be deleted there that this preview does not list",
             format_names(&unknown)
         ));
     }

@@ -208,7 +208,8 @@ fn newer_version_waits_for_the_active_run() {
     let mut live = hub.live();
     live.picture.runs = runs;
     let (_, gates) = look(&live, &state);
-    let message = "Update run june rolls out index 1; index 2 with the current overrides is next";
+    let message =
+        "Update run june rolls out version 1; version 2 with the current overrides is next";
     assert_eq!(
         (&gates["run"], &gates["noRun"]["message"]),
         (&Value::Null, &json!(message))

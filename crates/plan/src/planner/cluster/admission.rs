@@ -231,7 +231,7 @@ pub(in crate::planner) fn is_requested_rollback(run: &UpdateRun) -> bool {
 /// The reason with which the hub pauses a placement for a rollback.
 pub(in crate::planner) fn pause_reason(run: &UpdateRun) -> String {
     format!(
-        "rollback to index {}",
+        "rollback to version {}",
         runs::index_used(run).unwrap_or_default()
     )
 }
@@ -243,7 +243,9 @@ fn is_paused_for(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         .as_ref()
         .and_then(|it| runs::find(&it.conditions, RunCondition::Initialized));
     let times = paused_condition(&context.observed.placement).zip(initialized);
-    context.gates.decided.get(keys::PAUSE_REASON) == Some(pause_reason(run).as_str())
+    let earlier = crate::legacy::rollback_reason(runs::index_used(run).unwrap_or_default());
+    let reason = context.gates.decided.get(keys::PAUSE_REASON);
+    reason.is_some_and(|it| it == pause_reason(run) || it == earlier)
         && times
             .is_none_or(|(pause, run)| pause.last_transition_time.0 >= run.last_transition_time.0)
 }

@@ -123,10 +123,7 @@ impl<'a> TargetFinder<'a, '_> {
         let paused = PausedRollout::of(self.context)?;
         let driver = match paused.has_rollback_target() {
             true => RollbackDriver::RollingUpdate,
-            false => RollbackDriver::Failed(format!(
-                "The resource snapshot of index {} no longer exists",
-                target.index
-            )),
+            false => RollbackDriver::Failed(format!("Version {} no longer exists", target.index)),
         };
         let rollback = self.rollback(
             rolling_rollback_id(&target),

@@ -21,7 +21,7 @@ const FIELDS: [&str; 3] = [
 
 /// Why a move waits while [`detect_volumes`] doesn't know.
 pub(super) const UNREAD: &str =
-    "the hub can't read the resource snapshot, so it doesn't know whether the app has volumes";
+    "the hub can't read the version, so it doesn't know whether the app has volumes";
 
 /// Whether the cluster of a copy has last reported a claim or a volume of it, such as one that an operator has created.
 pub(super) fn has_reported_volumes(copy: &ClusterCopy<'_, '_>) -> bool {

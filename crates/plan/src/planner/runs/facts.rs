@@ -119,7 +119,7 @@ fn why_latest_is_unusable(observed: &ObservedState) -> Option<String> {
     if let Some(why) = &observed.refused {
         Some(format!("the selected resources can't be stored: {why}"))
     } else if observed.snapshot_waits {
-        Some("Waiting for a snapshot of the selected resources".to_owned())
+        Some("Waiting until the selected resources are stored as a version".to_owned())
     } else if observed.is_current == Some(false) {
         let why = "Waiting for the hub to see the latest version of the selected resources";
         Some(why.to_owned())
@@ -169,7 +169,7 @@ pub fn unresolved(
     let waits = selected.iter().any(|cluster| overrides.waits(&on(cluster)));
     waits.then(|| {
         let notes = overrides.notes(bindings).join("; ");
-        format!("Waiting for the snapshots of overrides: {notes}")
+        format!("Waiting until the changed overrides are stored: {notes}")
     })
 }
 

@@ -227,11 +227,11 @@ pub(super) fn report_unproven_clusters(
     if let Some(gated) = gated.filter(|it| it.asks_for_rollback() || is_requested_rollback(run)) {
         let why = match gated.asks_for_rollback() {
             true => format!(
-                "Index {} with these overrides is not known to have run on {}",
+                "Version {} with these overrides is not known to have run on {}",
                 index_used(run).unwrap_or_default(),
                 text::some_of(gated.unproven.iter().copied(), SHOWN)
             ),
-            false => "A cluster gets a later index or new overrides".to_owned(),
+            false => "A cluster gets a later version or new overrides".to_owned(),
         };
         let message = format!("{why}, so windows, dependencies and checks apply");
         ConditionStamp::of(run, context.observed.now).set_custom_condition(

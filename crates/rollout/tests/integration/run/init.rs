@@ -147,7 +147,7 @@ fn invalid_run_fails_initialization_with_a_reason() {
         (
             "no snapshot at all",
             |f| f.snapshot = Err(Vec::new()),
-            "the placement has no resource snapshot yet",
+            "the placement has no version yet",
         ),
         (
             "an index that is no number",
@@ -171,7 +171,7 @@ fn invalid_run_fails_initialization_with_a_reason() {
                 f.spec(&json!({"resourceSnapshotIndex": "7"}));
                 f.snapshot = Err(vec![0, 1]);
             },
-            "there is no complete resource snapshot with index 7; available: 0, 1",
+            "there is no complete version 7; available: 0, 1",
         ),
         (
             "an index, and no snapshot",
@@ -179,7 +179,7 @@ fn invalid_run_fails_initialization_with_a_reason() {
                 f.spec(&json!({"resourceSnapshotIndex": "7"}));
                 f.snapshot = Err(Vec::new());
             },
-            "there is no complete resource snapshot with index 7 or any other index",
+            "there is no complete version 7, nor any other",
         ),
     ];
     for (name, change, message) in rows {

@@ -38,7 +38,7 @@ impl World {
         let result = self.windlass(&command).await;
         // The step has tested something if the command has passed over all earlier snapshots.
         let is_declined = result.as_ref().is_err_and(|why| {
-            why.contains("no earlier version is known") && !why.contains("run index 0,")
+            why.contains("no earlier version is known") && !why.contains("run version 0,")
         });
         let result = result.ok();
         let placement = view::placement(self.hub(), wish.name)?;
