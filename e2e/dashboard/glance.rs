@@ -11,7 +11,7 @@ fn place(bed: &Bed, greeting: &str, revision: &str) {
     let placement = pages::placement("pay", "strategy: {rollingUpdate: {maxUnavailable: 100%}}");
     let mut placement: serde_json::Value = yaml_serde::from_str(&placement).unwrap();
     placement["metadata"]["annotations"] = annotations;
-    let map = json!({ "apiVersion": "version 1", "kind": "ConfigMap", "data": { "greeting": greeting },
+    let map = json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
         "metadata": { "name": "settings", "namespace": "pay" } });
     let mut objects = [placement, map];
     if greeting == "hi" {

@@ -13,10 +13,10 @@ const SECRET: [&str; 2] = ["hunter", "aHVudGVy"];
 /// The app `shop`. Its Role has markup in its name.
 pub fn shop(bed: &Bed, greeting: &str) {
     let objects = [
-        json!({ "apiVersion": "version 1", "kind": "Namespace", "metadata": { "name": "shop" } }),
-        json!({ "apiVersion": "version 1", "kind": "ConfigMap", "data": { "greeting": greeting },
+        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": "shop" } }),
+        json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
             "metadata": { "name": "settings", "namespace": "shop", "annotations": { "note": MARKUP } } }),
-        json!({ "apiVersion": "version 1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
+        json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
             "stringData": { "password": format!("{}-{greeting}", SECRET[0]) } }),
         json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
             "metadata": { "name": "<img id=injected src=x>&\"", "namespace": "shop" } }),
@@ -92,7 +92,7 @@ pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
 
 /// Makes member-2 reject the greeting `bad`, with markup in its message.
 pub fn reject_bad_greetings(bed: &Bed) {
-    let rule = json!({ "apiGroups": [""], "apiVersions": ["version 1"], "operations": ["*"], "resources": ["configmaps"] });
+    let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"] });
     let check = json!({ "expression": "object == null || object.?data.?greeting.orValue('') != 'bad'", "message": MARKUP });
     for (kind, spec) in [
         (
@@ -155,7 +155,7 @@ pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
     let rude = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceOverride",
         "metadata": { "name": "rude", "namespace": "shop" },
         "spec": { "placement": { "name": "shop" }, "policy": { "overrideRules": [rule] },
-            "resourceSelectors": [{ "group": "", "version": "version 1", "kind": "ConfigMap", "name": "settings" }] } });
+            "resourceSelectors": [{ "group": "", "version": "v1", "kind": "ConfigMap", "name": "settings" }] } });
     let browser = bed.open("/placements");
     bed.fleet.apply("hub", &rude.to_string());
     browser.shows("#p-shop", "1 ready 1 behind 1 failed version 3 on 3");

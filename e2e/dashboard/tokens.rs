@@ -106,7 +106,7 @@ pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     for namespace in ["shop", "cache"] {
         let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourcePlacement",
             "metadata": { "name": format!("of-{namespace}"), "namespace": namespace },
-            "spec": { "resourceSelectors": [{ "group": "", "version": "version 1", "kind": "ServiceAccount", "name": "none" }] } });
+            "spec": { "resourceSelectors": [{ "group": "", "version": "v1", "kind": "ServiceAccount", "name": "none" }] } });
         bed.fleet.apply("hub", &placement.to_string());
     }
     let token = account(bed, "cache", "tenant");
