@@ -19,8 +19,15 @@ pub mod scheduling;
 pub mod testing;
 pub mod versions;
 
+use windlass_views::overview;
 use windlass_views::tone::Tone;
 
-/// A state, as a word with a tone.
+/// A state, as a word with a tone. Unlike [`overview::Badge`], a page can draw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Badge(pub Tone, pub &'static str);
+
+impl From<overview::Badge> for Badge {
+    fn from(badge: overview::Badge) -> Self {
+        Self(badge.0, badge.1)
+    }
+}

@@ -17,6 +17,8 @@ pub mod log;
 pub mod manifest;
 pub mod naming;
 pub mod object;
+#[doc(hidden)]
+pub mod overview;
 pub mod placement;
 #[doc(hidden)]
 pub mod placement_list;

@@ -7,7 +7,12 @@ pub mod step;
 pub mod text;
 pub mod view;
 
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
 use windlass_api::class::class_of;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, UpdateRun};
 
 use self::state::Phase;
@@ -25,6 +30,30 @@ pub fn is_under_way(run: &UpdateRun) -> bool {
 /// Whether a run has ended.
 pub fn has_ended(run: &UpdateRun) -> bool {
     run.status.as_ref().is_some_and(view::has_ended)
+}
+
+#[doc(hidden)]
+pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
+    let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
+    all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
+    all
+}
+
+/// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
+/// only while all clusters agree. The highest version would be wrong during a rollback.
+#[doc(hidden)]
+pub fn target_version(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
+    let runs = newest_first(runs);
+    let deciding = match runs.iter().find(|run| is_under_way(run)) {
+        Some(run) => view::of(run),
+        None if common.is_some() => return common,
+        None => runs.into_iter().map(view::of).find(|view| view.stage > 0)?,
+    };
+    match deciding.state {
+        // Each cluster returns to the version that it had.
+        Phase::RollingBack | Phase::RolledBack | Phase::RollbackFailed => None,
+        _ => deciding.index?.parse().ok(),
+    }
 }
 
 /// Whether it is worth a request to look for a run's metric checks. In a fleet without classes, it never is. The run

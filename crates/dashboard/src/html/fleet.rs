@@ -9,6 +9,7 @@ use super::parts::{
     status_text, table, table_footer, table_with_heading_markup, truncate_brief, truncate_long,
 };
 use super::{PageContent, news};
+use crate::model::Badge;
 use crate::model::fleet::{Capacity, Cluster, ClusterPlacementSummary, Fleet, PlacementOnCluster};
 use crate::model::news::Headline;
 use crate::route::{DashboardPage, PageRoute, Sort, Tab};
@@ -116,7 +117,7 @@ fn capacity(amounts: Option<Capacity>, unit: &str) -> Markup {
 fn placements(all: &ClusterPlacementSummary) -> Markup {
     html! {
         (all.ready) " of " (all.total) " ready"
-        @for here in all.listed.iter().take(MAX_PER_ROW) { div { (here.state.badge()) " " (placement_link(&here.placement)) } }
+        @for here in all.listed.iter().take(MAX_PER_ROW) { div { (Badge::from(here.state.badge())) " " (placement_link(&here.placement)) } }
         @if all.listed.len() > MAX_PER_ROW { small { "and " (all.listed.len() - MAX_PER_ROW) " more" } }
     }
 }
@@ -162,7 +163,7 @@ fn placement_row(cluster: &str, here: &PlacementOnCluster) -> Markup {
     html! {
         tr id={ "p-" (here.placement) } {
             th scope="row" { (placement_link(&here.placement)) }
-            td { (here.state.badge()) }
+            td { (Badge::from(here.state.badge())) }
             td { (version_on_cluster(running, here.version, names)) }
             td { (named(here.target, names)) }
             td.images { (images_on_cluster(running, MAX_IMAGES)) }

@@ -11,6 +11,7 @@ use super::parts::{
     status_text, table_footer, table_with_heading_markup,
 };
 use super::{PageContent, news};
+use crate::model::Badge;
 use crate::model::app::{App, Approval};
 use crate::model::grid::{Cell, Cells, Column, Grid, MAX_COLUMNS, Row};
 use crate::model::news::Headline;
@@ -145,7 +146,7 @@ fn app_state(app: &App<'_>, cells: &Cells<'_>, route: &PageRoute) -> Markup {
         .rev()
         .filter(|it| it.remaining > 0);
     html! {
-        small { (overview.state) }
+        small { (Badge::from(overview.state)) }
         @if app.is_paused() && overview.state.1 != "Paused" { small { (status_text(Tone::Waiting, "Paused")) } }
         @if let Some(run) = &app.failed_run { small { a href=(PageRoute::run(run)) { "Its run fails" } } }
         @for run in app.stopped.iter().take(1) { small { a href=(PageRoute::run(run)) { "Its run is stopped" } } }

@@ -43,7 +43,7 @@ pub fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageCo
     ];
     let body = html! {
         div.heading {
-            h1 { (key) " " span role="status" { (overview.state) } }
+            h1 { (key) " " span role="status" { (Badge::from(overview.state)) } }
             (actions(app))
         }
         @if !app.approvals.is_empty() { p #approvals { @for one in &app.approvals { (grid::approval(one)) " " } } }
@@ -105,7 +105,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
             }
             @if let Some(on) = overview.blocking_cluster() {
                 div #blocker {
-                    (on.state.badge()) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
+                    (Badge::from(on.state.badge())) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
                         (on.name)
                     } (wait_details(on))
                 }
@@ -198,7 +198,7 @@ fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
     html! {
         tr id={ "c-" (on.name) } {
             th scope="row" { a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
-            td { (on.state.badge()) }
+            td { (Badge::from(on.state.badge())) }
             td { (names::version_on_cluster(running, on.version, overview.names)) }
             @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
             td.images { (names::images_on_cluster(running, IMAGES_PER_ROW)) }

@@ -275,7 +275,7 @@ pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementR
         .map(|overview| PlacementRow {
             names: overview.names,
             key: overview.key.clone(),
-            state: overview.state,
+            state: overview.state.into(),
             waits_for: overview.waits_for.clone(),
             since: overview.summary.as_ref().map(|summary| summary.since.0),
             states: overview.states.clone(),

@@ -1,6 +1,5 @@
 //! Update runs, and the confirmation prompts of actions.
 
-use std::cmp::Reverse;
 use std::sync::Arc;
 
 use kube::ResourceExt;
@@ -13,7 +12,7 @@ use windlass_client::decisions::is_paused;
 use windlass_client::rollback::Rollback;
 use windlass_status::decisions::paused_condition;
 use windlass_status::digest::Digest;
-use windlass_views::run::is_under_way;
+pub use windlass_views::run::newest_first;
 use windlass_views::run::state::{CheckState, ClusterState, Phase, StageState, TaskState};
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
@@ -27,28 +26,6 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     all.retain(|view| view.run.contains(search) || view.placement.contains(search));
     all.stable_sort_by_key(|view| view.ended);
     all
-}
-
-pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
-    let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
-    all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
-    all
-}
-
-/// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
-/// only while all clusters agree. The highest version would be wrong during a rollback.
-pub fn target_version(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
-    let runs = newest_first(runs);
-    let deciding = match runs.iter().find(|run| is_under_way(run)) {
-        Some(run) => view::of(run),
-        None if common.is_some() => return common,
-        None => runs.into_iter().map(view::of).find(|view| view.stage > 0)?,
-    };
-    match deciding.state {
-        // Each cluster returns to the version that it had.
-        Phase::RollingBack | Phase::RolledBack | Phase::RollbackFailed => None,
-        _ => deciding.index?.parse().ok(),
-    }
 }
 
 pub struct RunPageView {
@@ -304,6 +281,8 @@ impl Confirmation {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+
+    use windlass_views::run::target_version;
 
     use super::*;
     use crate::model::testing::{conditions, object, placement};

@@ -1,4 +1,8 @@
+use std::sync::Arc;
+
 use serde_json::json;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_views::overview::placement_badge;
 
 use super::CopyState::*;
 use super::*;
