@@ -94,8 +94,8 @@ impl Hold {
                  the cluster"
             ),
             Self::Placed(what) => format!(
-                "{id}, which holds {what} that this placement did not create but another one places; to finish, let \
-                 another placement select {id}, or delete the other placement, with its data"
+                "{id}, which holds {what} that this placement did not create but another one places; it stays until \
+                 that placement has left the cluster; to finish now, let another placement select {id}"
             ),
             Self::Contents(what) => format!(
                 "{id}, which holds {what} that this placement did not create; move it, or delete it if its data is \
