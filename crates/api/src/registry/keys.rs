@@ -18,14 +18,14 @@ entries! {
             PLACED_BY = "windlass.dev/placed-by", Annotation(Name);
         }
         on "a placement" by "`place`" {
-            /// Digests of the content and the name that one run has written. The user counts only for that content.
+            /// Digests of the content and the revision that one run has written. The user counts only for that content.
             PLACED_CONTENT = "windlass.dev/placed-content", Annotation(Text);
         }
         on "a resource snapshot" by "the hub" {
             /// The version of an Addon's chart; with several Addons, `ADDON VERSION` for each. The snapshot also has
-            /// the rest of its name, and the user.
+            /// the annotations above.
             CHART_VERSION = "windlass.dev/chart-version", Annotation(Text);
-            /// Digests of the name that was last seen with this content. Other content doesn't get that name.
+            /// Digests of the revision that was last seen with this content. Other content doesn't get it.
             LAST_NAME = "windlass.dev/last-name", Annotation(Text);
         }
     }
@@ -39,7 +39,7 @@ entries! {
             PAUSE_REASON = "windlass.dev/pause-reason", Annotation(Text);
         }
         on "a placement" by "a command" {
-            /// The index, hash and overrides that a rolling update goes back to.
+            /// The version, hash and overrides that a rolling update goes back to.
             ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);
             /// The version that needs no window: `latest`, which the hub replaces with the version's digest, and
             /// finally with `ended`.
@@ -66,7 +66,7 @@ entries! {
             RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
             /// The rollback asks for the approval `RUN-now`.
             NOW = "windlass.dev/now", Annotation(Boolean);
-            /// The run skips clusters with an earlier index, or in a new stage. `rollback` sets it without `--to`.
+            /// The run skips clusters with an earlier version, or in a new stage. `rollback` sets it without `--to`.
             ONLY_BACK = "windlass.dev/only-back", Annotation(Boolean);
         }
     }
@@ -104,7 +104,7 @@ entries! {
             /// The code from the condition `DeletionHeld`: [deletes the held
             /// objects](deletion.md#what-deletes-an-object) and their data, or confirms [an edit that selects
             /// nothing](../operations/why-is-my-placement-stuck.md#an-edit-that-selects-nothing). A code is valid for
-            /// one set of objects in one snapshot, so the annotation can stay.
+            /// one set of objects in one version, so the annotation can stay.
             DELETE_HELD = "windlass.dev/delete-held", Annotation(Text);
             /// A time from its status: [deletes the objects that were retained by then](deletion.md#data-waits), and
             /// their data.
@@ -132,7 +132,7 @@ entries! {
         }
         on "a ResourceEnvelope" by "you" {
             /// The code from the placement's status: [confirms its Roles and
-            /// quotas](namespaced-placements.md#confirm-an-older-envelope).
+            /// quotas](namespaced-placements.md#confirm-an-envelope).
             CONFIRMED = "windlass.dev/confirmed", Annotation(Text);
         }
         on "a webhook configuration on the hub" by "you" {
@@ -156,7 +156,7 @@ entries! {
         }
         on "an update run with `resourceSnapshotIndex`" by "`rollback`" {
             /// The name of this or another run of the placement. Each cluster gets the overrides that it last ran with
-            /// that index before the named run. [`windlass rollback`](update-runs.md#overrides-in-a-rollback) sets it.
+            /// that version before the named run. [`windlass rollback`](update-runs.md#overrides-in-a-rollback) sets it.
             OVERRIDES_BEFORE = "windlass.dev/overrides-before", Annotation(Name);
         }
         on "a Cluster of Cluster API, or a cluster Secret of Argo CD" by "you" {
@@ -418,8 +418,8 @@ entries! {
             /// `true` with strategy External, once a cluster has had the version. The history deletes other versions
             /// first.
             ROLLED_OUT = "windlass.dev/rolled-out", Annotation(Boolean);
-            /// No cluster ran this index or a later one when the snapshot was created. A rollback doesn't choose the
-            /// indexes in between by default. Absent if a cluster ran the preceding one.
+            /// No cluster ran this version or a later one when the snapshot was created. A rollback doesn't choose the
+            /// versions in between by default. Absent if a cluster ran the preceding one.
             FIRST_UNUSED_INDEX = "windlass.dev/first-unused-index", Annotation(Integer);
             /// With strategy External: its images, separated by spaces. Absent above 8 KiB.
             IMAGES = "windlass.dev/images", Annotation(List);
