@@ -75,22 +75,20 @@ const FLAGS_PAGE: &str = include_str!("../../../../../docs/reference/flags.md");
 struct Entry {
     kubefleet: String,
     ours: String,
-    about: String,
 }
 
-/// The rows of the tables in docs/reference/flags.md, by flag.
+/// The flags with an effect in docs/reference/flags.md.
 fn documented_flags() -> BTreeMap<String, Entry> {
     let mut entries = BTreeMap::new();
     for line in FLAGS_PAGE.lines().filter(|line| line.starts_with("| `--")) {
         let cells: Vec<&str> = line.trim_matches('|').split(" | ").map(str::trim).collect();
-        let [flag, kubefleet, ours, about] = cells[..] else {
+        let [flag, kubefleet, ours, _] = cells[..] else {
             panic!("four cells: {line}");
         };
         let plain = |cell: &str| cell.trim_matches('`').to_owned();
         let entry = Entry {
             kubefleet: plain(kubefleet),
             ours: plain(ours),
-            about: about.to_owned(),
         };
         let flag = plain(flag).trim_start_matches("--").to_owned();
         assert!(entries.insert(flag, entry).is_none(), "twice: {line}");
@@ -114,22 +112,24 @@ fn flags_page_lists_exactly_the_hub_flags() {
         .filter_map(|arg| arg.get_long())
         .map(str::to_owned)
         .collect();
-    // The klog flags share one row.
-    let klog: BTreeSet<&str> = ROWS
-        .iter()
-        .filter(|row| row.3 == NO_KLOG)
-        .map(|row| row.0)
-        .collect();
-    let listed = |name: &&String| !klog.contains(name.as_str()) && *name != "help";
-    let ours: BTreeSet<&String> = ours.iter().filter(listed).collect();
-    let known: BTreeSet<&String> = known.iter().filter(listed).collect();
+    let has_effect = |name: &String| *name != "help" && !ROWS.iter().any(|row| row.0 == name);
+    let ours: BTreeSet<String> = ours.into_iter().filter(has_effect).collect();
     let differ: Vec<_> = ours.symmetric_difference(&known).collect();
     assert!(
         differ.is_empty(),
         "in one of docs/reference/flags.md and the command line only: {differ:?}"
     );
-    for flag in klog {
-        assert!(FLAGS_PAGE.contains(&format!("`--{flag}`")), "{flag}");
+}
+
+#[test]
+fn flags_page_says_why_a_flag_has_no_effect() {
+    for (flag, .., why) in ROWS {
+        let start = format!("| {why} | ");
+        let row = FLAGS_PAGE.lines().find(|line| line.starts_with(&start));
+        assert!(
+            row.is_some_and(|row| row.contains(&format!("`--{flag}`"))),
+            "{flag}: {why}"
+        );
     }
 }
 
@@ -138,18 +138,10 @@ fn flags_page_shows_the_correct_defaults() {
     let (documented_flags, hub) = (documented_flags(), hub());
     for (flag, kubefleet) in KUBEFLEET_FLAGS {
         let Some(entry) = documented_flags.get(flag) else {
-            assert!(
-                ROWS.iter().any(|row| row.0 == flag && row.3 == NO_KLOG),
-                "{flag} is missing"
-            );
+            assert!(ROWS.iter().any(|row| row.0 == flag), "{flag} is missing");
             continue;
         };
         assert_eq!(entry.kubefleet, kubefleet, "{flag}");
-        if let Some((.., why)) = ROWS.iter().find(|row| row.0 == flag) {
-            assert_eq!(entry.ours, "", "{flag} has no effect");
-            assert_eq!(entry.about, format!("no effect: {why}"), "{flag}");
-            continue;
-        }
         let arg = hub
             .get_arguments()
             .find(|arg| arg.get_long() == Some(flag))
