@@ -17,7 +17,7 @@ entries! {
             NO_CLUSTER_SELECTED = "NoClusterSelected", Reason;
             /// The resource selectors match no object on the hub.
             NO_RESOURCE_SELECTED = "NoResourceSelected", Reason;
-            /// The selected resources have changed, and wait for their snapshot.
+            /// The selected resources have changed, and are not a version yet.
             SNAPSHOT_PENDING = "SnapshotPending", Reason;
             /// The API server refuses to store the selected resources, or an app's Secret is two minutes late.
             SNAPSHOT_REJECTED = "SnapshotRejected", Reason;
@@ -513,7 +513,7 @@ entries! {
         on "an Addon's placement" by "the hub" {
             /// List `spec.namespace` in `reservedNamespaces`, or create the Addon again with another one.
             NAMESPACE_RESERVED = "NamespaceReserved", Reason;
-            /// An earlier release has refused the chart for its objects in other namespaces; change any field of `spec`.
+            /// A stored refusal of the chart's objects in other namespaces; change any field of `spec` to clear it.
             OTHER_NAMESPACES = "OtherNamespaces", Reason;
             /// The hub's API server rejected or changed an envelope, for example because of an admission policy; the
             /// hub retries.
