@@ -51,7 +51,7 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     let name = name.to_string().replace(' ', "\\u0020");
     bed.kubectl(&format!("patch crp web --type=merge -p {name}"));
     bed.kubectl("-n web scale deployment app --replicas=4");
-    bed.open("/placements/web").shows("h1", "Reconciling");
+    bed.open("/placements/web").shows("h1", "Progressing");
     create(bed, "web-2", "Run");
     browser.shows("#summary", "1 ready 2 behind");
     browser.shows("#summary", "web-2 Waiting Stage prod waits for approval");

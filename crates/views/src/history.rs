@@ -170,7 +170,7 @@ impl History {
         }
         let most = if wide { usize::MAX } else { NAMED };
         let mut rows = vec![cells([
-            "INDEX",
+            "VERSION",
             "AGE",
             "RUNS ON",
             "RESULT",
@@ -180,7 +180,7 @@ impl History {
         let labels = Vec::from_iter(self.versions.iter().map(|it| it.name.label()));
         if labels.iter().any(Option::is_some) {
             let column = labels.iter().map(|it| it.as_deref().unwrap_or("-"));
-            for (row, cell) in rows.iter_mut().zip(["VERSION"].into_iter().chain(column)) {
+            for (row, cell) in rows.iter_mut().zip(["REVISION"].into_iter().chain(column)) {
                 row.insert(row.len() - 1, line(cell));
             }
         }
@@ -327,7 +327,7 @@ impl HistoryVersion {
         lines.extend(self.running_lines(most));
         lines.extend(
             self.same_as
-                .map(|index| format!("has the content of index {index}")),
+                .map(|index| format!("has the content of version {index}")),
         );
         for (what, names) in [
             ("added", &self.added),

@@ -3,10 +3,15 @@
 //!
 //! # Where a change goes
 //!
+//! - **The default text of `status`; how clusters are grouped:** `app_summary.rs`; `groups.rs`.
 //! - **How commands name a placement; objects that they can't read; what they know with rights in one namespace:**
 //!   `reference.rs`; `crates/client/src/objects.rs`; `crates/hub/src/preview/tenant.rs`.
 
 pub mod addon;
+#[doc(hidden)]
+pub mod app_summary;
+#[doc(hidden)]
+pub mod groups;
 #[doc(hidden)]
 pub mod history;
 #[doc(hidden)]
@@ -26,6 +31,8 @@ pub mod reference;
 pub mod run;
 #[doc(hidden)]
 pub mod running;
+#[doc(hidden)]
+pub mod scheduling;
 pub mod table;
 #[cfg(test)]
 mod testing;

@@ -445,7 +445,7 @@ pub fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
         readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {
             CopyState::Unreachable.badge()
         }
-        readiness::State::Reconciling => Badge(Tone::Busy, "Reconciling"),
+        readiness::State::Reconciling => Badge(Tone::Busy, "Progressing"),
     };
     (badge, Some(found.message))
 }

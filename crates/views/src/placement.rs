@@ -9,6 +9,7 @@ pub mod retained;
 pub mod rollback;
 pub mod view;
 
+use std::collections::BTreeSet;
 use std::iter::once;
 
 use jiff::Timestamp;
@@ -52,7 +53,14 @@ pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> St
 
 /// The heading of the table of placements.
 pub fn heading(wide: bool) -> Vec<String> {
-    let mut row = cells(["PLACEMENT", "INDEX", "AVAILABLE", "STATE", "REASON", "AGE"]);
+    let mut row = cells([
+        "PLACEMENT",
+        "VERSION",
+        "AVAILABLE",
+        "STATE",
+        "REASON",
+        "AGE",
+    ]);
     if wide {
         row.extend(cells(["POLICY", "STRATEGY"]));
     }
@@ -75,13 +83,17 @@ pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String
         row.extend(policy_and_strategy(placement));
     }
     let shown = shown.filter(|condition| wide || condition.status != "True");
-    let message = shown.map_or("", |condition| &condition.message);
+    row.push(list_message(placement, shown.map_or("", |it| &it.message)));
+    row
+}
+
+/// The last cell of a placement's row: the retained data, the message, and what else holds the placement back.
+pub(crate) fn list_message(placement: &Placement, message: &str) -> String {
     let message = Gates::of(placement).append_blockers_to(message);
     let retained = retained::condition(placement).map(|condition| &*condition.message);
     let parts = retained.into_iter().chain([&*message]);
     let parts = Vec::from_iter(parts.filter(|part| !part.is_empty()));
-    row.push(line(&parts.join("; ")));
-    row
+    line(&parts.join("; "))
 }
 
 /// The placement type and the rollout type, as the spec spells them.
@@ -148,18 +160,14 @@ pub fn of_clusters_with(
 ) -> String {
     let (state, shown) = headline(placement);
     let mut text = format!(
-        "{}: index {}, available on {}, {state} ({}) for {}\n",
+        "{}: version {}, available on {}, {state} ({}) for {}\n",
         ObjectKey::of(placement),
         index_cell(rollback::shown_index(placement)),
         available_cell(placement),
         reason_cell(shown),
         age_cell(shown, now)
     );
-    let mut all = conditions(placement).iter();
-    let tracked = all.find(|it| it.type_ == condition_types::TRACKED_ON_CLUSTER);
-    for warning in retained::condition(placement).into_iter().chain(tracked) {
-        text += &format!("  WARNING: {}\n", line(&warning.message));
-    }
+    text += &warning_lines(placement);
     let message = shown.map(|condition| condition.message.as_str());
     for detail in message.into_iter().chain(notes(placement, shown)) {
         text += &format!("  {}\n", line(detail));
@@ -180,7 +188,7 @@ pub fn of_clusters_with(
                 && cluster_summary_condition(entry).is_some_and(|c| c.status == "True")
         });
     }
-    let mut head = cells(["CLUSTER", "INDEX"]);
+    let mut head = cells(["CLUSTER", "VERSION"]);
     head.extend((!replicas.is_empty()).then(|| replicas.heading("REPLICAS")));
     head.extend(cells(["STATE", "REASON", "AGE"]));
     head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
@@ -189,6 +197,14 @@ pub fn of_clusters_with(
         .into_iter()
         .map(|entry| cluster_row(entry, now, clocks, replicas));
     text + "\n" + &table::truncated_table(head, rows, limit)
+}
+
+/// The warnings about data that will be deleted.
+pub(crate) fn warning_lines(placement: &Placement) -> String {
+    let tracked = find(conditions(placement), condition_types::TRACKED_ON_CLUSTER);
+    let all = retained::condition(placement).into_iter().chain(tracked);
+    all.map(|it| format!("  WARNING: {}\n", line(&it.message)))
+        .collect()
 }
 
 /// The class and the dependencies, and a line for each closed gate and each kind of move. A message is left out if
@@ -264,13 +280,24 @@ fn cluster_row(
         let running = cluster.and_then(|cluster| clocks.get(cluster));
         row.extend(timeouts::clock_cells(running, now));
     }
+    let silence = silence.map(|silence| {
+        let since = silence.last_transition_time.0;
+        let last = shown.map(|_| format!("; last report: {}", state_cell(shown)));
+        format!("unreachable since {since}{}", last.unwrap_or_default())
+    });
+    row.push(Vec::from_iter(silence.into_iter().chain(cluster_details(entry))).join("; "));
+    row
+}
+
+/// What a cluster reports beyond its state: what it waits for, its drift, and what it has not deleted.
+pub(crate) fn cluster_details(entry: &PerClusterPlacementStatus) -> impl Iterator<Item = String> {
     let shows_message = |shown: &&Condition| {
         shown.status != "True"
             || has_failing_workload(entry)
             || shown.type_ == Stage::DiffReported.as_str()
             || shown.message.contains(SCALED_TO_ZERO)
     };
-    let message = shown
+    let message = cluster_summary_condition(entry)
         .filter(shows_message)
         .map(|shown| line(&shown.message));
     let message = unlisted_objects(entry).map(str::to_owned).or(message);
@@ -287,14 +314,7 @@ fn cluster_row(
             text::agree(number, "has", "have")
         )
     });
-    let silence = silence.map(|silence| {
-        let since = silence.last_transition_time.0;
-        let last = shown.map(|_| format!("; last report: {}", state_cell(shown)));
-        format!("unreachable since {since}{}", last.unwrap_or_default())
-    });
-    let parts = [silence, message, drifted, left].into_iter().flatten();
-    row.push(Vec::from_iter(parts).join("; "));
-    row
+    [message, drifted, left].into_iter().flatten()
 }
 
 /// Whether the hub has diagnosed a failing workload on the cluster.
@@ -314,7 +334,7 @@ pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&C
 
 /// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
 /// the hub's summary.
-fn headline(placement: &Placement) -> (String, Option<&Condition>) {
+pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
     let Some((readiness, ready)) = not_ready_condition(placement) else {
         let shown = of_placement(placement);
         let is_done = shown.is_some_and(|shown| shown.status == "True")
@@ -381,7 +401,7 @@ fn sorted_entries(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
 }
 
 /// The cell of the column AVAILABLE.
-fn available_cell(placement: &Placement) -> String {
+pub(crate) fn available_cell(placement: &Placement) -> String {
     if placement.metadata.deletion_timestamp.is_some() {
         return "-".to_owned();
     }
@@ -447,12 +467,23 @@ pub(crate) fn reason_cell(shown: Option<&Condition>) -> &str {
     shown.map_or("-", |condition| &condition.reason)
 }
 
+/// The placement's version, or those of its clusters while they differ.
+pub(crate) fn versions_cell(placement: &Placement) -> String {
+    if let Some(index) = rollback::shown_index(placement).filter(|it| !it.is_empty()) {
+        return index.to_owned();
+    }
+    let all = entries(placement).iter();
+    let all = all.filter_map(|it| it.observed_resource_index.as_deref());
+    let all = BTreeSet::from_iter(all.filter(|it| !it.is_empty()));
+    index_cell(Some(&text::some_of(all, 3))).to_owned()
+}
+
 fn index_cell(observed: Option<&str>) -> &str {
     observed.filter(|index| !index.is_empty()).unwrap_or("-")
 }
 
 /// The time since the condition's last transition.
-fn age_cell(shown: Option<&Condition>, now: Timestamp) -> String {
+pub(crate) fn age_cell(shown: Option<&Condition>, now: Timestamp) -> String {
     table::age_or_dash(shown.map(|condition| &condition.last_transition_time), now)
 }
 

@@ -1,4 +1,4 @@
-//! The table of placements, with the names of the versions that run.
+//! The table of placements, with the revisions that run.
 
 use std::iter::once;
 
@@ -9,26 +9,61 @@ use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 
-use crate::placement::{heading, list_row, of_placements};
-use crate::table::{by_key, line, table};
+use crate::app_summary::AppState;
+use crate::placement::{self, age_cell, available_cell, list_message, versions_cell};
+use crate::table::{by_key, cells, line, table};
 
-/// How many versions a cell names.
+/// How many revisions a cell names.
 const NAMED: usize = 2;
 
-/// The names of the versions that clusters run; none if no such version has a name.
-fn versions_cell(extension: &PlacementExtension) -> Option<String> {
+/// The revisions that clusters run; none if no such version has one.
+fn revisions_cell(extension: &PlacementExtension) -> Option<String> {
     let runs = |it: &&VersionStatus| it.clusters + it.remaining > 0;
     let running = || extension.versions.iter().filter(runs);
     let label = |it: &VersionStatus| {
         it.name
             .label()
-            .unwrap_or_else(|| format!("index {}", it.index))
+            .unwrap_or_else(|| format!("version {}", it.index))
     };
     let has_name = running().any(|it| it.name.label().is_some());
     has_name.then(|| line(&text::some_of(running().map(label), NAMED)))
 }
 
-/// As [`of_placements`]. If any version has a name, the column VERSIONS precedes the last one.
+/// The heading that matches [`row`].
+#[must_use]
+pub fn heading(wide: bool) -> Vec<String> {
+    match wide {
+        true => placement::heading(true),
+        false => cells([
+            "PLACEMENT",
+            "VERSION",
+            "AVAILABLE",
+            "STATE",
+            "AGE",
+            "MESSAGE",
+        ]),
+    }
+}
+
+/// A placement's row. A wide one has its condition in place of its state.
+#[must_use]
+pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
+    if wide {
+        return placement::list_row(placement, true, now);
+    }
+    let state = AppState::of(placement);
+    cells([
+        &ObjectKey::of(placement).to_string(),
+        &versions_cell(placement),
+        &available_cell(placement),
+        state.badge.1,
+        &age_cell(state.cause, now),
+        &list_message(placement, &state.message),
+    ])
+}
+
+/// A row for each placement. Problems come first, unless the table is wide. If any version has a revision, the column
+/// REVISION precedes the last one.
 #[must_use]
 pub fn text(
     placements: &[Placement],
@@ -36,39 +71,73 @@ pub fn text(
     wide: bool,
     now: Timestamp,
 ) -> String {
-    let mut all = Vec::from_iter(placements.iter().zip(extensions.iter().map(versions_cell)));
-    if all.iter().all(|(_, versions)| versions.is_none()) {
-        return of_placements(placements, wide, now);
+    if placements.is_empty() {
+        return "there are no placements\n".to_owned();
     }
-    all.stable_sort_by_key(|(placement, _)| by_key(&ObjectKey::of(*placement)));
+    let mut all = Vec::from_iter(placements.iter().zip(extensions).map(|(it, extension)| {
+        let urgency = (!wide).then(|| AppState::of(it).badge.0);
+        (urgency, it, revisions_cell(extension))
+    }));
+    all.stable_sort_by_key(|(urgency, it, _)| (*urgency, by_key(&ObjectKey::of(*it))));
+    let has_revisions = all.iter().any(|(_, _, cell)| cell.is_some());
     let with = |mut row: Vec<String>, cell: &str| {
-        row.insert(row.len() - 1, cell.to_owned());
+        if has_revisions {
+            row.insert(row.len() - 1, cell.to_owned());
+        }
         row
     };
     let rows = all
         .iter()
-        .map(|(it, cell)| with(list_row(it, wide, now), cell.as_deref().unwrap_or("-")));
+        .map(|(_, it, cell)| with(row(it, wide, now), cell.as_deref().unwrap_or("-")));
     table(&Vec::from_iter(
-        once(with(heading(wide), "VERSIONS")).chain(rows),
+        once(with(heading(wide), "REVISION")).chain(rows),
     ))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::running::example::{extension, now};
+    use crate::testing::placements::{condition, placement};
 
     #[test]
-    fn the_list_names_the_versions_that_run_but_not_one_that_waits() {
+    fn the_list_names_the_revisions_that_run_but_not_one_that_waits() {
         let (placements, mut waiting) = ([Placement::new("web", Default::default())], extension());
         waiting.versions[1].clusters = 0;
-        for (extension, expected) in [(extension(), "   3f2a9c1, v1.0\n"), (waiting, "   v1.0\n")] {
+        for (extension, expected) in [(extension(), "   3f2a9c1, v1.0 "), (waiting, "   v1.0 ")] {
             let found = text(&placements, &[extension], false, now());
             assert!(
-                found.contains("VERSIONS") && found.ends_with(expected),
+                found.contains("REVISION") && found.contains(expected),
                 "{found}"
             );
         }
-        assert!(!text(&placements, &[Default::default()], false, now()).contains("VERSIONS"));
+        assert!(!text(&placements, &[Default::default()], false, now()).contains("REVISION"));
+    }
+
+    #[test]
+    fn the_list_starts_with_problems_and_has_no_reasons() {
+        let with = |name, status, reason, message| {
+            let scheduled = condition("ClusterResourcePlacementScheduled", "True", "Found", "");
+            let conditions = [scheduled, condition("Ready", status, reason, message)];
+            placement(
+                name,
+                &json!({"observedResourceIndex": "2", "conditions": conditions}),
+            )
+        };
+        let placements = [
+            with("a", "True", "ResourceAvailable", "all is well"),
+            with("b", "False", "RolloutPending", "1 waits."),
+            with("c", "False", "ApplyFailed", "Blocked on east."),
+        ];
+        let expected = "\
+PLACEMENT   VERSION   AVAILABLE   STATE         AGE   MESSAGE
+c           2         0/0         Blocked       5m    Blocked on east.
+b           2         0/0         Progressing   5m    1 waits.
+a           2         0/0         Ready         5m
+";
+        let extensions = [(); 3].map(|()| PlacementExtension::default());
+        assert_eq!(text(&placements, &extensions, false, now()), expected);
     }
 }

@@ -1,6 +1,7 @@
 //! The view model, text output and state changes of update runs.
 
 pub mod check;
+mod cluster_groups;
 pub mod skip;
 pub mod state;
 pub mod step;

@@ -10,6 +10,7 @@ use windlass_api::registry::condition_types;
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{find, is_true};
 use windlass_views::addon::clock;
+use windlass_views::app_summary::addon_badge;
 use windlass_views::timeouts::Running;
 use windlass_views::tone::Tone;
 
@@ -71,7 +72,7 @@ fn readiness_badge<'a>(
         Some(ready) if is_true(conditions, condition_types::STALLED) => {
             (Badge(Tone::Bad, "Stalled"), &ready.message)
         }
-        Some(ready) => (Badge(Tone::Busy, "Reconciling"), &ready.message),
+        Some(ready) => (Badge(Tone::Busy, "Progressing"), &ready.message),
     }
 }
 
@@ -79,11 +80,11 @@ pub fn addon_row(extended: &ExtendedAddon) -> AddonRow<'_> {
     let addon = &extended.addon;
     let status = addon.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
-    let (state, message) = readiness_badge(addon, conditions);
+    let (_, message) = readiness_badge(addon, conditions);
     AddonRow {
         addon,
         running: extended.details.running_version.as_deref(),
-        state,
+        state: addon_badge(extended),
         message,
         clock: clock(addon),
     }
@@ -154,7 +155,7 @@ mod tests {
                 "Ready=False Reconciling",
                 1,
                 false,
-                ("Reconciling", "about Ready"),
+                ("Progressing", "about Ready"),
             ),
             ("Ready=False Stalled", 1, false, ("Stalled", "about Ready")),
         ] {

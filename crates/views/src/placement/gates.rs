@@ -81,7 +81,7 @@ impl<'a> Gates<'a> {
     }
 
     /// The class and the dependencies in words, if there are any.
-    pub(super) fn text(&self) -> Option<String> {
+    pub(crate) fn text(&self) -> Option<String> {
         let class = self.class.map(|name| format!("class {name}"));
         let names = self.depends_on.join(", ");
         let dependencies = (!names.is_empty()).then(|| format!("depends on {names}"));

@@ -12,7 +12,7 @@ use super::gates::{Gates, auto_run};
 use super::view::is_complete;
 use super::{
     cluster_summary_condition, count_available_and_selected, entries, not_ready_condition,
-    observed_index, of_placement, reason_cell, selected, state_cell,
+    observed_index, of_placement, selected,
 };
 use crate::table::line;
 
@@ -54,7 +54,7 @@ pub fn progress(placement: &Placement) -> String {
         (on.count(), first_problem(placement))
     };
     format!(
-        "{} {on}/{} on index {}; available {available}/{total}; {}",
+        "{} {on}/{} on version {}; available {available}/{total}; {}",
         ObjectKey::of(placement),
         count(total, "cluster"),
         latest.as_deref().unwrap_or("-"),
@@ -94,12 +94,13 @@ fn first_problem(placement: &Placement) -> String {
         || of_placement(placement),
         |entry| cluster_summary_condition(entry),
     );
-    let state = state_cell(shown).replace(placement.kind_text(), "");
-    let message = line(shown.map_or("", |condition| &condition.message));
-    let detail = format!("{state} {} {message}", reason_cell(shown));
+    let message = shown
+        .map(|it| line(&it.message))
+        .filter(|it| !it.is_empty());
+    let detail = message.unwrap_or_else(|| "no report yet".to_owned());
     match first.and_then(|entry| entry.cluster_name.as_deref()) {
-        Some(cluster) => format!("{cluster}: {}", detail.trim_end()),
-        None => detail.trim_end().to_owned(),
+        Some(cluster) => format!("{cluster}: {detail}"),
+        None => detail,
     }
 }
 
@@ -130,7 +131,7 @@ mod tests {
         let status = json!({ "observedResourceIndex": "3", "conditions": conditions });
         assert_eq!(
             progress(&at(1, &status)),
-            "web 4/4 clusters on index 3; available 4/4; complete"
+            "web 4/4 clusters on version 3; available 4/4; complete"
         );
     }
 
@@ -192,12 +193,12 @@ mod tests {
     fn progress_shows_counts_and_the_first_problem() {
         assert_eq!(
             progress(&rolling()),
-            "web 1/2 clusters on index 3; available 1/2; \
-             east: Available=False ResourceNotAvailableYet Deployment web/app is not ready"
+            "web 1/2 clusters on version 3; available 1/2; \
+             east: Deployment web/app is not ready"
         );
         assert_eq!(
             progress(&placement("new", &json!({}))),
-            "new 0/0 clusters on index -; available 0/0; Pending -"
+            "new 0/0 clusters on version -; available 0/0; no report yet"
         );
         let done = at(
             1,
@@ -206,7 +207,7 @@ mod tests {
         );
         assert_eq!(
             progress(&done),
-            "web 0/0 clusters on index 3; available 0/0; complete"
+            "web 0/0 clusters on version 3; available 0/0; complete"
         );
         // With strategy External, a placement has no index while its clusters differ.
         let entry = |name: &str, index: &str| {
@@ -219,7 +220,7 @@ mod tests {
         );
         assert_eq!(
             progress(&external),
-            "web 1/2 clusters on index 10; available 0/2; a: Applied=Unknown Wait"
+            "web 1/2 clusters on version 10; available 0/2; a: no report yet"
         );
     }
 }

@@ -212,9 +212,9 @@ mod tests {
             "  Failover=False (NoCandidate) for 5m: no cluster fits\n",
             "  Deployment shop/web: 18 replicas on 3 clusters, 6 of them on clusters that have failed over, \
              2 of them on clusters that are no longer selected\n",
-            "CLUSTER        INDEX   REPLICAS   STATE",
-            "west           2       10         Available",
-            "(none found)   -       -          Scheduled=False",
+            "CLUSTER        VERSION   REPLICAS   STATE",
+            "west           2         10         Available",
+            "(none found)   -         -          Scheduled=False",
         ] {
             assert!(text.contains(expected), "{expected}\n{text}");
         }

@@ -1,5 +1,7 @@
 //! The objects that a placement's clusters retain because they hold data.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::placement::ResourceIdentifier;
@@ -9,10 +11,8 @@ use windlass_plan::identifier::{id_of, identifier_of};
 use windlass_plan::planner::retention::retained_objects;
 use windlass_status::conditions::find;
 
-use crate::table::{cells, line, truncated_table};
-
-/// How many rows the table has, unless the user asks for all.
-const ROWS: usize = 20;
+use crate::groups::{Group, counted, group};
+use crate::table::{cells, line, table};
 
 /// An object that a cluster retains.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -49,19 +49,25 @@ pub fn rows<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<Retained
     all.collect()
 }
 
-/// Formats the table of retained objects; empty if there are none. `all` shows every row.
+/// Formats the table of retained objects; empty if there are none. Without `all`, the clusters that delete an object
+/// on the same day share a row, which has the first deadline.
 #[must_use]
 pub fn text(rows: &[RetainedObjectRow], all: bool) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let rows = rows.iter().map(|row| {
-        let object = line(&id_of(&row.id).to_string());
-        cells([&object, &row.cluster, &row.until.0.to_string()])
+    let mut deadlines = BTreeMap::new();
+    let news = rows.iter().map(|row| {
+        let (object, until) = (line(&id_of(&row.id).to_string()), row.until.0);
+        let day = until.strftime("%F").to_string();
+        let news = (object, day, all.then_some(&row.cluster));
+        deadlines.entry(news.clone()).or_insert(until);
+        (&row.cluster, news)
     });
-    let heading = cells(["RETAINED OBJECT", "CLUSTER", "DELETED AT"]);
-    format!(
-        "\n{}",
-        truncated_table(heading, rows, (!all).then_some(ROWS))
-    )
+    let mut rows = vec![cells(["RETAINED OBJECT", "CLUSTERS", "DELETED AT"])];
+    for Group { news, clusters } in group(news) {
+        let until = deadlines.get(&news).map(ToString::to_string);
+        rows.push(vec![news.0, counted(&clusters), until.unwrap_or_default()]);
+    }
+    format!("\n{}", table(&rows))
 }

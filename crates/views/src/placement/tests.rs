@@ -12,9 +12,9 @@ fn now() -> Timestamp {
 fn list_shows_one_sorted_row_per_placement() {
     let list = [rolling(), placement("new", &json!({}))];
     let expected = "\
-PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
-new         -       0/0         Pending                -                      -
-web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
+PLACEMENT   VERSION   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
+new         -         0/0         Pending                -                      -
+web         3         1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
 ";
     assert_eq!(of_placements(&list, false, now()), expected);
     assert_eq!(
@@ -44,13 +44,13 @@ fn clusters_that_the_status_omits_are_counted() {
 #[test]
 fn cluster_table_keeps_unfinished_clusters_when_truncated() {
     let expected = "\
-web: index 3, available on 1/2, RolloutStarted=False (RolloutNotStartedYet) for 5m
+web: version 3, available on 1/2, RolloutStarted=False (RolloutNotStartedYet) for 5m
   1 waits
 
-CLUSTER        INDEX   STATE             REASON                    AGE   MESSAGE
-east           3       Available=False   ResourceNotAvailableYet   5m    Deployment web/app is not ready
-west           2       Available         ResourceAvailable         5m
-(none found)   -       Scheduled=False   ScheduleFailed            5m    no cluster [2J fits
+CLUSTER        VERSION   STATE             REASON                    AGE   MESSAGE
+east           3         Available=False   ResourceNotAvailableYet   5m    Deployment web/app is not ready
+west           2         Available         ResourceAvailable         5m
+(none found)   -         Scheduled=False   ScheduleFailed            5m    no cluster [2J fits
 ";
     assert_eq!(of_clusters(&rolling(), now(), None, None), expected);
     let short = of_clusters(&rolling(), now(), Some(2), None);
@@ -61,7 +61,7 @@ west           2       Available         ResourceAvailable         5m
     let text = of_clusters(&placement("new", &json!({})), now(), None, None);
     assert_eq!(
         text,
-        "new: index -, available on 0/0, Pending (-) for -\nno cluster has been selected\n"
+        "new: version -, available on 0/0, Pending (-) for -\nno cluster has been selected\n"
     );
 }
 
@@ -101,10 +101,10 @@ fn cluster_table_shows_waiting_time_and_timeout() {
     west.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
     let text = of_clusters(&shown, now(), None, Some(&clocks));
     let expected = "\
-CLUSTER        INDEX   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
-east           3       Available=False   ResourceNotAvailableYet   5m    3m        in 7m       Deployment web/app is not ready
-west           2       Available         ResourceAvailable         5m    -         -           All objects are available; ScaledToZero: Runtime shop/web
-(none found)   -       Scheduled=False   ScheduleFailed            5m    -         -           no cluster [2J fits
+CLUSTER        VERSION   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
+east           3         Available=False   ResourceNotAvailableYet   5m    3m        in 7m       Deployment web/app is not ready
+west           2         Available         ResourceAvailable         5m    -         -           All objects are available; ScaledToZero: Runtime shop/web
+(none found)   -         Scheduled=False   ScheduleFailed            5m    -         -           no cluster [2J fits
 ";
     assert!(text.ends_with(expected), "{text}");
 }

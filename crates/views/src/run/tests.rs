@@ -15,9 +15,9 @@ fn list_shows_one_row_per_run() {
     other.metadata.namespace = Some("shop".to_owned());
     let views = [view::of(&run("Run", &asks())), view::of(&other)];
     let expected = "\
-RUN          PLACEMENT   INDEX   STAGE   DONE   FAILED   SKIPPED   STATE     SINCE
-web-3        web         3       1/2     1/4    1        0         Waiting   5m
-shop/web-3   web         3       0/0     0/0    0        0         Pending   -
+RUN          PLACEMENT   VERSION   STAGE   DONE   FAILED   SKIPPED   STATE     SINCE
+web-3        web         3         1/2     1/4    1        0         Waiting   5m
+shop/web-3   web         3         0/0     0/0    0        0         Pending   -
 ";
     assert_eq!(
         text::list(&views, false, at("2026-01-01T00:05:00Z")),
@@ -33,7 +33,7 @@ shop/web-3   web         3       0/0     0/0    0        0         Pending   -
 fn waiting_run_shows_stages_tasks_and_clusters() {
     let view = view::of(&run("Run", &asks()));
     let expected = "\
-web-3: placement web, index 3, strategy careful
+web-3: placement web, version 3, strategy careful
 Waiting for 5m; 1 of 4 clusters done, 1 failed
   Stage canary waits
 
@@ -61,6 +61,25 @@ old       (removal)   Pending   -
         short.contains("west") && !short.contains("east") && short.ends_with("and 3 more\n"),
         "{short}"
     );
+}
+
+#[test]
+fn the_default_text_groups_clusters_and_starts_with_those_that_failed() {
+    let mut status = asks();
+    let many = (1..=1000).map(|it| json!({"clusterName": format!("prod-{it}")}));
+    status["stagesStatus"][1]["clusters"] = many.collect();
+    let expected = "
+STATE     STAGE       COUNT   CLUSTERS                              MESSAGE
+Failed    canary      1       west                                  apply failed
+Pending   prod        1000    prod-1, prod-2, prod-3 and 997 more
+Pending   (removal)   1       old
+Updated   canary      1       east
+
+To see the rest, add -o wide.
+";
+    let view = view::of(&run("Run", &status));
+    let found = text::summary(&view, "", at("2026-01-01T00:05:00Z"));
+    assert!(found.ends_with(expected), "{found}");
 }
 
 /// Collapses runs of spaces.

@@ -11,8 +11,10 @@ use windlass_api::text;
 use windlass_status::duration;
 
 use super::check::{Check, describe};
+use super::cluster_groups;
 use super::state::{AutoRun, CheckState, Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
+use crate::groups::{WIDE_HINT, counted};
 use crate::naming::fleet_name;
 use crate::table::{age, age_or_dash, cells, line, table, truncated_table};
 
@@ -34,7 +36,7 @@ pub fn heading(wide: bool) -> Vec<String> {
     let mut row = cells([
         "RUN",
         "PLACEMENT",
-        "INDEX",
+        "VERSION",
         "STAGE",
         "DONE",
         "FAILED",
@@ -117,8 +119,26 @@ pub fn reported(counts: Counts) -> String {
 /// The full status of a run. Suggested commands end with `flags`, such as ` -n web --context hub`. With a limit,
 /// finished clusters are omitted first.
 pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> String {
+    let clusters = |stages: &[Stage]| format_clusters(stages, now, limit);
+    overview(run, flags, now) + &cluster_sections(run, &text::list(&run.joined_clusters), &clusters)
+}
+
+/// As [`show`], with a row for each group of clusters.
+#[doc(hidden)]
+#[must_use]
+pub fn summary(run: &View, flags: &str, now: Timestamp) -> String {
+    let joined = counted(&run.joined_clusters);
+    let text = overview(run, flags, now) + &cluster_sections(run, &joined, &cluster_groups::table);
+    match cluster_groups::is_abridged(&run.stages) || cluster_groups::is_abridged(&run.rollback) {
+        true => text + "\n" + WIDE_HINT,
+        false => text,
+    }
+}
+
+/// The state of a run, and its stages, tasks and checks.
+fn overview(run: &View, flags: &str, now: Timestamp) -> String {
     let mut text = format!(
-        "{}{}: placement {}, index {}, strategy {}\n{} for {}; {}\n",
+        "{}{}: placement {}, version {}, strategy {}\n{} for {}; {}\n",
         run.key(),
         origin_suffix(run),
         run.placement,
@@ -143,20 +163,26 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
     if run.stages.iter().any(|stage| !stage.tasks.is_empty()) {
         let _ = write!(text, "\n{}", format_tasks(run, flags, now));
     }
-    text.push_str(&format_checks(run, now));
-    text.push_str(&format_clusters(&run.stages, now, limit));
+    text + &format_checks(run, now)
+}
+
+fn cluster_sections(
+    run: &View,
+    joined: &str,
+    cluster_table: &dyn Fn(&[Stage]) -> String,
+) -> String {
+    let mut text = cluster_table(&run.stages);
     if !run.joined_clusters.is_empty() {
-        let names = text::list(&run.joined_clusters);
         let _ = writeln!(
             text,
-            "\nClusters that joined later and wait for the next run: {names}"
+            "\nClusters that joined later and wait for the next run: {joined}"
         );
     }
     if !run.rollback.is_empty() {
         let Counts { done, total, .. } = Counts::of_stages(&run.rollback);
         let back = text::part_are(done, total, "cluster");
         let _ = writeln!(text, "\nRollback: {back} back");
-        text.push_str(&format_clusters(&run.rollback, now, limit));
+        text.push_str(&cluster_table(&run.rollback));
     }
     text
 }

@@ -9,12 +9,13 @@ use windlass_api::extension::placement::VersionStatus;
 use windlass_api::{Time, text};
 
 use super::{PodState, RunningByCluster, VersionOnCluster};
-use crate::table::{age_or_dash, cells, line, truncated_table};
+use crate::groups::{Group, SharedText, group, limit, named};
+use crate::table::{age_or_dash, cells, line, table};
 
-/// How many clusters and images a row names, unless the output is wide.
+/// How many images a row names, unless the output is wide.
 const NAMED: usize = 3;
-/// How many groups a table shows, unless it is wide.
-const ROWS: usize = 20;
+/// How many rows the clusters with one version and state may have, unless the table is wide.
+const ROWS_PER_VERSION: usize = 3;
 
 /// Clusters with the same version, images and state.
 #[derive(Serialize, Clone, Debug, PartialEq, Eq)]
@@ -76,6 +77,17 @@ impl RunningGroup {
             Some(all) => line(&text::some_of(all, most)),
         }
     }
+
+    fn row(&self, images: &str, now: Timestamp) -> Vec<String> {
+        cells([
+            &self.version.index.to_string(),
+            &line(self.version.name.label().as_deref().unwrap_or("-")),
+            self.state.text(),
+            &age_or_dash(self.since.as_ref(), now),
+            &named(&self.clusters),
+            images,
+        ])
+    }
 }
 
 /// What runs where, for the end of a placement's status. A wide table has a row for each cluster. The text is empty if
@@ -87,28 +99,23 @@ pub fn text(
     wide: bool,
     now: Timestamp,
 ) -> String {
-    let (shown, most) = match wide {
-        true => (entries(running), usize::MAX),
-        false => (groups(running), NAMED),
-    };
+    let all = entries(running);
     let names = Vec::from_iter(versions.iter().filter_map(name_line));
     let has_images = |it: &RunningGroup| it.version.images.iter().flatten().next().is_some();
-    if names.is_empty() && !shown.iter().any(has_images) {
+    if names.is_empty() && !all.iter().any(has_images) {
         return String::new();
     }
-    let row = |group: &RunningGroup| {
-        cells([
-            &group.version.index.to_string(),
-            &line(group.version.name.label().as_deref().unwrap_or("-")),
-            group.state.text(),
-            &age_or_dash(group.since.as_ref(), now),
-            &text::some_of(&group.clusters, most),
-            &group.images_text(most),
-        ])
-    };
-    let heading = cells(["INDEX", "VERSION", "PODS", "AGE", "CLUSTERS", "IMAGES"]);
-    let table = (!shown.is_empty())
-        .then(|| truncated_table(heading, shown.iter().map(row), (!wide).then_some(ROWS)));
+    let mut rows = vec![cells([
+        "VERSION", "REVISION", "PODS", "AGE", "CLUSTERS", "IMAGES",
+    ])];
+    match wide {
+        true => rows.extend(
+            all.iter()
+                .map(|it| it.row(&it.images_text(usize::MAX), now)),
+        ),
+        false => rows.extend(grouped_rows(&all, now)),
+    }
+    let table = (!all.is_empty()).then(|| table(&rows));
     let names = (!names.is_empty()).then(|| names.concat());
     table
         .into_iter()
@@ -116,7 +123,56 @@ pub fn text(
         .fold(String::new(), |all, part| all + "\n" + &part)
 }
 
+/// What the clusters in a row have in common.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct RunningNews {
+    version: u64,
+    state: PodState,
+    images: SharedText,
+}
+
+/// The rows of the default table, from the [`entries`].
+fn grouped_rows(all: &[RunningGroup], now: Timestamp) -> Vec<Vec<String>> {
+    let mut entries = BTreeMap::new();
+    let news = all.iter().map(|it| {
+        let (cluster, version, state) = (&*it.clusters[0], it.version.index, it.state);
+        entries.insert((cluster, version, state), it);
+        let images = SharedText::of(&it.images_text(usize::MAX), cluster);
+        (
+            cluster,
+            RunningNews {
+                version,
+                state,
+                images,
+            },
+        )
+    });
+    let various = SharedText::plain("(various)");
+    let groups = limit(group(news), ROWS_PER_VERSION, |it| RunningNews {
+        images: various.clone(),
+        ..*it
+    });
+    let row = |Group { news, clusters }: &Group<RunningNews>| {
+        let entry = |name: &String| entries.get(&(&**name, news.version, news.state)).copied();
+        let first = entry(clusters.first()?)?;
+        let images = match news.images == various {
+            true => various.clone(),
+            false => SharedText::of(&first.images_text(NAMED), &first.clusters[0]),
+        };
+        let merged = RunningGroup {
+            since: clusters
+                .iter()
+                .filter_map(|it| entry(it)?.since.clone())
+                .min(),
+            clusters: clusters.clone(),
+            ..first.clone()
+        };
+        Some(merged.row(&images.on(clusters), now))
+    };
+    groups.iter().filter_map(row).collect()
+}
+
 fn name_line(version: &VersionStatus) -> Option<String> {
     let name = super::describe_with_link(&version.name)?;
-    Some(format!("index {}: {name}\n", version.index))
+    Some(format!("version {}: {name}\n", version.index))
 }

@@ -10,15 +10,15 @@ fn running() -> RunningByCluster {
 #[test]
 fn the_table_groups_clusters_by_version_images_and_state() {
     let expected = "
-INDEX   VERSION   PODS             AGE   CLUSTERS      IMAGES
-0       v1.0      started          5m    canary        canary.example/web:1
-0       v1.0      started          5m    east, north   db:1, web:1
-0       v1.0      being replaced   -     west          db:1, web:1
-1       3f2a9c1   not started      -     old           (unknown)
-1       3f2a9c1   not started      5m    west          db:1, web:2
+VERSION   REVISION   PODS             AGE   CLUSTERS      IMAGES
+0         v1.0       started          5m    canary        canary.example/web:1
+0         v1.0       started          5m    east, north   db:1, web:1
+0         v1.0       being replaced   -     west          db:1, web:1
+1         3f2a9c1    not started      -     old           (unknown)
+1         3f2a9c1    not started      5m    west          db:1, web:2
 
-index 0: v1.0
-index 1: 3f2a9c1 by Author: Fix the cart (https://git.example/1)
+version 0: v1.0
+version 1: 3f2a9c1 by Author: Fix the cart (https://git.example/1)
 ";
     assert_eq!(
         groups::text(&extension().versions, &running(), false, now()),

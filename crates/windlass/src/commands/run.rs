@@ -228,7 +228,11 @@ async fn show(of: &RunRefArgs, output: Output) -> Result<(), Failure> {
     if let Some(placement) = &placement {
         view.explain(placement);
     }
-    let text = text::show(&view, &of.at.suggested_flags(), clock::now(), None);
+    let (flags, now) = (of.at.suggested_flags(), clock::now());
+    let text = match output.is_wide() {
+        true => text::show(&view, &flags, now, None),
+        false => text::summary(&view, &flags, now),
+    };
     output.print(&text, &view, [text::name(&view)])
 }
 

@@ -1,6 +1,7 @@
 //! `windlass status`: shows the status of placements, Addons and objects of other kinds: what each one is waiting for,
 //! since when, and when that times out.
 
+mod app;
 mod idle;
 mod image;
 mod missing;
@@ -9,7 +10,6 @@ mod silence;
 mod target;
 mod watch;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -21,8 +21,7 @@ use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_client::kubernetes::{connect, scoped_apis};
-use windlass_client::plan::left_out;
-use windlass_client::{Failure, api_failure, fleeting_marks, lease};
+use windlass_client::{Failure, api_failure, lease};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
@@ -30,11 +29,10 @@ use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::images::ImageQuery;
 use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
-use windlass_views::placement::{self, of_clusters_with, view};
+use windlass_views::placement::{self, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
-use windlass_views::running::{self, RunningByCluster};
-use windlass_views::table::line;
-use windlass_views::{addon, placement_list};
+use windlass_views::running::RunningByCluster;
+use windlass_views::{addon, app_summary, placement_list};
 
 use self::idle::PlacementCoverage;
 use self::target::{KindArgument, StatusTarget};
@@ -137,18 +135,7 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
             if args.watch {
                 return watch_addons(client, Some(&name), &args).await;
             }
-            let summary = addon::extended_summary(&addon, now())?;
-            let clusters = read::clusters_of_variants(client, &addon).await;
-            let running = read::running_text(client, &addon, args.output.is_wide()).await;
-            let warning = warning_text(fleeting_marks::of_addon(client, &addon).await, args.output);
-            args.output.print(
-                &(addon::text_of_summary(&addon, &summary, now())
-                    + &running.unwrap_or_default()
-                    + &addon::format_render_details(&addon, &clusters)
-                    + &warning),
-                &summary.view(),
-                [summary.name(ADDON_GROUP)],
-            )
+            app::show_addon(client, &addon, args.output).await
         }
         StatusTarget::Addons if args.watch => watch_addons(client, None, &args).await,
         StatusTarget::Addons => show_addons(client, &args).await,
@@ -212,7 +199,10 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
     let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
     let entry = |addon| UnreadableEntry::of(ApiResource::erase::<Addon>(&()), "name", addon);
     let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
-    let table = addon::extended_texts(&found.objects, now())?;
+    let table = match args.output.is_wide() {
+        true => addon::extended_texts(&found.objects, now())?,
+        false => app_summary::addon_list(&found.objects, now()),
+    };
     print_list(args.output, &table, "", &views, names, &unreadable)
 }
 
@@ -226,7 +216,7 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     }
     silence::mark_unreachable_clusters(client, found.objects.iter_mut().collect()).await;
     let list = &found.objects;
-    let mut notes = String::new();
+    let (mut notes, mut stopped) = (String::new(), String::new());
     if args.output.is_text() {
         // An override may target a placement that can't be read.
         let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
@@ -237,8 +227,10 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
             &missing::find_missing_placements(client, &args.namespace, &found).await?,
         );
         notes += &idle::report_unused_overrides(client, list, among).await?;
-        notes += &lease::warning(client, now()).await;
+        stopped = lease::warning(client, now()).await;
     }
+    // Without a hub, every row may be outdated.
+    let stopped = stopped.trim_start();
     let views: Vec<_> = list
         .iter()
         .zip(&extensions)
@@ -246,7 +238,8 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
         .collect();
     print_list(
         args.output,
-        &placement_list::text(list, &extensions, args.output.is_wide(), now()),
+        &(stopped.to_owned()
+            + &placement_list::text(list, &extensions, args.output.is_wide(), now())),
         &notes,
         &views,
         list.iter().map(placement::name),
@@ -266,7 +259,7 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
         kinds: list_watch::kinds_to_watch::<Placement>(&args.namespace),
         namespace: &args.namespace,
         name: None,
-        heading: placement::heading(args.output.is_wide()),
+        heading: placement_list::heading(args.output.is_wide()),
         name_field: "placement",
         describe: &|object, now| {
             let Extended::<Placement> {
@@ -275,7 +268,7 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
             } = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
-                cells: placement::list_row(&placement, args.output.is_wide(), now),
+                cells: placement_list::row(&placement, args.output.is_wide(), now),
                 view: serde_json::to_value(view_with_versions(&placement, &extension))?,
             }))
         },
@@ -293,14 +286,18 @@ async fn watch_addons(
         kinds: vec![ApiResource::erase::<Addon>(&())],
         namespace: "",
         name,
-        heading: Summary::heading(),
+        heading: match args.output.is_wide() {
+            true => Summary::heading(),
+            false => app_summary::addon_heading(),
+        },
         name_field: "name",
         describe: &|object, now| {
-            row(
-                &addon::extended_summary(&list_watch::decode_object(object)?, now)?,
-                ADDON_GROUP,
-                now,
-            )
+            let addon = list_watch::decode_object(object)?;
+            let mut row = row(&addon::extended_summary(&addon, now)?, ADDON_GROUP, now)?;
+            if let Some(row) = row.as_mut().filter(|_| args.output == Output::Table) {
+                row.cells = app_summary::addon_row(&addon, now);
+            }
+            Ok(row)
         },
         output: args.output,
     };
@@ -339,7 +336,7 @@ async fn show_placement(
     key: &ObjectKey,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let mut extended = read::placement(client, key).await?.ok_or_else(|| {
+    let extended = read::placement(client, key).await?.ok_or_else(|| {
         format!(
             "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
             placement_text(key)
@@ -353,52 +350,7 @@ async fn show_placement(
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }
-    silence::mark_unreachable_clusters(client, vec![&mut extended.released]).await;
-    let details = read::details(client, &extended).await;
-    let (placement, versions) = (extended.released, extended.extension.versions);
-    let (clocks, wide) = (details.clocks.as_ref(), args.output.is_wide());
-    let mut text = of_clusters_with(&placement, now(), None, clocks, &details.replicas)
-        + &running::groups::text(&versions, &details.running, wide, now())
-        + &placement::retained::text(&details.retained, wide)
-        + &details.unknown;
-    let fleeting = fleeting_marks::of_placement(client, &placement, BTreeSet::new()).await;
-    text += &warning_text(fleeting, args.output);
-    if args.output == Output::Wide {
-        text += &format!("\n{}", placement::resources(&placement));
-        text += &match left_out::read(client, &placement, args.selection.filter()?).await {
-            Ok(rows) => left_out::text(&rows, true),
-            // Users who can read only placements still see the note in the status.
-            Err(why) => format!("\n{}\n", line(&why)),
-        };
-    }
-    if args.output.is_text() {
-        text += &idle::report_unused_overrides(
-            client,
-            std::slice::from_ref(&placement),
-            PlacementCoverage::Some,
-        )
-        .await?;
-        text += &lease::warning(client, now()).await;
-    }
-    args.output.print(
-        &text,
-        &view::of(&placement, clocks)
-            .with_replicas(details.replicas)
-            .with_retained(details.retained)
-            .with_running(versions, details.running),
-        [placement::name(&placement)],
-    )
-}
-
-/// A warning for the end of the text. If the output is for programs, it goes to standard error.
-fn warning_text(warning: Option<String>, output: Output) -> String {
-    let Some(warning) = warning.map(|it| format!("warning: {}", line(&it))) else {
-        return String::new();
-    };
-    if !output.is_text() {
-        eprintln!("windlass: {warning}");
-    }
-    format!("\n{warning}\n")
+    app::show_placement(client, extended, args).await
 }
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has

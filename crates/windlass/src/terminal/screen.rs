@@ -17,7 +17,7 @@ pub const ROWS: usize = 20;
 /// The current state of a watched object.
 pub trait ScreenContent {
     /// The full text, for a terminal.
-    fn whole(&self, now: Timestamp) -> String;
+    fn whole(&self, output: Output, now: Timestamp) -> String;
     /// A summary in one line.
     fn line(&self) -> String;
     /// The object's name for `--output name`.
@@ -77,7 +77,7 @@ impl Screen {
     ) -> Result<Option<String>, Failure> {
         let lines = (self.height)().unwrap_or(HEIGHT).saturating_sub(1).max(2);
         let shown = match (self.is_terminal, self.output) {
-            (true, _) => truncate_to_height(&of.whole(now), lines),
+            (true, _) => truncate_to_height(&of.whole(self.output, now), lines),
             (false, Output::Table | Output::Wide) => of.line(),
             (false, Output::Json) => of.json()?,
             (false, Output::Yaml) => output::json_to_yaml(&of.json()?)?,
@@ -133,7 +133,7 @@ mod tests {
     struct Lines(usize, &'static str);
 
     impl ScreenContent for Lines {
-        fn whole(&self, _: Timestamp) -> String {
+        fn whole(&self, _: Output, _: Timestamp) -> String {
             (0..self.0).map(|n| format!("{} {n}\n", self.1)).collect()
         }
 

@@ -105,12 +105,12 @@ fn placement_state_follows_conditions_generation_and_deletion() {
     for (words, generation, is_deleted, expected) in [
         (format!("{done} Ready"), 1, false, "Ready"),
         (done.clone(), 1, false, "Ready"),
-        (format!("{done} Ready"), 2, false, "Reconciling"),
+        (format!("{done} Ready"), 2, false, "Progressing"),
         (
             format!("{done} Ready=False Reconciling"),
             1,
             false,
-            "Reconciling",
+            "Progressing",
         ),
         (
             format!("{SCHEDULED} Ready=False Stalled"),
@@ -118,7 +118,7 @@ fn placement_state_follows_conditions_generation_and_deletion() {
             false,
             "Stalled",
         ),
-        (String::new(), 1, false, "Reconciling"),
+        (String::new(), 1, false, "Progressing"),
         (format!("{done} Ready"), 1, true, "Deleting"),
     ] {
         let mut changed = Arc::unwrap_or_clone(placement(

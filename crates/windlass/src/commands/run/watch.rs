@@ -134,8 +134,11 @@ struct RunScreenContent<'a> {
 }
 
 impl ScreenContent for RunScreenContent<'_> {
-    fn whole(&self, now: Timestamp) -> String {
-        text::show(self.view, self.flags, now, Some(ROWS))
+    fn whole(&self, output: Output, now: Timestamp) -> String {
+        match output.is_wide() {
+            true => text::show(self.view, self.flags, now, Some(ROWS)),
+            false => text::summary(self.view, self.flags, now),
+        }
     }
 
     fn line(&self) -> String {

@@ -6,27 +6,27 @@ use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::collections::StableSort;
 use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::{Binding, Placement};
+use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
 use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, placement_selector};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
-use windlass_cluster::clock::now;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::binding_status::extensions::BindingExtensions;
+use windlass_views::app_summary::ClusterEvidence;
 use windlass_views::placement::replicas::{Replicas, is_divided};
-use windlass_views::placement::retained;
+use windlass_views::placement::{is_external, retained};
 use windlass_views::running::{self, RunningByCluster};
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindArgument;
+use crate::terminal::output::Output;
 
 const NO_CLOCKS: &str = "can't determine when clusters time out";
 
@@ -79,15 +79,18 @@ pub async fn placement(
 /// What only the bindings of a placement tell.
 #[derive(Default)]
 pub struct BindingDetails {
-    pub clocks: Option<Clocks>,
-    pub replicas: Replicas,
+    pub evidence: ClusterEvidence,
     pub retained: Vec<retained::RetainedObjectRow>,
     pub running: RunningByCluster,
     /// One line for each part that can't be read. Users who can read only placements still see the status.
     pub unknown: String,
 }
 
-pub async fn details(client: &Client, extended: &Extended<Placement>) -> BindingDetails {
+pub async fn details(
+    client: &Client,
+    extended: &Extended<Placement>,
+    output: Output,
+) -> BindingDetails {
     let (placement, mut details) = (&extended.released, BindingDetails::default());
     let found = match bindings::<Extended<Binding>>(client, placement).await {
         Ok(found) => found,
@@ -120,31 +123,33 @@ pub async fn details(client: &Client, extended: &Extended<Placement>) -> Binding
     if retained::condition(placement).is_some() {
         details.retained = retained::rows(&released);
     }
+    let (bindings, extensions) =
+        BindingExtensions::split(found.objects.into_iter().map(|it| it.map(Arc::new)));
     if is_divided(placement) {
-        let (bindings, extensions) =
-            BindingExtensions::split(found.objects.into_iter().map(|it| it.map(Arc::new)));
-        details.replicas =
+        details.evidence.replicas =
             Replicas::of_placement(placement, bindings.iter().map(Arc::as_ref), &extensions);
     }
+    details.evidence.bindings = bindings;
+    if output == Output::Table && is_external(placement) {
+        details.evidence.runs = runs(client, placement).await;
+    }
     match clocks(client, placement, released).await {
-        Ok(clocks) => details.clocks = Some(clocks),
+        Ok(clocks) => details.evidence.clocks = Some(clocks),
         Err(error) => details.unknown = format!("{NO_CLOCKS}: {}\n", error.message()),
     }
     details
 }
 
-/// What the clusters of an Addon run. Without the right to read that, the status only names its placement.
-pub async fn running_text(client: &Client, addon: &Addon, wide: bool) -> Option<String> {
-    let key = ObjectKey::cluster(addon.status.as_ref()?.placement.as_ref()?);
-    let placement = placement(client, &key).await.ok()??;
-    let bindings = bindings(client, &placement.released).await.ok()?.objects;
-    let running = running::by_cluster(&placement.extension, &bindings);
-    Some(running::groups::text(
-        &placement.extension.versions,
-        &running,
-        wide,
-        now(),
-    ))
+/// The runs of a placement, which tell the version that its clusters should have. Users who can't read them see
+/// every available version as ready.
+async fn runs(client: &Client, placement: &Placement) -> Vec<Arc<UpdateRun>> {
+    let key = ObjectKey::of(placement);
+    let api: Api<UpdateRun> = api_in(client.clone(), &key.namespace);
+    let all = once::list(&api, None).await.unwrap_or_default().objects;
+    let own = all
+        .into_iter()
+        .filter(|it| it.spec.placement_name == key.name);
+    own.map(Arc::new).collect()
 }
 
 pub async fn bindings<K: Scoped>(

@@ -12,6 +12,7 @@ use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
+use windlass_views::app_summary::{self, ClusterEvidence};
 use windlass_views::naming::placement_text;
 use windlass_views::placement::progress::progress;
 use windlass_views::placement::view::is_complete;
@@ -78,18 +79,19 @@ async fn follow_until_complete(
 }
 
 impl ScreenContent for Extended<Placement> {
-    fn whole(&self, now: Timestamp) -> String {
-        format!(
-            "{}\n\n{}{}",
-            progress(&self.released),
-            of_clusters(&self.released, now, Some(ROWS), None),
-            groups::text(
+    fn whole(&self, output: Output, now: Timestamp) -> String {
+        let placement = &self.released;
+        let clusters = match output.is_wide() {
+            true => progress(placement) + "\n\n" + &of_clusters(placement, now, Some(ROWS), None),
+            false => app_summary::of_placement(placement, &ClusterEvidence::default(), now).text,
+        };
+        clusters
+            + &groups::text(
                 &self.extension.versions,
                 &RunningByCluster::new(),
                 false,
-                now
+                now,
             )
-        )
     }
 
     fn line(&self) -> String {
@@ -121,8 +123,8 @@ mod tests {
 
     #[test]
     fn status_watch_names_the_versions() {
-        let whole = rolling().whole(Timestamp::UNIX_EPOCH);
-        assert!(whole.ends_with("\nindex 2: 3f2a9c1 by Ann\n"), "{whole}");
+        let whole = rolling().whole(Output::Table, Timestamp::UNIX_EPOCH);
+        assert!(whole.ends_with("\nversion 2: 3f2a9c1 by Ann\n"), "{whole}");
         let json: Value = serde_json::from_str(&rolling().json().unwrap()).unwrap();
         assert_eq!(json["versions"][0]["revision"], "3f2a9c1");
     }
@@ -144,7 +146,7 @@ mod tests {
 
         let mut terminal = Screen::new(Output::Table, true);
         let first = terminal.next_output(&rolling(), now).unwrap().unwrap();
-        assert!(first.starts_with("\x1b[?7l\x1b[Jweb 1/2"), "{first:?}");
+        assert!(first.starts_with("\x1b[?7l\x1b[Jweb: "), "{first:?}");
         let drawn = first.matches('\n').count();
         let empty = placements::placement("web", &json!({}));
         let second = terminal

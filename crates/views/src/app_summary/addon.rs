@@ -1,0 +1,140 @@
+//! The default text of an Addon, and the table of Addons.
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::Condition;
+use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::class::GateReason;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
+use windlass_api::registry::{condition_types, reasons};
+use windlass_api::scoped::Placement;
+use windlass_status::conditions::{find, is_true};
+
+use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines};
+use crate::addon::{clock, running_version};
+use crate::overview::Badge;
+use crate::placement::{age_cell, warning_lines};
+use crate::table::{age, cells, line, table};
+use crate::tone::Tone;
+
+fn conditions(addon: &ExtendedAddon) -> &[Condition] {
+    let status = addon.status.as_ref();
+    status
+        .and_then(|it| it.conditions.as_deref())
+        .unwrap_or_default()
+}
+
+/// The condition Ready, if it is about the current spec.
+fn ready(addon: &ExtendedAddon) -> Option<&Condition> {
+    find(conditions(addon), condition_types::READY)
+        .filter(|it| it.observed_generation >= addon.metadata.generation)
+}
+
+/// The state of an Addon as a whole.
+#[must_use]
+pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
+    if addon.metadata.deletion_timestamp.is_some() {
+        return Badge(Tone::Busy, "Deleting");
+    }
+    let Some(ready) = ready(addon) else {
+        return Badge(Tone::Waiting, "Pending");
+    };
+    match &*ready.reason {
+        _ if ready.status == "True" => Badge(Tone::Good, "Ready"),
+        reason if reason == RunCondition::RolledBack.as_str() => {
+            Badge(Tone::Waiting, "Rolled back")
+        }
+        reason if reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
+        _ if is_true(conditions(addon), condition_types::STALLED) => Badge(Tone::Bad, "Stalled"),
+        reasons::PLACEMENT_FAILING => Badge(Tone::Bad, "Blocked"),
+        _ => Badge(Tone::Busy, "Progressing"),
+    }
+}
+
+/// The chart, with the versions of it that clusters run.
+fn chart(addon: &ExtendedAddon) -> String {
+    let versions = running_version(addon).unwrap_or_default();
+    line(format!("{} {versions}", addon.spec.chart.name).trim_end())
+}
+
+/// Why the Addon is not ready, and when that times out; empty if it is ready.
+fn message(addon: &ExtendedAddon, now: Timestamp) -> String {
+    let why = ready(addon).filter(|it| it.status != "True");
+    let why = why.map_or("", |it| &it.message);
+    let placement = addon.status.as_ref().and_then(|it| it.placement.as_deref());
+    let prefix = format!(
+        "ClusterResourcePlacement {}: ",
+        placement.unwrap_or_default()
+    );
+    let why = why.strip_prefix(&prefix).unwrap_or(why);
+    let deadline = clock(addon).and_then(|it| it.ends.deadline());
+    line(&match deadline.filter(|it| *it > now) {
+        Some(at) if !why.is_empty() => format!("{why} (times out in {})", age(now, at)),
+        _ => why.to_owned(),
+    })
+}
+
+/// The default text of `windlass status` for one Addon. It includes the clusters of its placement, if there is one.
+#[must_use]
+pub fn of_addon(
+    addon: &ExtendedAddon,
+    placement: Option<&Placement>,
+    evidence: &ClusterEvidence,
+    now: Timestamp,
+) -> AppSummary {
+    let mut text = format!("Addon {}: {}", addon.name_any(), addon_badge(addon).1);
+    if let Some(ready) = ready(addon) {
+        text += &format!(" for {}", age_cell(Some(ready), now));
+    }
+    text += &format!("; chart {}", chart(addon));
+    let message = message(addon, now);
+    let Some(placement) = placement else {
+        text += format!("\n  {message}").trim_end();
+        return AppSummary {
+            text: text + "\n",
+            is_abridged: false,
+        };
+    };
+    text += &format!("{}\n", extent(placement));
+    text += &warning_lines(placement);
+    text += &note_lines(
+        placement,
+        &[&message, &AppState::of(placement).message],
+        evidence,
+    );
+    let table = clusters::table(placement, evidence, now);
+    AppSummary {
+        text: text + &table.text,
+        ..table
+    }
+}
+
+#[must_use]
+pub fn addon_heading() -> Vec<String> {
+    cells(["ADDON", "CHART", "STATE", "AGE", "MESSAGE"])
+}
+
+#[must_use]
+pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
+    cells([
+        &addon.name_any(),
+        &chart(addon),
+        addon_badge(addon).1,
+        &age_cell(ready(addon), now),
+        &message(addon, now),
+    ])
+}
+
+/// A table with a row for each Addon. Problems come first.
+#[must_use]
+pub fn addon_list(addons: &[ExtendedAddon], now: Timestamp) -> String {
+    if addons.is_empty() {
+        return "there are no Addons\n".to_owned();
+    }
+    let mut sorted = Vec::from_iter(addons);
+    sorted.stable_sort_by_key(|it| addon_badge(it).0);
+    let mut rows = vec![addon_heading()];
+    rows.extend(sorted.into_iter().map(|it| addon_row(it, now)));
+    table(&rows)
+}
