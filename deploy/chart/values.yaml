@@ -67,7 +67,7 @@ rbac:
   # RBAC rules for the kinds that the hub places. Default: read all kinds, including Secrets.
   # If you set this, list the same kinds in flags.allowed-propagating-apis.
   readRules: []
-  # Let the hub write the status of any object on the hub (docs/guides/report-back.md).
+  # Let the hub write the status of any object on the hub (docs/reference/readiness.md#statuses-that-are-copied-to-the-hub).
   reportBack: false
 
 # Admission policies that protect the fleet (docs/operations/security.md#guard-rails).

@@ -1,4 +1,4 @@
-# For placements with reportBackStrategy (docs/guides/report-back.md).
+# For placements with reportBackStrategy (docs/reference/readiness.md#statuses-that-are-copied-to-the-hub).
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

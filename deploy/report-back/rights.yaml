@@ -1,5 +1,5 @@
 # To copy statuses to its objects, the hub must be able to write the status of every placed kind
-# (docs/guides/report-back.md).
+# (docs/reference/readiness.md#statuses-that-are-copied-to-the-hub).
 # Restrict this role to the kinds that you need.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
