@@ -16,7 +16,7 @@ use windlass_api::conditions::{BindingReason, Reason, Stage, Status};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{Condition, text};
+use windlass_api::{Condition, ObjectKey, text};
 use windlass_status::processing::is_timeout;
 use windlass_status::{NewCondition, conditions};
 
@@ -102,8 +102,9 @@ impl Readiness {
             .as_ref()
             .and_then(|policy| policy.number_of_clusters);
         if is_true(decisive) && chain.count() == 1 && wanted != Some(0) {
-            let message = "No cluster is selected; to see why: windlass plan NAME";
-            Self::new(State::Reconciling, reasons::NO_CLUSTER_SELECTED, message)
+            let key = ObjectKey::of(placement);
+            let message = format!("No cluster is selected; to see why: windlass plan {key}");
+            Self::new(State::Reconciling, reasons::NO_CLUSTER_SELECTED, &message)
         } else if is_true(decisive) {
             with(State::Ready)
         } else if decisive.reason == Reason::InvalidResourceSelectors.as_str() {

@@ -36,10 +36,7 @@ pub fn resolve(
     all: &dyn Placements,
 ) -> Result<Vec<Arc<Placement>>, Problem> {
     let key = ObjectKey::of(placement);
-    if dependencies_of(placement).count() > MOST {
-        let message = format!("the annotation {DEPENDS_ON} may have at most {MOST} names");
-        return Err(Problem::new(GateReason::DependencyNotAllowed, message));
-    }
+    check_names(placement)?;
     let direct = dependencies_of(placement).map(|name| find_dependency(&key, name, all));
     let direct = direct.collect::<Result<Vec<_>, _>>()?;
     match find_cycle(&key, &direct, all) {
@@ -58,11 +55,21 @@ pub fn depends_on(placement: &Placement, dependency: &ObjectKey, all: &dyn Place
     key != *dependency && found.any(|it| ObjectKey::of(&*it) == *dependency)
 }
 
-fn find_dependency(
-    of: &ObjectKey,
-    name: &str,
-    all: &dyn Placements,
-) -> Result<Arc<Placement>, Problem> {
+/// Checks the names of a placement's dependencies, whether they exist or not.
+///
+/// # Errors
+/// There are too many, or one may not be named.
+#[doc(hidden)]
+pub fn check_names(placement: &Placement) -> Result<(), Problem> {
+    if dependencies_of(placement).count() > MOST {
+        let message = format!("the annotation {DEPENDS_ON} may have at most {MOST} names");
+        return Err(Problem::new(GateReason::DependencyNotAllowed, message));
+    }
+    let key = ObjectKey::of(placement);
+    dependencies_of(placement).try_for_each(|name| check_name(&key, name))
+}
+
+fn check_name(of: &ObjectKey, name: &str) -> Result<(), Problem> {
     let not_allowed = |why: &str| {
         let name = text::cut_chars(name, 256);
         let message = format!("dependency {name:?} {why}; correct the annotation {DEPENDS_ON}");
@@ -71,10 +78,21 @@ fn find_dependency(
     if name.split('/').count() > 2 || !name.split('/').all(is_object_name) {
         return not_allowed("is neither NAME nor NAMESPACE/NAME");
     }
-    let found = match name.split_once('/') {
+    match name.split_once('/') {
         Some((namespace, _)) if !of.namespace.is_empty() && namespace != of.namespace => {
-            return not_allowed("is in another namespace");
+            not_allowed("is in another namespace")
         }
+        _ => Ok(()),
+    }
+}
+
+fn find_dependency(
+    of: &ObjectKey,
+    name: &str,
+    all: &dyn Placements,
+) -> Result<Arc<Placement>, Problem> {
+    check_name(of, name)?;
+    let found = match name.split_once('/') {
         Some((namespace, name)) => all.placement(&ObjectKey::namespaced(namespace, name)),
         None => {
             let near = ObjectKey::namespaced(&of.namespace, name);

@@ -70,6 +70,9 @@ entries! {
             STATUS_TRUNCATED = "StatusTruncated", Condition;
             /// The state of its [divided replicas](replicas.md).
             REPLICAS_DIVIDED = "ReplicasDivided", Condition;
+            /// True beside `Reconciling`, with the same reason, while [waiting doesn't
+            /// help](readiness.md#when-waiting-doesnt-help). Absent otherwise.
+            CHANGE_REQUIRED = "ChangeRequired", Condition;
         }
         on "a placement or a binding" by "the hub" {
             /// True while a cluster [lacks objects that belong to the app](selection.md#what-an-app-lacks). It doesn't

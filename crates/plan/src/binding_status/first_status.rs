@@ -81,8 +81,9 @@ impl Report<'_> {
             return None;
         }
         let seconds = period.as_secs();
-        let message =
-            format!("{what}. It counts as ready after {seconds} s (unavailablePeriodSeconds)");
+        let message = format!(
+            "{what}. It counts as ready after {seconds} s (unavailablePeriodSeconds), at {until:.0}"
+        );
         self.add_condition(STATUS_PENDING, status, STATUS_PENDING, message);
         Some(
             until

@@ -377,16 +377,18 @@ impl AutoRunPlanner<'_> {
         };
         let at = plan.due.as_ref().and_then(|due| due.settle_deadline(quiet));
         let at = at.filter(|at| *at > self.context.observed.now && !self.context.gates.skips_delay);
+        let start = at.map(|at| format!(" (at {at:.0})")).unwrap_or_default();
+        let when = format!(
+            " when it has not changed for {}{start}",
+            duration::show(quiet)
+        );
         let note = match &self.context.gates.write_error {
             Some(why) => run_not_started_note(why),
             None if is_restored => run_in_progress_note(
                 &run,
-                " when it has not changed for 2m, because a restore may be in progress",
+                &format!("{when}, because a restore may be in progress"),
             ),
-            None if quiet > SETTLE_TIME => run_in_progress_note(
-                &run,
-                &format!(" when it has not changed for {}", duration::show(quiet)),
-            ),
+            None if quiet > SETTLE_TIME => run_in_progress_note(&run, &when),
             None => run_in_progress_note(&run, ""),
         };
         plan.wake_at = sooner(plan.wake_at, at);

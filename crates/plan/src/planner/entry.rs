@@ -45,6 +45,7 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.gates.is_edit_held;
+    report.is_write_failing = input.gates.write_error.is_some();
     report
         .previous_extension
         .clone_from(&input.gates.previous_extension);

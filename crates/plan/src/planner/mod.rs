@@ -47,6 +47,7 @@ pub(crate) mod rolling;
 pub mod runs;
 mod scheduled_copies;
 pub mod scheduling;
+pub mod shortage;
 mod stages;
 pub mod status;
 pub mod status_copy;
@@ -58,6 +59,7 @@ mod surplus;
 #[cfg(test)]
 mod tests;
 pub mod tried;
+mod turn;
 mod version;
 mod version_statuses;
 pub mod waiting;

@@ -18,9 +18,12 @@
 //! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
 //! | otherwise | as the other conditions say | theirs |
 //!
-//! Only the message counts towards another target, such as that of a rollback.
+//! Only the message counts towards another target, such as that of a rollback. [`dead_end`] marks the states Reconciling
+//! that don't end by themselves.
 
+mod dead_end;
 mod rollback;
+pub mod run_wait;
 
 use std::collections::BTreeSet;
 
@@ -28,18 +31,16 @@ use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_aggregator::readiness::{Readiness, State, clear};
 use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE, Summary};
-use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::conditions::{RunCondition, RunReason, Stage, Status, placement_scheduled};
+use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
-use windlass_api::run::StageStatus;
-use windlass_api::scoped::Scope;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{Condition, labels};
 use windlass_status::conditions::{self, find};
-use windlass_status::runs::stages;
 
 use super::bindings::behind;
 use super::gates::division_report;
@@ -48,6 +49,7 @@ use super::gates::report::target::TargetKind;
 use super::observed_state::{ObservedState, Writes};
 use super::output::{PlacementPlan, RunsPlan};
 use super::removals::removals_by_runs_message;
+use super::shortage::ClusterShortage;
 use super::summary;
 use crate::legacy;
 use crate::selection::error::SelectError;
@@ -85,6 +87,13 @@ pub(super) fn readiness_of_plan(
         gates,
         status,
     );
+    if let Some(shortage) = cluster_shortage(observed, plan, &readiness) {
+        let message = match &*readiness.reason {
+            reasons::NO_CLUSTER_SELECTED => shortage.message,
+            _ => format!("{}. {}", shortage.message, readiness.message),
+        };
+        readiness = Readiness::new(readiness.state, &readiness.reason, &message);
+    }
     let last_copy = gates.last_copy.as_ref().map(|it| it.message.clone());
     // The message of Scheduled has it, too, and may be quoted already.
     let last_copy = last_copy.filter(|it| !readiness.message.contains(it.as_str()));
@@ -96,6 +105,25 @@ pub(super) fn readiness_of_plan(
         readiness = Readiness::new(readiness.state, &readiness.reason, &message);
     }
     readiness.with_class_warnings(status)
+}
+
+/// The Addon whose chart a placement places.
+fn addon_of(placement: &Placement) -> Option<&str> {
+    let selectors = placement.spec.resource_selectors.iter();
+    let mut selected = selectors.filter_map(|it| it.label_selector.as_ref()?.match_labels.as_ref());
+    selected.find_map(|it| it.get(labels::ADDON).map(String::as_str))
+}
+
+/// Why clusters are missing, if that is what the placement waits for.
+fn cluster_shortage(
+    observed: &ObservedState,
+    plan: &PlacementPlan,
+    readiness: &Readiness,
+) -> Option<ClusterShortage> {
+    let is_short = readiness.reason == reasons::NO_CLUSTER_SELECTED
+        || readiness.reason == Reason::SchedulingPolicyUnfulfilled.as_str();
+    (is_short && observed.unselected.is_none())
+        .then(|| ClusterShortage::of(observed, &plan.schedule))?
 }
 
 fn compute_readiness(
@@ -131,7 +159,16 @@ fn compute_readiness(
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
-    let mut message = match &gates.baking {
+    let pause = why_no_run_progresses(observed, latest, runs, gates)
+        .filter(|_| observed.is_external() && !outdated.is_empty() && !is_done);
+    let gate = match is_done {
+        true => gates.readiness_blocker(),
+        false => gates.rollout_blocker(pause.is_some()),
+    };
+    // Otherwise, the summary or the gate names the cause.
+    let is_idle = gate.is_none() && problems.is_none() && shown.counts().updating == 0;
+    let turn = gates.turn.as_ref().filter(|it| is_idle || it.is_endless);
+    let mut message = match gates.baking.as_ref().or(turn.map(|it| &it.message)) {
         Some(wait) if problems.is_some() => format!("{shown} {wait}."),
         Some(wait) => format!("{wait}. {shown}"),
         None => shown.to_string(),
@@ -139,12 +176,6 @@ fn compute_readiness(
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
     }
-    let pause = why_no_run_progresses(latest, runs, gates)
-        .filter(|_| observed.is_external() && !outdated.is_empty() && !is_done);
-    let gate = match is_done {
-        true => gates.readiness_blocker(),
-        false => gates.rollout_blocker(pause.is_some()),
-    };
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
         message = match gate.map(|gate| gate.reason) {
@@ -256,8 +287,8 @@ fn unmet_scheduled_condition<'a>(
 /// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
 fn pending_selection_readiness(observed: &ObservedState) -> Option<Readiness> {
     let (reason, message) = if observed.snapshot_waits {
-        let message =
-            "The selected resources have changed; waiting until they are stored as a version";
+        let message = "The selected resources have changed; waiting until they are stored as a version. The hub \
+                       combines quick changes, for up to 10 s";
         (reasons::SNAPSHOT_PENDING, message)
     } else if observed.manifests.is_empty() {
         let message = "The resource selectors match no object on the hub";
@@ -270,6 +301,7 @@ fn pending_selection_readiness(observed: &ObservedState) -> Option<Readiness> {
 
 /// Under External, why no update run moves the clusters that lack the latest version.
 fn why_no_run_progresses(
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     runs: &RunsPlan,
     gates: &Report,
@@ -288,25 +320,7 @@ fn why_no_run_progresses(
         .steps
         .iter()
         .find(|step| step.run.name_any() == *name)?;
-    let conditions = step.plan.status.conditions.as_deref()?;
-    let progressing = find(conditions, RunCondition::Progressing.as_str())?;
-    let is_paused = match RunReason::parse(&progressing.reason)? {
-        RunReason::UpdateRunWaiting | RunReason::UpdateRunStopped => true,
-        // A run is stuck at a gate, or on clusters. The summary names those.
-        RunReason::UpdateRunStuck => {
-            gates.has_any_gate() && stages(&step.plan.status).any(is_waiting)
-        }
-        _ => false,
-    };
-    is_paused.then(|| format!("Update run {name}: {}", progressing.message))
-}
-
-fn is_waiting(stage: &StageStatus) -> bool {
-    let progressing = find(
-        stage.conditions.as_deref().unwrap_or_default(),
-        RunCondition::Progressing.as_str(),
-    );
-    progressing.is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())
+    run_wait::describe(&observed.placement, name, &step.plan.status)
 }
 
 /// Records which index the condition AutoRun reports as not rolled out. A plan that keeps that condition keeps this
@@ -368,6 +382,7 @@ pub(super) fn add_gate_and_ready_conditions(
     match observed.status_form {
         StatusForm::KubeFleet => {
             clear(status);
+            dead_end::report(observed, None, status);
             let started = Stage::RolloutStarted.placement_type(Scope::of(&*observed.placement));
             let mut all = status.conditions.iter_mut().flatten();
             if let Some(wait) = &gates.baking
@@ -377,11 +392,10 @@ pub(super) fn add_gate_and_ready_conditions(
             }
         }
         StatusForm::Observed(_) => {
-            readiness_of_plan(observed, plan, gates, status).report(
-                &observed.placement,
-                status,
-                observed.now,
-            );
+            let readiness = readiness_of_plan(observed, plan, gates, status);
+            let is_dead_end = dead_end::is_reached(observed, plan, gates, &readiness);
+            dead_end::report(observed, is_dead_end.then_some(&readiness), status);
+            readiness.report(&observed.placement, status, observed.now);
         }
     }
 }

@@ -25,6 +25,7 @@ use super::inherited_version::{inherited_version, without_held_overrides};
 use super::output::sooner;
 use super::paused::PausedRollout;
 use super::protection::is_kept_if_deselected;
+use super::turn::{TurnCandidate, TurnWait};
 use super::version::ResolvedVersion;
 use crate::binding_status::found::copy_found_condition;
 use crate::binding_status::kept;
@@ -58,6 +59,8 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     let candidates = Vec::from_iter(turns.iter().map(UpdateCandidate::to_bake_candidate));
     let mut bake = hold_for_bake_time(context, &candidates, &mut plan);
     draft.gates.report.baking = bake.message;
+    let waiting = turns.iter().map(UpdateCandidate::to_turn_candidate);
+    draft.gates.report.turn = TurnWait::of(observed, waiting, &plan);
     draft.wake_at = sooner(draft.wake_at, plan.wake_at);
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -223,6 +226,17 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             cluster: &*self.cluster,
             next: self.permit.as_ref().map(Permit::version),
             is_updated: self.gap != VersionDifference::Objects,
+        }
+    }
+
+    fn to_turn_candidate(&self) -> TurnCandidate<'_> {
+        let stored = self.cluster.stored;
+        TurnCandidate {
+            name: &self.cluster.name,
+            readiness: readiness(self.cluster),
+            is_due: self.permit.is_some() && self.gap == VersionDifference::Objects,
+            waits_for: &self.cluster.waits_for,
+            conditions: stored.map(|it| it.conditions()).unwrap_or_default(),
         }
     }
 

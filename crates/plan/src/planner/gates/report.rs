@@ -22,6 +22,7 @@ use super::hold::BlockingGates;
 use super::move_report::MoveReport;
 use super::unused::{UnusedClassParts, class_applies_message};
 use crate::planner::observed_state::ObservedState;
+use crate::planner::turn::TurnWait;
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
@@ -91,6 +92,10 @@ pub struct Report {
     pub newer: Option<String>,
     /// What a rolling update waits for during its bake time.
     pub baking: Option<String>,
+    /// What else keeps a rolling update from its next cluster.
+    pub(crate) turn: Option<TurnWait>,
+    /// The hub can't write an automatic run, and retries.
+    pub(crate) is_write_failing: bool,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
     /// What progress counts towards, unless that is the version on the hub.
@@ -155,11 +160,6 @@ impl Report {
 
     pub const fn pause_note(&self) -> Option<&GateNote> {
         self.pause.as_ref()
-    }
-
-    /// Whether the placement names a class or dependencies, or is paused.
-    pub const fn has_any_gate(&self) -> bool {
-        self.class.is_some() || self.dependencies.is_some() || self.pause.is_some()
     }
 
     /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.

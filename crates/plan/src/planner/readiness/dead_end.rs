@@ -1,0 +1,200 @@
+//! The condition ChangeRequired: the placement can't become ready until a user changes something.
+//!
+//! Such a placement is not Stalled, because a GitOps tool would fail a sync whose next step brings what is missing.
+//!
+//! | the placement waits for | is a dead end |
+//! |---|---|
+//! | clusters that the fleet doesn't have | yes; see [`crate::planner::shortage`] |
+//! | a class, or an automatic run that can't start | yes |
+//! | objects on the hub | yes, unless an Addon renders them |
+//! | room in a `maxUnavailable` of 0 | yes |
+//! | a cluster for which the latest version can't be built | yes, unless an Addon may still render its variant |
+//! | a cluster that finds an object of the latest version invalid | yes |
+//! | a dependency that doesn't exist | no: it may have a pipeline of its own |
+//! | anything, while a change has no version yet | no: that may be the fix |
+
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::cause::Cause;
+use windlass_api::class::GateReason;
+use windlass_api::conditions::{ManifestReason, Status};
+use windlass_api::placement::{FailedResourcePlacement, PlacementStatus};
+use windlass_api::registry::condition_types::CHANGE_REQUIRED;
+use windlass_api::registry::reasons;
+use windlass_api::scoped::{Binding, Scope};
+use windlass_render::is_cluster_scoped;
+use windlass_status::conditions::{NewCondition, remove, set};
+use windlass_status::freshness::lag;
+
+use super::{addon_of, cluster_shortage};
+use crate::binding_status::refused::is_refused;
+use crate::planner::gates::report::Report;
+use crate::planner::observed_state::ObservedState;
+use crate::planner::output::PlacementPlan;
+use crate::planner::summary::outdated_clusters;
+use crate::removal::selected;
+
+pub(super) fn is_reached(
+    observed: &ObservedState,
+    plan: &PlacementPlan,
+    gates: &Report,
+    readiness: &Readiness,
+) -> bool {
+    let is_changing = observed.unselected.is_some()
+        || observed.snapshot_waits
+        || observed.overrides.has_pending_snapshot();
+    if readiness.state != State::Reconciling || is_changing {
+        return false;
+    }
+    let is_addon = addon_of(&observed.placement).is_some();
+    if readiness.is_blocked() {
+        let is_refusal = |it: &Binding| match Cause::parse(&readiness.reason) {
+            Some(Cause::OverrideFailed | Cause::SyncFailed) => !is_addon && is_refused(it),
+            Some(Cause::ApplyFailed) => failed_objects(it).any(is_invalid),
+            _ => false,
+        };
+        return is_on_latest_version(observed, plan, &is_refusal);
+    }
+    match (GateReason::parse(&readiness.reason), &*readiness.reason) {
+        (Some(GateReason::ClassNotFound), _) => true,
+        (Some(GateReason::RunNotStarted), _) => !gates.is_write_failing,
+        (_, reasons::NO_RESOURCE_SELECTED) => !is_addon,
+        (_, reasons::PROGRESSING) => gates.turn.as_ref().is_some_and(|it| it.is_endless),
+        _ => cluster_shortage(observed, plan, readiness).is_some_and(|it| it.needs_change),
+    }
+}
+
+/// Whether a cluster that answers has reported such a refusal of the latest version.
+fn is_on_latest_version(
+    observed: &ObservedState,
+    plan: &PlacementPlan,
+    is_refusal: &dyn Fn(&Binding) -> bool,
+) -> bool {
+    let mut refusing = selected(&observed.bindings)
+        .filter(|it| lag(it) == 0 && is_refusal(it))
+        .map(|it| it.spec.target_cluster.as_str())
+        .peekable();
+    refusing.peek().is_some() && {
+        let outdated = outdated_clusters(observed, &plan.latest, &plan.bindings.held);
+        refusing.any(|it| !outdated.contains(it) && !observed.is_unknown(it))
+    }
+}
+
+fn failed_objects(binding: &Binding) -> impl Iterator<Item = &FailedResourcePlacement> {
+    let status = binding.status.iter();
+    status.flat_map(|it| it.failed_placements.iter().flatten())
+}
+
+/// Whether another attempt gets the same answer. Agents pass on only the text of the API server's answer.
+fn is_invalid(object: &FailedResourcePlacement) -> bool {
+    let (id, why) = (&object.identifier, &object.condition.message);
+    match ManifestReason::parse(&object.condition.reason) {
+        Some(ManifestReason::Duplicated | ManifestReason::FoundGenerateName) => true,
+        Some(ManifestReason::ManifestApplyFailed) => {
+            // Another app may bring a newer CRD, or give up a port or an address.
+            let group = id.group.as_deref().unwrap_or_default();
+            let may_pass = is_cluster_scoped(group, &id.kind).is_none() || why.contains("allocate");
+            !may_pass && (why.contains(" is invalid: ") || why.contains("typed patch object"))
+        }
+        _ => false,
+    }
+}
+
+/// Sets the condition for a dead end with this readiness, or removes it.
+pub(super) fn report(
+    observed: &ObservedState,
+    dead_end: Option<&Readiness>,
+    status: &mut PlacementStatus,
+) {
+    let list = status.conditions.get_or_insert_default();
+    let Some(readiness) = dead_end else {
+        remove(list, CHANGE_REQUIRED);
+        return;
+    };
+    let new = NewCondition {
+        type_: CHANGE_REQUIRED,
+        status: Status::True,
+        reason: &readiness.reason,
+        message: "Waiting doesn't help; the condition Ready names the cause".to_owned(),
+        observed_generation: observed.placement.metadata.generation,
+    };
+    // The next roll-up sorts the conditions, and another order would cause a write.
+    if set(list, new, observed.now) {
+        windlass_aggregator::order(Scope::of(&*observed.placement), list);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_mistake_in_a_built_in_object_is_rejected_for_good() {
+        let failed = "ManifestApplyFailed";
+        for (kind, reason, message, expected) in [
+            (
+                "Service",
+                failed,
+                r#"Service "a" is invalid: spec.ports: Required value"#,
+                true,
+            ),
+            (
+                "Service",
+                failed,
+                r#"Service "a" is invalid: spec.clusterIP: field is immutable"#,
+                true,
+            ),
+            (
+                "Service",
+                failed,
+                "failed to create typed patch object: .spek: field not declared in schema",
+                true,
+            ),
+            ("Site", "Duplicated", "Site a is also in envelope b", true),
+            (
+                "Service",
+                failed,
+                r#"Service "a" is invalid: nodePort: provided port is already allocated"#,
+                false,
+            ),
+            (
+                "Site",
+                failed,
+                r#"Site "a" is invalid: spec.mode: Unsupported value"#,
+                false,
+            ),
+            ("Service", failed, r#"namespaces "shop" not found"#, false),
+            (
+                "Service",
+                failed,
+                r#"services "a" is forbidden: exceeded quota"#,
+                false,
+            ),
+            (
+                "Service",
+                failed,
+                "failed calling webhook: connection refused",
+                false,
+            ),
+            (
+                "Site",
+                "DecodingErred",
+                "the cluster has no kind Site",
+                false,
+            ),
+            (
+                "Service",
+                "FailedToTakeOver",
+                "another placement also places it",
+                false,
+            ),
+        ] {
+            let group = (kind == "Site").then_some("example.com");
+            let object = json!({"group": group, "version": "v1", "kind": kind, "name": "a", "condition": {"type": "Applied",
+                "status": "False", "reason": reason, "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"}});
+            let object = serde_json::from_value(object).unwrap();
+            assert_eq!(is_invalid(&object), expected, "{message}");
+        }
+    }
+}
