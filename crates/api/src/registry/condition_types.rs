@@ -63,10 +63,10 @@ entries! {
             /// `ClusterResourcePlacementDeletionHeld` for a ResourcePlacement.
             RESOURCE_PLACEMENT_DELETION_HELD = "ResourcePlacementDeletionHeld", Condition;
             /// True while `AutoRun` has that reason. Its reason, such as `Index:3`, repeats
-            /// `status.failedResourceIndex` for earlier releases. Absent otherwise.
+            /// `status.failedResourceIndex`. Absent otherwise.
             VERSION_NOT_ROLLED_OUT = "VersionNotRolledOut", Condition;
             /// True while the status [omits entries](../development/design.md#size-of-a-status). Its reason, such as
-            /// `Clusters:40,Available:38,Resources:0`, repeats `status.omitted` for earlier releases. Absent otherwise.
+            /// `Clusters:40,Available:38,Resources:0`, repeats `status.omitted`. Absent otherwise.
             STATUS_TRUNCATED = "StatusTruncated", Condition;
             /// The state of its [divided replicas](replicas.md).
             REPLICAS_DIVIDED = "ReplicasDivided", Condition;
@@ -110,8 +110,8 @@ entries! {
             /// cluster's entry in the placement has a copy.
             WORKLOAD_FAILING = "WorkloadFailing", Condition;
             /// The replicas on the cluster, if they are divided, or if the placement has a class and a workload is not
-            /// available. Its reason, such as `Reported,W5feceb66:6:4` for 4 of 6, repeats `status.observedReplicas`
-            /// for earlier releases; `crates/plan/src/legacy/replicas.rs` has the format.
+            /// available. Its reason, such as `Reported,W5feceb66:6:4` for 4 of 6, repeats `status.observedReplicas`;
+            /// `crates/plan/src/legacy/replicas.rs` has the format.
             REPLICAS_AVAILABLE = "ReplicasAvailable", Condition;
             /// The version has been available, and `Available` is not True now.
             WAS_AVAILABLE = "WasAvailable", Condition;
@@ -190,7 +190,7 @@ entries! {
             /// Our agent runs [hooks](hooks.md), and keeps generated values.
             RUNS_HOOKS = "RunsHooks", Condition;
             /// Our agent reads [packs](agent.md#large-apps). This and `RunsHooks` count only if `Healthy` has a reason
-            /// of our agent, because an earlier release leaves the conditions in place.
+            /// of our agent, because another agent leaves the conditions in place.
             READS_PACKS = "ReadsPacks", Condition;
             /// Our agent restarts workloads for [changed ConfigMaps and Secrets](config-changes.md).
             RESTARTS_WORKLOADS = "RestartsWorkloads", Condition;
