@@ -9,7 +9,6 @@ use kube::api::ListParams;
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
-use windlass_api::addon::Addon;
 use windlass_api::decisions::{
     RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_now_request_name,
 };
@@ -17,7 +16,6 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::snapshots::policy_index;
 use windlass_status::decisions::paused_condition;
@@ -33,15 +31,6 @@ const POLL: Duration = Duration::from_millis(50);
 /// The user's name. An API server before 1.28 doesn't tell it, and that must not stop a command on a bad day.
 pub async fn user_name_or_default(hub: &Writer) -> String {
     checks::user_name(hub).await.unwrap_or_default()
-}
-
-/// The placement of an Addon, if the Addon exists.
-pub async fn placement_of_addon(hub: &Writer, name: &str) -> Result<Option<ObjectKey>, Failure> {
-    match objects::get(&Api::<Addon>::all(hub.client().clone()), name).await {
-        Ok(addon) => Ok(addon.map(|it| ObjectKey::cluster(addon_placement_name(&it)))),
-        Err(ApiError::NotFound(_)) => Ok(None),
-        Err(error) => Err(api_failure("reading the Addon", &error)),
-    }
 }
 
 /// Sets annotations in one write, and leaves everything else to its owners.

@@ -10,10 +10,13 @@ mod ownership;
 use std::sync::Arc;
 use std::time::Duration;
 
+use windlass_api::ObjectKey;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_client::member_clusters::Members;
 use windlass_client::member_credentials::Credentials;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
+use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 use windlass_views::table::line;
 
 pub use self::find::{Orphan, OrphanSearch, StaleBinding, UncheckedCluster, find};
@@ -23,7 +26,7 @@ pub const COMMAND: &str = "windlass orphans";
 
 /// Which orphan to delete or adopt.
 pub struct OrphanOptions {
-    /// The name of its AppliedWork.
+    /// The name of its AppliedWork, or of the app that has left it.
     pub name: String,
     pub cluster: String,
     pub timeout: Duration,
@@ -66,9 +69,26 @@ impl OrphanOptions {
             )
             .into());
         }
-        let is_match =
-            |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
-        found.orphans.iter().find(is_match).ok_or_else(|| {
+        let here = || found.orphans.iter().filter(|it| it.cluster == self.cluster);
+        if let Some(named) = here().find(|it| it.name == self.name) {
+            return Ok(named);
+        }
+        let placements = placements_named(&self.name);
+        let is_of_app = |it: &&Orphan| {
+            it.placement
+                .as_ref()
+                .is_some_and(|it| placements.contains(it))
+        };
+        let of_app = Vec::from_iter(here().filter(is_of_app));
+        if of_app.len() > 1 {
+            let names = Vec::from_iter(of_app.iter().map(|it| it.name.as_str())).join(", ");
+            let (name, cluster) = (&self.name, &self.cluster);
+            return Err(format!(
+                "{name} has left several orphans on cluster {cluster}; name one of them: {names}"
+            )
+            .into());
+        }
+        of_app.first().copied().ok_or_else(|| {
             format!(
                 "cluster {} has no orphan {}: the AppliedWork does not exist, or it belongs to a binding on the hub; \
                  to list orphans: windlass orphans --cluster {0}{}{}",
@@ -77,6 +97,16 @@ impl OrphanOptions {
             .into()
         })
     }
+}
+
+/// The placements that the name of an app can mean. The app is gone, so the hub can't tell.
+fn placements_named(word: &str) -> Vec<ObjectKey> {
+    let reference = Reference::parse(word, &PLACEMENTS).ok();
+    let bare = reference.as_ref().filter(|it| it.is_bare());
+    let addon = addon_name(word).or(bare.map(|_| word));
+    let of_addon = addon.map(|it| ObjectKey::cluster(format!("{ADDON_PLACEMENT_PREFIX}{it}")));
+    let placement = reference.and_then(|it| it.resolve("", false, || None).ok());
+    placement.into_iter().chain(of_addon).collect()
 }
 
 /// Reads the member clusters. If the command is about one cluster, it must be readable, or the error repeats `command`.
@@ -90,5 +120,25 @@ pub async fn read_members(
     match cluster.filter(|it| members.has_windlass_agent(it) && members.lacks_credentials(it)) {
         Some(cluster) => Err(members.ask_for_credentials(&[cluster], command).into()),
         None => Ok(Arc::new(members)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_name_of_an_app_means_its_placement_or_that_of_its_addon() {
+        for (word, expected) in [
+            ("web", "web addon-web"),
+            ("crp/web", "web"),
+            ("team/web", "team/web"),
+            ("rp/team/web", "team/web"),
+            ("addon/web", "addon/web addon-web"),
+            ("rp/web", ""),
+            ("a/b/c", ""),
+        ] {
+            let keys = super::placements_named(word);
+            let keys = Vec::from_iter(keys.iter().map(ToString::to_string));
+            assert_eq!(keys.join(" "), expected, "{word}");
+        }
     }
 }

@@ -6,6 +6,7 @@
 //! | `crp/web` | the cluster-scoped kind; as in kubectl, `-n` has no effect |
 //! | `rp/app` | the namespaced kind, in the namespace of `-n` or of the kubeconfig's context |
 //! | `team/app`, `rp/team/app` | the namespaced kind in `team`; another namespace in `-n` is an error |
+//! | `addon/web` | an Addon; see [`addon_name`] |
 //!
 //! A kind may have any name that kubectl accepts, such as `resourceplacements.placement.kubernetes-fleet.io`.
 
@@ -54,6 +55,20 @@ impl Kinds {
             .find(|(_, kind)| is_ours && is_named(*kind));
         found.map(|(scope, _)| scope)
     }
+}
+
+/// The name in `addon/NAME`.
+#[doc(hidden)]
+#[must_use]
+pub fn addon_name(word: &str) -> Option<&str> {
+    let (kind, name) = word.split_once('/')?;
+    let kind = kind.to_ascii_lowercase();
+    let kinds = ["addon", "addons"];
+    let is_addon = match kind.split_once('.') {
+        Some((kind, group)) => kinds.contains(&kind) && group == windlass_api::addon::GROUP,
+        None => kinds.contains(&&*kind),
+    };
+    (is_addon && names::is_object_name(name)).then_some(name)
 }
 
 /// A parsed reference to a placement or an update run.
@@ -192,6 +207,22 @@ mod tests {
                 expected,
                 "{word} -n {chosen}"
             );
+        }
+    }
+
+    #[test]
+    fn an_addon_has_the_kind_names_that_kubectl_prints() {
+        for (word, expected) in [
+            ("addon/web", Some("web")),
+            ("Addons/web", Some("web")),
+            ("addon.addons.windlass.dev/web", Some("web")),
+            ("addons.example.com/web", None),
+            ("addon", None),
+            ("addon/", None),
+            ("addon/team/web", None),
+            ("rp/addon/web", None),
+        ] {
+            assert_eq!(addon_name(word), expected, "{word}");
         }
     }
 

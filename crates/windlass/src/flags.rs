@@ -1,5 +1,6 @@
 //! Flags that several commands share, and the parsers of their values.
 
+pub mod app;
 pub mod connection;
 pub mod global;
 pub mod hub_flags;

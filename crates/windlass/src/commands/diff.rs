@@ -24,14 +24,14 @@ use windlass_views::naming;
 use windlass_views::table::line;
 
 use crate::exit::ExitError;
+use crate::flags::app::{self, AppName};
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
-use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
-  windlass diff web                       compare all clusters of placement web
+  windlass diff web                       compare all clusters of app web
   windlass diff web --cluster member-1
   windlass diff web --member-context '{cluster}'     use your own contexts, for clusters with an agent
 
@@ -39,7 +39,7 @@ Lines with - are on the cluster, and lines with + are on the hub. The command ch
 
 Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
 pub struct DiffArgs {
-    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+    #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
     /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
@@ -67,9 +67,10 @@ pub async fn run(args: DiffArgs) -> Result<(), Failure> {
 /// Prints the differences, and returns whether there are any.
 async fn print_differences(args: &DiffArgs) -> Result<bool, Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
-    let key = reference::resolve_placement(&args.placement, namespace, &args.connection)?;
+    let name = AppName::parse(&args.placement, namespace, &args.connection)?;
     let files = args.connection.files();
-    let hub = read_only_hub(&files, &Registry::new(), !key.namespace.is_empty()).await?;
+    let hub = read_only_hub(&files, &Registry::new(), name.may_be_namespaced()).await?;
+    let key = name.resolve(&hub).await?.placement;
     let visible = read_visible_state(&hub, &key, args).await?;
     let state = &visible.state;
     let targets = targets_by_cluster(&visible, args.cluster.as_deref())?;

@@ -79,7 +79,7 @@ enum OrphansCommand {
 /// Which AppliedWork a command is about.
 #[derive(clap::Args)]
 struct OrphanRefArgs {
-    /// Name of the AppliedWork, as listed.
+    /// The app that has left the objects, or the name of their AppliedWork, as listed.
     name: String,
     /// Cluster of the AppliedWork.
     #[arg(long)]

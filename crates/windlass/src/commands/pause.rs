@@ -24,7 +24,7 @@ pub async fn run(mut args: PauseArgs) -> Result<(), Failure> {
     let key = ObjectKey::of(&placement);
     let resume = format!(
         "To continue: windlass resume {}{}",
-        key.name,
+        args.of.word(),
         args.of.at.suggested_flags()
     );
     if decisions::is_paused(&placement) {

@@ -19,7 +19,7 @@ use windlass_client::plan::without::{Subject, WhatIf};
 use windlass_cluster::files::located;
 use windlass_hub::ApiFilter;
 use windlass_views::naming;
-use windlass_views::reference::{PLACEMENTS, Reference};
+use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 use windlass_views::table::line;
 
 use crate::app::objects::{AppObjects, ManifestFiles, NamespaceFlags};
@@ -27,6 +27,7 @@ use crate::app::placement::RequestedApp;
 use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
 use crate::exit::ExitError;
+use crate::flags::app::AppName;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::reference;
@@ -46,10 +47,11 @@ use crate::plans::{Format, PlanPrintOptions};
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
 pub struct PlanArgs {
-    /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Without it, the plan is about the placements
-    /// that --file has or changes.
+    /// The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon. Without it, the plan is about the apps that
+    /// --file has or changes.
+    #[arg(value_name = "APP")]
     placement: Option<String>,
-    /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
+    /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     /// A file or a folder with manifests; - reads standard input. Can be repeated. Placements, the app's objects,
@@ -70,10 +72,10 @@ pub struct PlanArgs {
     /// field.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// Preview the deletion of PLACEMENT. Nothing is deleted.
+    /// Preview the deletion of APP. Nothing is deleted.
     #[arg(long, requires = "placement")]
     delete: bool,
-    /// Preview what happens if this cluster fails; can be repeated. Without PLACEMENT, this covers all placements.
+    /// Preview what happens if this cluster fails; can be repeated. Without APP, this covers all apps.
     #[arg(long, value_name = "CLUSTER", conflicts_with_all = ["delete", "manifests"])]
     without: Vec<String>,
     #[command(flatten)]
@@ -161,24 +163,54 @@ impl PlanArgs {
         Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
     }
 
+    /// Connects to the hub. If the argument names an Addon, it becomes the name of that one's placement.
+    async fn connect(
+        &mut self,
+        values: &[Value],
+        manifests: &[Value],
+        registry: &Registry,
+    ) -> Result<Client, Failure> {
+        let (files, chosen) = (self.connection.files(), self.namespace.as_deref());
+        // A name alone means the placement in the files, even if the hub doesn't have that yet.
+        let word = self.placement.as_deref();
+        let word =
+            word.filter(|it| addon_name(it).is_some() || !it.contains('/') && manifests.is_empty());
+        let Some(word) = word else {
+            let named = self.placement_reference()?;
+            let namespace = self.namespace(named.as_ref(), manifests)?;
+            let is_namespaced = namespace.is_some_and(|it| !it.is_empty())
+                || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
+                || named.is_none() && manifests.is_empty();
+            return read_only_hub(&files, registry, is_namespaced).await;
+        };
+        let name = AppName::parse(word, chosen.unwrap_or_default(), &self.connection)?;
+        let client = read_only_hub(&files, registry, name.may_be_namespaced()).await?;
+        let app = apps::resolve_among(&client, &name, values).await?;
+        if self.delete {
+            apps::require_own_placement(&app)?;
+        }
+        if app.addon.is_some() || matches!(name, AppName::Addon { .. }) {
+            (self.placement, self.namespace) = (Some(app.placement_word()), None);
+        }
+        Ok(client)
+    }
+
     /// Reads the files, and connects. If they are those of an app from `windlass place`, this packs them as that
     /// command does.
     async fn read_files_and_connect(
-        &self,
+        &mut self,
         filter: &ApiFilter,
         registry: &Registry,
     ) -> Result<(Client, ProposedFiles), Failure> {
         let mut sources = ManifestFiles::default();
         let values = self.read_manifests(&mut sources)?;
         let mut review = self.build_review(values.clone())?;
-        let (manifests, named) = (&review.files.placements, self.placement_reference()?);
+        let manifests = &review.files.placements;
+        let client = self.connect(&values, manifests, registry).await?;
+        let named = self.placement_reference()?;
         let namespace = self
             .namespace(named.as_ref(), manifests)?
             .filter(|it| !it.is_empty());
-        let is_namespaced = namespace.is_some()
-            || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
-            || named.is_none() && manifests.is_empty();
-        let client = read_only_hub(&self.connection.files(), registry, is_namespaced).await?;
         if self.delete || !values.iter().any(apps::is_placeable_object) {
             return Ok((client, review));
         }
@@ -316,7 +348,7 @@ async fn compute_plans(
         .await
 }
 
-pub async fn run(args: PlanArgs) -> Result<(), Failure> {
+pub async fn run(mut args: PlanArgs) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, mut review) = args.read_files_and_connect(&filter, &registry).await?;
     let has_several = review.has_app_objects() && args.placement.is_none() && args.set.is_empty();

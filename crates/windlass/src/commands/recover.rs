@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use windlass_api::ObjectKey;
 use windlass_client::Failure;
 use windlass_client::member_clusters::Members;
 use windlass_client::member_credentials::Credentials;
@@ -11,20 +12,21 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
 
+use crate::flags::app::{self, AppName};
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::{namespace, reference, values};
+use crate::flags::{namespace, values};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
   windlass recover                          show the versions that clusters keep, and the differences
-  windlass recover web --accept hub         deliver the hub's version of placement web
+  windlass recover web --accept hub         deliver the hub's version of app web
   windlass recover web --accept cluster     bring the cluster's version back to the hub
   windlass recover --member-context '{cluster}'     read clusters with an agent through your own contexts")]
 pub struct RecoverArgs {
-    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Default: all placements.
+    #[arg(value_name = "APP", help = format!("{}. Default: all apps", app::HELP))]
     placement: Option<String>,
     /// Namespace of ResourcePlacements.
     #[arg(
@@ -67,19 +69,15 @@ enum AcceptedVersion {
 }
 
 impl RecoverArgs {
-    fn selection(&self) -> Result<BindingSelection, Failure> {
-        let named = self.placement.as_deref();
-        let named =
-            named.map(|word| reference::resolve_placement(word, &self.namespace, &self.connection));
-        let named = named.transpose()?;
-        Ok(BindingSelection {
+    fn selection(&self, named: Option<ObjectKey>) -> BindingSelection {
+        BindingSelection {
             namespace: match &named {
                 Some(placement) => placement.namespace.clone(),
                 None => self.namespace.clone(),
             },
             placement: named,
             cluster: self.cluster.clone(),
-        })
+        }
     }
 
     fn credentials(&self) -> Result<Credentials, Failure> {
@@ -101,8 +99,14 @@ impl RecoverArgs {
 }
 
 pub async fn run(args: RecoverArgs) -> Result<(), Failure> {
-    let of = args.selection()?;
+    let name = args.placement.as_deref();
+    let name = name.map(|word| AppName::parse(word, &args.namespace, &args.connection));
+    let name = name.transpose()?;
     let hub = args.connection.writer(FIELD_MANAGER).await?;
+    let of = args.selection(match name {
+        Some(name) => Some(name.resolve(hub.client()).await?.placement),
+        None => None,
+    });
     let until = clock::monotonic() + args.timeout;
     let kept = KeptVersions::read(&hub, &of).await?;
     let has_nothing_to_show = kept.is_empty() && args.output.is_text();

@@ -38,7 +38,7 @@ pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
         Some(Some(failed)) => line(&failed.message),
         Some(None) => format!(
             "To follow it: windlass status {}{} --watch",
-            key.name,
+            args.of.word(),
             args.of.at.suggested_flags()
         ),
     });

@@ -65,6 +65,7 @@ pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
 
 async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Result<(), Failure> {
     let (key, flags) = (ObjectKey::of(placement), args.of.at.suggested_flags());
+    let app = args.of.word();
     let mut request = Request::new(key.clone());
     (request.to, request.strategy) = (args.to, args.strategy.clone());
     request.current_overrides = args.current_overrides;
@@ -76,10 +77,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
         }
         roll_back_rolling_update(hub, placement, &request, args.reason.as_deref(), &flags).await?;
         if !args.patience.wait {
-            print_line(&format!(
-                "To wait for it: windlass wait {}{flags}",
-                key.name
-            ));
+            print_line(&format!("To wait for it: windlass wait {app}{flags}"));
         }
         return Ok(());
     }
@@ -109,7 +107,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
     }
     report_start(hub, placement, &run, &flags).await;
     if !args.patience.wait {
-        print_line(&format!("To follow it: windlass run watch {name}{flags}"));
+        print_line(&format!("To follow it: windlass run watch {app}{flags}"));
     }
     Ok(())
 }

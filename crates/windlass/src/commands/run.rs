@@ -4,24 +4,22 @@ mod act;
 mod checks;
 mod decide;
 mod list;
+mod subject;
 mod watch;
 
 use std::time::Duration;
 
-use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::SkippableGate;
-use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::Failure;
-use windlass_client::runs::read;
-use windlass_cluster::{Writer, clock};
+use windlass_cluster::clock;
 use windlass_hub::caches::scoped::api_in;
-use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
+use windlass_plan::owner::placement_of_run;
 use windlass_views::run::{text, view};
 
-use self::decide::RunOrPlacementArgs;
+use self::subject::{CurrentRun, RunRefArgs};
 use crate::flags::namespace::HubNamespaceFlags;
-use crate::flags::{reference, values};
+use crate::flags::values;
 use crate::terminal::output::Output;
 
 const FIELD_MANAGER: &str = "windlass-run";
@@ -38,7 +36,8 @@ enum RunCommand {
     List {
         #[command(flatten)]
         at: HubNamespaceFlags,
-        /// List only the runs of this placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+        /// List only the runs of this app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon.
+        #[arg(value_name = "APP")]
         placement: Option<String>,
         /// List all namespaces, even if one is set.
         #[arg(long, short = 'A')]
@@ -81,13 +80,15 @@ enum RunCommand {
         stage: Option<String>,
     },
     /// Let one version pass a gate: a metric check in one stage, the windows or the dependencies. Your user name is
-    /// recorded. For windows and dependencies, a placement means its latest version, also in a rolling update.
-    #[command(override_usage = "windlass run skip <RUN> <CHECK> [STAGE]\n       \
-                          windlass run skip <RUN> --windows\n       \
-                          windlass run skip <RUN> --dependencies")]
+    /// recorded. For windows and dependencies, an app means its latest version, also in a rolling update.
+    #[command(
+        override_usage = "windlass run skip <APP | RUN> <CHECK> [STAGE]\n       \
+                          windlass run skip <APP | RUN> --windows\n       \
+                          windlass run skip <APP | RUN> --dependencies"
+    )]
     Skip {
         #[command(flatten)]
-        of: RunOrPlacementArgs,
+        of: RunRefArgs,
         /// Name of the check.
         #[arg(required_unless_present_any = ["windows", "dependencies"], conflicts_with_all = ["windows", "dependencies"])]
         check: Option<String>,
@@ -101,9 +102,9 @@ enum RunCommand {
         dependencies: bool,
     },
     /// End a run, and take its clusters back to the version that they had.
-    Abort(RunOrPlacementArgs),
-    /// Start another run for the version of one that has failed, with all gates. A placement means the version on the hub.
-    Retry(RunOrPlacementArgs),
+    Abort(RunRefArgs),
+    /// Start another run for the version of one that has failed, with all gates. An app means the version on the hub.
+    Retry(RunRefArgs),
     /// Stop a run: it starts no more clusters, and waits for those in progress.
     Stop(RunRefArgs),
     /// Resume a stopped run, or start an initialized one.
@@ -112,45 +113,7 @@ enum RunCommand {
     Start(RunRefArgs),
 }
 
-/// Which run a command is about.
-#[derive(clap::Args)]
-struct RunRefArgs {
-    /// The run: NAME, csur/NAME, sur/NAME or NAMESPACE/NAME.
-    run: String,
-    #[command(flatten)]
-    at: HubNamespaceFlags,
-}
-
-impl RunRefArgs {
-    fn key(&self) -> ObjectKey {
-        ObjectKey::namespaced(&self.at.namespace, &self.run)
-    }
-
-    fn api(&self, hub: &Writer) -> Api<UpdateRun> {
-        api_in(hub.client().clone(), &self.at.namespace)
-    }
-
-    async fn read(&self, hub: &Writer) -> Result<UpdateRun, Failure> {
-        read(hub, &self.key()).await
-    }
-
-    /// The run's placement. Users who can't read it still see the run's own status.
-    async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
-        let api: Api<Placement> = api_in(hub.client().clone(), &self.at.namespace);
-        api.get_opt(&run.spec.placement_name).await.ok()?
-    }
-}
-
-pub async fn run(mut args: RunArgs) -> Result<(), Failure> {
-    if let RunCommand::Show { of, .. }
-    | RunCommand::Watch { of, .. }
-    | RunCommand::Approve { of, .. }
-    | RunCommand::Stop(of)
-    | RunCommand::Resume(of)
-    | RunCommand::Start(of) = &mut args.command
-    {
-        of.run = of.at.resolve_and_set_namespace(&of.run, &RUNS)?.name;
-    }
+pub async fn run(args: RunArgs) -> Result<(), Failure> {
     match args.command {
         RunCommand::List {
             mut at,
@@ -159,21 +122,21 @@ pub async fn run(mut args: RunArgs) -> Result<(), Failure> {
             watch,
             output,
         } => {
-            let of = resolve_placement_filter(&mut at, placement.as_deref(), all_namespaces)?;
-            list::run(&at, of.as_ref(), output, watch).await
+            let of = list::RunFilter::parse(&mut at, placement.as_deref(), all_namespaces)?;
+            list::run(at, of, output, watch).await
         }
         RunCommand::Show {
             of,
             output,
             watch: true,
-        } => follow(&of, output, None).await,
-        RunCommand::Show { of, output, .. } => show(&of, output).await,
+        } => follow(of, output, None).await,
+        RunCommand::Show { of, output, .. } => show(of, output).await,
         RunCommand::Watch {
             of,
             output,
             timeout,
-        } => follow(&of, output, timeout).await,
-        RunCommand::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
+        } => follow(of, output, timeout).await,
+        RunCommand::Approve { of, stage } => act::approve(of, stage.as_deref()).await,
         RunCommand::Skip {
             of,
             check: Some(check),
@@ -194,34 +157,13 @@ pub async fn run(mut args: RunArgs) -> Result<(), Failure> {
         }
         RunCommand::Abort(of) => decide::abort(of).await,
         RunCommand::Retry(of) => decide::retry(of).await,
-        RunCommand::Stop(of) => act::stop(&of).await,
-        RunCommand::Resume(of) | RunCommand::Start(of) => act::resume(&of).await,
+        RunCommand::Stop(of) => act::stop(of).await,
+        RunCommand::Resume(of) | RunCommand::Start(of) => act::resume(of).await,
     }
 }
 
-/// The placement whose runs are listed. Sets the namespace to list.
-fn resolve_placement_filter(
-    at: &mut HubNamespaceFlags,
-    placement: Option<&str>,
-    all_namespaces: bool,
-) -> Result<Option<Reference>, Failure> {
-    if all_namespaces {
-        at.namespace.clear();
-    }
-    let of = placement
-        .map(|word| reference::parse(word, &PLACEMENTS))
-        .transpose()?;
-    // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
-    let is_one = |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
-    if let Some(of) = of.as_ref().filter(is_one) {
-        at.namespace = reference::resolve_key(of, &at.namespace, &at.connection)?.namespace;
-    }
-    Ok(of)
-}
-
-async fn show(of: &RunRefArgs, output: Output) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let run = of.read(&hub).await?;
+async fn show(mut of: RunRefArgs, output: Output) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::Latest).await?;
     let placement = of.read_placement(&hub, &run).await;
     let checks = checks::read(hub.client(), &run, placement.as_ref()).await;
     let mut view = view::with_checks(&run, &checks);
@@ -236,13 +178,16 @@ async fn show(of: &RunRefArgs, output: Output) -> Result<(), Failure> {
     output.print(&text, &view, [text::name(&view)])
 }
 
-async fn follow(of: &RunRefArgs, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let name = of.read(&hub).await?.spec.placement_name;
+async fn follow(
+    mut of: RunRefArgs,
+    output: Output,
+    timeout: Option<Duration>,
+) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::Latest).await?;
     let placements = api_in(hub.client().clone(), &of.at.namespace);
     let target = watch::FollowedRun {
-        key: of.key(),
-        placement: ObjectKey::namespaced(&of.at.namespace, &name),
+        key: ObjectKey::of(&run),
+        placement: placement_of_run(&run),
         flags: of.at.suggested_flags(),
     };
     watch::follow(of.api(&hub), placements, &target, output, timeout).await

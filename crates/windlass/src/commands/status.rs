@@ -37,6 +37,7 @@ use windlass_views::{addon, app_summary, placement_list};
 use self::idle::PlacementCoverage;
 use self::target::{KindArgument, StatusTarget};
 use crate::exit::ExitError;
+use crate::flags::app::{App, AppName};
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
@@ -46,8 +47,8 @@ use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
 pub struct StatusArgs {
-    /// What to show: a placement (`web`, `crp/web`, `rp/app`, `team/app`), all Addons (`addons`), one Addon
-    /// (`addon/web`), or an object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
+    /// What to show: an app (`web`, `team/app`, `crp/web`, `rp/app`, `addon/web`), all Addons (`addons`), or an
+    /// object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
     #[arg(value_name = "NAME | KIND.GROUP/NAME")]
     what: Option<String>,
     /// Name of the object, if the first argument is only its kind.
@@ -142,13 +143,27 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     }
 }
 
-/// `team/app` names a ResourcePlacement or an object of the kind `team`. If both exist, it names the object.
+/// Asks the hub what a name means. `team/app` names a ResourcePlacement or an object of the kind `team`. If both exist,
+/// it names the object.
 async fn disambiguate(
     client: &Client,
     target: StatusTarget,
     args: &StatusArgs,
 ) -> Result<StatusTarget, Failure> {
     let word = args.what.as_deref().filter(|_| args.name.is_none());
+    if let (Some(word), StatusTarget::Placement(_) | StatusTarget::Addon(_)) = (word, &target) {
+        let name = AppName::parse(word, &args.namespace, &args.connection)?;
+        // After an error, the command's own requests explain what is wrong with the hub.
+        return Ok(match name.find(client).await {
+            Ok(Some(App {
+                addon: Some(addon), ..
+            })) => StatusTarget::Addon(addon),
+            Ok(Some(app)) => {
+                StatusTarget::Placement(reference::parse(&app.placement_word(), &PLACEMENTS)?)
+            }
+            Ok(None) | Err(_) => target,
+        });
+    }
     let reference = word.and_then(|word| Reference::parse(word, &PLACEMENTS).ok());
     let Some(reference) = reference.filter(|it| it.scope.is_none() && it.namespace.is_some())
     else {
@@ -161,7 +176,6 @@ async fn disambiguate(
         .await
         .map_err(ApiError::from_kube);
     let is_placement = match (&target, placement) {
-        (StatusTarget::Addon(name), Ok(Some(_))) => read::addon(client, name).await.is_err(),
         (StatusTarget::Object(kind, name), Ok(Some(_))) => {
             read::object(client, kind, &args.namespace, name)
                 .await
@@ -338,7 +352,7 @@ async fn show_placement(
 ) -> Result<(), Failure> {
     let extended = read::placement(client, key).await?.ok_or_else(|| {
         format!(
-            "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
+            "there is no {}; to list the apps: windlass status; for another kind, use KIND.GROUP/NAME",
             placement_text(key)
         )
     })?;

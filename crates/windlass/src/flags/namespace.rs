@@ -1,11 +1,8 @@
 //! The flags that choose a hub and a namespace on it.
 
-use windlass_api::ObjectKey;
-use windlass_client::{Failure, suggest};
-use windlass_views::reference::Kinds;
+use windlass_client::suggest;
 
 use super::connection::ConnectionFlags;
-use super::reference;
 
 /// Where runs are looked for.
 #[derive(clap::Args)]
@@ -25,21 +22,6 @@ pub struct HubNamespaceFlags {
 }
 
 impl HubNamespaceFlags {
-    /// Resolves an object's name, and makes its namespace the namespace of the command.
-    pub fn resolve_and_set_namespace(
-        &mut self,
-        word: &str,
-        kinds: &'static Kinds,
-    ) -> Result<ObjectKey, Failure> {
-        let key = reference::resolve_key(
-            &reference::parse(word, kinds)?,
-            &self.namespace,
-            &self.connection,
-        )?;
-        self.namespace.clone_from(&key.namespace);
-        Ok(key)
-    }
-
     /// The flags that a suggested command needs to reach the same hub and namespace.
     pub fn suggested_flags(&self) -> String {
         suggested_flags(&self.namespace)

@@ -1,24 +1,10 @@
 //! Resolves the names of placements and update runs on the command line. An invalid name is a usage error.
 
 use windlass_api::ObjectKey;
-use windlass_client::Failure;
-use windlass_views::reference::{Kinds, PLACEMENTS, Reference};
+use windlass_views::reference::{Kinds, Reference};
 
 use super::connection::ConnectionFlags;
 use crate::exit::ExitError;
-
-/// Resolves a command-line argument to a placement. `namespace` is the value of `-n`, or empty.
-pub fn resolve_placement(
-    word: &str,
-    namespace: &str,
-    connection: &ConnectionFlags,
-) -> Result<ObjectKey, Failure> {
-    Ok(resolve_key(
-        &parse(word, &PLACEMENTS)?,
-        namespace,
-        connection,
-    )?)
-}
 
 pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, ExitError> {
     Reference::parse(word, kinds).map_err(|why| ExitError::usage(&why))
@@ -38,6 +24,8 @@ pub fn resolve_key(
 
 #[cfg(test)]
 mod tests {
+    use windlass_views::reference::PLACEMENTS;
+
     use super::*;
 
     #[test]

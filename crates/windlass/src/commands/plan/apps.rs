@@ -7,12 +7,14 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::addon::Addon;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::objects::existing;
 use windlass_client::plan::proposal::{is_placement, key_of_manifest};
 use windlass_client::plan::review::is_app_object;
-use windlass_client::{Failure, api_failure};
+use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::ObjectId;
@@ -21,6 +23,7 @@ use windlass_render::app_overrides::is_override;
 use crate::app::overrides::is_override_for;
 use crate::app::placement::{RequestedApp, is_for_files};
 use crate::app::version::envelope_list_of;
+use crate::flags::app::{App, AppName};
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
 pub fn is_placeable_object(value: &Value) -> bool {
@@ -34,6 +37,42 @@ pub fn is_packed(value: &Value, app: RequestedApp<'_>) -> bool {
         None => is_override(value),
     };
     is_placeable_object(value) || is_placement(value) || is_own_override || value["kind"].is_null()
+}
+
+/// The app with a name. An Addon among `values` counts as applied.
+pub async fn resolve_among(
+    client: &Client,
+    name: &AppName,
+    values: &[Value],
+) -> Result<App, Failure> {
+    let word = name.to_string();
+    let is_named = |it: &&Value| it["kind"] == "Addon" && it["metadata"]["name"] == *word;
+    let proposed = values.iter().find(is_named);
+    let proposed = proposed.and_then(|it| serde_json::from_value::<Addon>(it.clone()).ok());
+    let may_be_addon = match name {
+        AppName::Bare(_) if proposed.is_some() => existing(client, &ObjectKey::cluster(&word))
+            .await?
+            .is_none(),
+        _ => matches!(name, AppName::Addon { .. }),
+    };
+    match proposed.filter(|_| may_be_addon) {
+        Some(addon) => Ok(App::of_addon(&addon, &word)),
+        None => name.resolve(client).await,
+    }
+}
+
+/// Fails for an Addon whose deletion would leave its placement.
+pub fn require_own_placement(app: &App) -> Result<(), Failure> {
+    let key = &app.placement;
+    match &app.addon {
+        Some(addon) if key.name.strip_prefix(ADDON_PLACEMENT_PREFIX) != Some(addon) => Err(format!(
+            "Addon {addon} refers to placement {key}, which stays if you delete the Addon; to preview the deletion of \
+             all that it places: windlass plan crp/{key} --delete{}",
+            suggest::flags()
+        )
+        .into()),
+        _ => Ok(()),
+    }
 }
 
 /// Whether `windlass place` has written a placement.

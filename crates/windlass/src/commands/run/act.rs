@@ -1,5 +1,7 @@
 //! `windlass run start`, `stop`, `resume` and `approve`.
 
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::run::{RunState, TaskType};
 use windlass_client::Failure;
 use windlass_client::runs::{approve_request, others, set_state};
@@ -10,12 +12,11 @@ use windlass_views::run::step::{over, resuming, stopping};
 use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
-use super::{FIELD_MANAGER, RunRefArgs};
+use super::subject::{CurrentRun, RunRefArgs};
 
-pub async fn stop(of: &RunRefArgs) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
+pub async fn stop(mut of: RunRefArgs) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::OnlyInProgress).await?;
     let flags = of.at.suggested_flags();
-    let run = of.read(&hub).await?;
     match stopping(&run)?.into_state() {
         Err(why) => print_line(&why),
         Ok(state) => {
@@ -23,7 +24,7 @@ pub async fn stop(of: &RunRefArgs) -> Result<(), Failure> {
             print_line(&format!(
                 "{} is being stopped: it starts no more clusters, and waits for those in progress\nTo check it: \
                  windlass run show {}{flags}\nTo resume it: windlass run resume {1}{flags}",
-                run_text(&of.key()),
+                run_text(&ObjectKey::of(&run)),
                 of.run
             ));
         }
@@ -31,10 +32,9 @@ pub async fn stop(of: &RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn resume(of: &RunRefArgs) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
+pub async fn resume(mut of: RunRefArgs) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::OnlyOpen).await?;
     let flags = of.at.suggested_flags();
-    let run = of.read(&hub).await?;
     match resuming(&run)?.into_state() {
         Err(why) => print_line(&why),
         Ok(state) => {
@@ -43,7 +43,7 @@ pub async fn resume(of: &RunRefArgs) -> Result<(), Failure> {
             for other in others {
                 print_line(&format!(
                     "{other} of the same placement is in progress; it ends, because {} takes over",
-                    of.run
+                    run.name_any()
                 ));
             }
             let did = match run.spec.state.unwrap_or_default() {
@@ -52,7 +52,7 @@ pub async fn resume(of: &RunRefArgs) -> Result<(), Failure> {
             };
             print_line(&format!(
                 "{} {did}\nTo follow it: windlass run watch {}{flags}",
-                run_text(&of.key()),
+                run_text(&ObjectKey::of(&run)),
                 of.run
             ));
         }
@@ -60,9 +60,8 @@ pub async fn resume(of: &RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn approve(of: &RunRefArgs, stage: Option<&str>) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let run = of.read(&hub).await?;
+pub async fn approve(mut of: RunRefArgs, stage: Option<&str>) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::OnlyInProgress).await?;
     let view = view::of(&run);
     let flags = of.at.suggested_flags();
     let (stage, request) = match find_approval(&view, stage, &flags)? {
@@ -77,6 +76,10 @@ pub async fn approve(of: &RunRefArgs, stage: Option<&str>) -> Result<(), Failure
         return Ok(());
     }
     print_line(&approved_message(&stage, &request, approval.by.as_deref()));
+    // Whoever has named the app has not named the version.
+    if let Some(index) = view.index.as_ref().filter(|_| of.run != view.run) {
+        print_line(&format!("Run {} rolls out version {index}", view.run));
+    }
     for note in view.notes_for_approvers() {
         print_line(&line(note));
     }

@@ -16,8 +16,7 @@ use windlass_views::run::may_have_checks;
 use windlass_views::run::skip::Request;
 use windlass_views::table::line;
 
-use super::RunRefArgs;
-use super::decide::RunOrPlacementArgs;
+use super::subject::{CurrentRun, RunRefArgs};
 
 /// How long the first output of a watch waits for objects that only add details.
 pub const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -93,17 +92,8 @@ impl Drop for MetricCheckWatch {
     }
 }
 
-pub async fn skip(
-    mut of: RunOrPlacementArgs,
-    check: &str,
-    stage: Option<&str>,
-) -> Result<(), Failure> {
-    let (hub, subject) = of.read().await?;
-    let run = subject.into_run(&hub).await?;
-    let of = RunRefArgs {
-        run: run.name_any(),
-        at: of.at,
-    };
+pub async fn skip(mut of: RunRefArgs, check: &str, stage: Option<&str>) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::NewestInProgress).await?;
     let class = match of.read_placement(&hub, &run).await {
         Some(placement) => checks::class(hub.client(), &placement).await,
         None => None,
@@ -116,7 +106,7 @@ pub async fn skip(
     print_line(&match skipped.is_new {
         true => format!(
             "check {check} of stage {stage} is skipped by {by}; {} no longer waits for it",
-            of.run
+            run.name_any()
         ),
         false => format!("check {check} of stage {stage} is already skipped by {by}"),
     });

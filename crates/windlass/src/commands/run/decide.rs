@@ -1,94 +1,32 @@
-//! `windlass run abort`, `retry`, and `skip` for windows and dependencies. They take a run or its placement.
+//! `windlass run abort`, `retry`, and `skip` for windows and dependencies. They take a run or its app.
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate};
 use windlass_api::registry::{condition_types, keys};
-use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_api::scoped::Placement;
 use windlass_client::stdio::print_line;
-use windlass_client::{Failure, decisions, objects, retry, rollback};
+use windlass_client::{Failure, decisions, retry, rollback};
 use windlass_cluster::Writer;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
 use windlass_status::conditions::find;
 use windlass_views::naming::run_text;
-use windlass_views::reference::{PLACEMENTS, RUNS};
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::step::over;
 use windlass_views::run::view;
 use windlass_views::table::line;
 
-use super::FIELD_MANAGER;
-use crate::flags::namespace::HubNamespaceFlags;
-use crate::flags::placement::{self, UNCONFIRMED};
+use super::subject::{CurrentRun, RunOrApp, RunRefArgs};
+use crate::flags::placement::UNCONFIRMED;
 
-/// Which run or placement a command is about.
-#[derive(clap::Args)]
-pub struct RunOrPlacementArgs {
-    /// The run, or its placement: NAME, NAMESPACE/NAME, or KIND/NAME with csur, sur, crp, rp or addon. A run comes first.
-    pub run: String,
-    #[command(flatten)]
-    pub at: HubNamespaceFlags,
-}
-
-pub enum RunOrPlacement {
-    Run(Box<UpdateRun>),
-    Placement(Box<Placement>),
-}
-
-impl RunOrPlacementArgs {
-    pub async fn read(&mut self) -> Result<(Writer, RunOrPlacement), Failure> {
-        let kind = self.run.split_once('/').map(|(kind, _)| kind);
-        let is_placement = placement::parse_addon_name(&self.run).is_some()
-            || kind.is_some_and(|it| PLACEMENTS.scope(it).is_some());
-        let key = match is_placement {
-            true => None,
-            false => Some(self.at.resolve_and_set_namespace(&self.run, &RUNS)?),
-        };
-        let hub = self.at.connection.writer(FIELD_MANAGER).await?;
-        let Some(key) = key else {
-            let placement = placement::read(&hub, &mut self.at, &self.run).await?;
-            return Ok((hub, RunOrPlacement::Placement(placement.into())));
-        };
-        let runs = api_in::<UpdateRun>(hub.client().clone(), &key.namespace);
-        if !matches!(objects::get(&runs, &key.name).await, Ok(Some(_)))
-            && kind.is_none_or(|it| RUNS.scope(it).is_none())
-            && let Ok(placement) = placement::read(&hub, &mut self.at, &self.run).await
-        {
-            return Ok((hub, RunOrPlacement::Placement(placement.into())));
-        }
-        let run = windlass_client::runs::read(&hub, &key).await?;
-        Ok((hub, RunOrPlacement::Run(run.into())))
-    }
-}
-
-impl RunOrPlacement {
-    /// The run, or the placement's run that has not ended.
-    pub async fn into_run(self, hub: &Writer) -> Result<UpdateRun, Failure> {
-        let key = match self {
-            Self::Run(run) => return Ok(*run),
-            Self::Placement(placement) => ObjectKey::of(&*placement),
-        };
-        let mut runs = rollback::list_runs(hub, &key).await?.into_iter();
-        let active = runs.rfind(retry::is_active);
-        active.ok_or_else(|| {
-            format!(
-                "placement {key} has no update run in progress; to go back: windlass rollback {key}"
-            )
-            .into()
-        })
-    }
-}
-
-pub async fn abort(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
-    let (hub, subject) = of.read().await?;
-    let run = subject.into_run(&hub).await?;
-    let (view, flags, placement) = (
-        view::of(&run),
-        of.at.suggested_flags(),
-        &run.spec.placement_name,
-    );
+pub async fn abort(mut of: RunRefArgs) -> Result<(), Failure> {
+    let (hub, run) = of.read(CurrentRun::NewestInProgress).await?;
+    let (view, flags) = (view::of(&run), of.at.suggested_flags());
+    let placement = match of.run == view.run {
+        true => &view.placement,
+        false => &of.run,
+    };
     if view.is_over() {
         return Err(over(
             &view,
@@ -110,20 +48,22 @@ pub async fn abort(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
     }
     print_line(&format!(
         "To follow it: windlass run watch {}{flags}",
-        view.run
+        of.run
     ));
     Ok(())
 }
 
-pub async fn retry(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
-    let (hub, subject) = of.read().await?;
-    let (placement, first) = match subject {
-        RunOrPlacement::Run(run) => (
-            rollback::read_placement(&hub, &placement_of_run(&run)).await?,
+pub async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
+    let (hub, subject) = of.read_subject().await?;
+    let (placement, app, first) = match subject {
+        RunOrApp::Run(run) => (
+            placement_of_run(&run),
+            run.spec.placement_name.clone(),
             Some(run),
         ),
-        RunOrPlacement::Placement(placement) => (*placement, None),
+        RunOrApp::App(app) => (app.placement, app.name, None),
     };
+    let placement = rollback::read_placement(&hub, &placement).await?;
     let run = retry::plan(&hub, &placement, first.as_deref()).await?;
     rollback::create(&hub, &run).await?;
     let (key, flags) = (ObjectKey::of(&run), of.at.suggested_flags());
@@ -136,23 +76,20 @@ pub async fn retry(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
     ));
     if decisions::is_paused(&placement) {
         print_line(&format!(
-            "It waits until you resume the placement: windlass resume {}{flags}",
-            placement.name_any()
+            "It waits until you resume the placement: windlass resume {app}{flags}"
         ));
     }
-    print_line(&format!(
-        "To follow it: windlass run watch {}{flags}",
-        key.name
-    ));
+    print_line(&format!("To follow it: windlass run watch {app}{flags}"));
     Ok(())
 }
 
-pub async fn skip(mut of: RunOrPlacementArgs, gates: &[SkippableGate]) -> Result<(), Failure> {
-    let (hub, subject) = of.read().await?;
+pub async fn skip(mut of: RunRefArgs, gates: &[SkippableGate]) -> Result<(), Failure> {
+    let (hub, subject) = of.read_subject().await?;
     let which = Vec::from_iter(gates.iter().map(|it| it.display_name())).join(" and the ");
     let run = match subject {
-        RunOrPlacement::Run(run) => run,
-        RunOrPlacement::Placement(placement) => {
+        RunOrApp::Run(run) => run,
+        RunOrApp::App(app) => {
+            let placement = rollback::read_placement(&hub, &app.placement).await?;
             return skip_for_placement(&hub, &placement, gates).await;
         }
     };
@@ -165,7 +102,7 @@ pub async fn skip(mut of: RunOrPlacementArgs, gates: &[SkippableGate]) -> Result
     if let Some(newer) = view.newer_version_note() {
         let (placement, flags) = (&view.placement, of.at.suggested_flags());
         print_line(&format!(
-            "{newer}. To let that one pass, name the placement instead: {placement}{flags}"
+            "{newer}. To let that one pass, name the app instead: {placement}{flags}"
         ));
     }
     Ok(())

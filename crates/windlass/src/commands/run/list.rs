@@ -11,31 +11,95 @@ use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::placement_of_run;
-use windlass_views::reference::Reference;
+use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 use windlass_views::run::{text, view};
 
 use super::FIELD_MANAGER;
+use crate::flags::app::AppName;
 use crate::flags::namespace::HubNamespaceFlags;
+use crate::flags::reference;
 use crate::terminal::list::{UnreadableEntry, print_list};
 use crate::terminal::list_watch::{self, ObjectRow, WatchedList};
 use crate::terminal::output::Output;
 
-/// Lists the runs of one placement, or of all.
+/// Whose runs are listed.
+#[derive(Default)]
+pub struct RunFilter {
+    /// A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
+    placements: Option<Reference>,
+    /// The name, if it can be that of an Addon.
+    addon: Option<AppName>,
+}
+
+impl RunFilter {
+    /// Also sets the namespace to list.
+    pub fn parse(
+        at: &mut HubNamespaceFlags,
+        word: Option<&str>,
+        all_namespaces: bool,
+    ) -> Result<Self, Failure> {
+        if all_namespaces {
+            at.namespace.clear();
+        }
+        let Some(word) = word else {
+            return Ok(Self::default());
+        };
+        let parse_app = || AppName::parse(word, &at.namespace, &at.connection);
+        if addon_name(word).is_some() {
+            return Ok(Self {
+                placements: None,
+                addon: Some(parse_app()?),
+            });
+        }
+        let of = reference::parse(word, &PLACEMENTS)?;
+        let addon = of.is_bare().then(parse_app).transpose()?;
+        if !of.is_bare() && (!all_namespaces || of.namespace.is_some()) {
+            at.namespace = reference::resolve_key(&of, &at.namespace, &at.connection)?.namespace;
+        }
+        Ok(Self {
+            placements: Some(of),
+            addon,
+        })
+    }
+
+    /// The placement of the app, if `placements` doesn't cover it.
+    async fn other_placement(&self, hub: &Client) -> Result<Option<ObjectKey>, Failure> {
+        let Some(name) = &self.addon else {
+            return Ok(None);
+        };
+        let key = name.resolve(hub).await?.placement;
+        let is_covered = self.placements.as_ref().is_some_and(|it| it.matches(&key));
+        Ok((!is_covered).then_some(key))
+    }
+}
+
+/// Lists the runs of one app, or of all.
 pub async fn run(
-    at: &HubNamespaceFlags,
-    placement: Option<&Reference>,
+    mut at: HubNamespaceFlags,
+    of: RunFilter,
     output: Output,
     watch: bool,
 ) -> Result<(), Failure> {
     let hub = at.connection.writer(FIELD_MANAGER).await?;
-    let is_listed = |run: &UpdateRun| placement.is_none_or(|of| of.matches(&placement_of_run(run)));
-    let mut found = match watch && placement.is_none() {
+    let (placement, other) = (
+        of.placements.as_ref(),
+        of.other_placement(hub.client()).await?,
+    );
+    if let Some(other) = &other {
+        at.namespace.clone_from(&other.namespace);
+    }
+    let lists_all = placement.is_none() && other.is_none();
+    let is_listed = |run: &UpdateRun| {
+        let key = placement_of_run(run);
+        lists_all || placement.is_some_and(|of| of.matches(&key)) || other == Some(key)
+    };
+    let mut found = match watch && lists_all {
         true => Found::default(),
         false => list_visible_runs(hub.client(), &at.namespace).await?,
     };
     found.objects.retain(is_listed);
     // Runs outlive their placement, so check that the placement exists only if no run refers to it.
-    if let Some(placement) = placement.filter(|_| found.objects.is_empty()) {
+    if let Some(placement) = placement.filter(|_| found.objects.is_empty() && other.is_none()) {
         require_placement(hub.client(), &at.namespace, placement).await?;
     }
     if !watch {

@@ -3,7 +3,7 @@
 //! | words | what |
 //! |---|---|
 //! | none | all placements |
-//! | `NAME`, `crp/NAME`, `rp/NAME` | a placement, as in every command |
+//! | `NAME`, `crp/NAME`, `rp/NAME` | a placement, as in every command; a name alone can turn out to be an Addon |
 //! | `addons` | all Addons |
 //! | `addon/NAME` | an Addon |
 //! | `KIND.GROUP/NAME`; `KIND/NAME` where only one group has it | an object of any kind |
@@ -15,7 +15,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_views::reference::{PLACEMENTS, Reference};
 
 /// The hint in errors about invalid arguments.
-const FORMS: &str = "use NAME for a placement, addon/NAME for an Addon, and KIND.GROUP/NAME for another kind, \
+const FORMS: &str = "use NAME for an app, and KIND.GROUP/NAME for another kind, \
                      such as runtimes.workloads.windlass.dev/web";
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,0 +1,187 @@
+//! Finds the app that a name on the command line means. Every command about an app asks here.
+//!
+//! | word | meaning |
+//! |---|---|
+//! | `web` | the ClusterResourcePlacement, or else the Addon; with `-n`, the ResourcePlacement |
+//! | `addon/web` | the Addon, or else the ResourcePlacement in the namespace `addon` |
+//! | any other | the placement, as in [`windlass_views::reference`] |
+
+use std::fmt;
+
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+use windlass_api::addon::Addon;
+use windlass_api::scoped::Placement;
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::ApiError;
+use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_hub::caches::addons::addon_placement_name;
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::reference::{PLACEMENTS, addon_name};
+
+use super::connection::ConnectionFlags;
+use super::reference;
+use crate::exit::ExitError;
+
+/// The help of an argument that names an app.
+pub const HELP: &str = "The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon";
+
+/// The name of an app, before the hub is asked what has it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AppName {
+    /// A name alone, without a namespace.
+    Bare(String),
+    Placement(ObjectKey),
+    /// `addon/NAME`, which also has the form `NAMESPACE/NAME`.
+    Addon {
+        name: String,
+        namespace: String,
+    },
+}
+
+/// A placement or an Addon.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct App {
+    /// The placement that rolls the app out. It may not exist.
+    pub placement: ObjectKey,
+    /// The name of the Addon, if the app is one.
+    pub addon: Option<String>,
+    /// What suggested commands call the app. Their flags have its namespace.
+    pub name: String,
+}
+
+impl AppName {
+    /// `chosen` is the value of `-n`, or empty. A mistake in the name needs no connection.
+    pub fn parse(
+        word: &str,
+        chosen: &str,
+        connection: &ConnectionFlags,
+    ) -> Result<Self, ExitError> {
+        if let Some((name, (kind, _))) = addon_name(word).zip(word.split_once('/')) {
+            let (name, namespace) = (name.to_owned(), kind.to_owned());
+            return Ok(Self::Addon { name, namespace });
+        }
+        let reference = reference::parse(word, &PLACEMENTS)?;
+        Ok(match reference.is_bare() && chosen.is_empty() {
+            true => Self::Bare(reference.name),
+            false => Self::Placement(reference::resolve_key(&reference, chosen, connection)?),
+        })
+    }
+
+    /// Whether rights in one namespace can be enough for the app.
+    pub fn may_be_namespaced(&self) -> bool {
+        match self {
+            Self::Bare(_) => false,
+            Self::Placement(key) => !key.namespace.is_empty(),
+            Self::Addon { .. } => true,
+        }
+    }
+
+    /// A name that nothing has means a placement, because bindings and runs can outlive one.
+    ///
+    /// # Errors
+    /// The hub doesn't answer, or `addon/NAME` names nothing.
+    pub async fn resolve(&self, hub: &Client) -> Result<App, Failure> {
+        self.require(self.find(hub).await)
+    }
+
+    /// The first half of [`Self::resolve`], for a caller that outlasts outages.
+    pub async fn find(&self, hub: &Client) -> Result<Option<App>, ApiError> {
+        match self {
+            Self::Placement(key) => Ok(Some(App::of_placement(key.clone()))),
+            Self::Bare(name) => {
+                let app = App::of_placement(ObjectKey::cluster(name));
+                if is_visible(hub, &app.placement).await? {
+                    return Ok(Some(app));
+                }
+                let addon = none_if_refused_or_missing(read_addon(hub, name).await)?.flatten();
+                Ok(Some(addon.map_or(app, |it| App::of_addon(&it, name))))
+            }
+            Self::Addon { name, namespace } => {
+                let addon = read_addon(hub, name).await;
+                if let Ok(Some(addon)) = &addon {
+                    return Ok(Some(App::of_addon(addon, &format!("addon/{name}"))));
+                }
+                let key = ObjectKey::namespaced(namespace, name);
+                match is_visible(hub, &key).await? {
+                    true => Ok(Some(App::of_placement(key))),
+                    false => addon.map(|_| None),
+                }
+            }
+        }
+    }
+
+    /// The second half of [`Self::resolve`].
+    pub fn require(&self, found: Result<Option<App>, ApiError>) -> Result<App, Failure> {
+        let found = found.map_err(|error| api_failure(&format!("reading app {self}"), &error))?;
+        found.ok_or_else(|| {
+            format!("there is no Addon {self}; to list all Addons: windlass status addons").into()
+        })
+    }
+
+    /// As [`Self::find`]. But if an Addon refers to a placement with its own name, that name means the Addon.
+    pub async fn find_preferring_addon(&self, hub: &Client) -> Result<Option<App>, ApiError> {
+        let found = self.find(hub).await?;
+        let (Self::Bare(name), Some(App { addon: None, .. })) = (self, &found) else {
+            return Ok(found);
+        };
+        let addon = none_if_refused_or_missing(read_addon(hub, name).await)?.flatten();
+        let addon = addon.map(|it| App::of_addon(&it, name));
+        Ok(addon.filter(|it| it.placement.name == *name).or(found))
+    }
+}
+
+impl fmt::Display for AppName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bare(name) | Self::Addon { name, .. } => name.fmt(f),
+            Self::Placement(key) => key.fmt(f),
+        }
+    }
+}
+
+impl App {
+    fn of_placement(placement: ObjectKey) -> Self {
+        Self {
+            name: placement.name.clone(),
+            placement,
+            addon: None,
+        }
+    }
+
+    /// `word` is what the user has called the Addon.
+    pub fn of_addon(addon: &Addon, word: &str) -> Self {
+        Self {
+            placement: ObjectKey::cluster(addon_placement_name(addon)),
+            addon: addon.metadata.name.clone(),
+            name: word.to_owned(),
+        }
+    }
+
+    /// A word that means only the app's placement.
+    pub fn placement_word(&self) -> String {
+        let key = &self.placement;
+        let kind = if key.namespace.is_empty() {
+            "crp"
+        } else {
+            "rp"
+        };
+        format!("{kind}/{key}")
+    }
+}
+
+/// Whether a placement exists, as far as the user may know.
+pub async fn is_visible(hub: &Client, key: &ObjectKey) -> Result<bool, ApiError> {
+    let api = api_in::<Placement>(hub.clone(), &key.namespace);
+    let found = api.get_metadata_opt(&key.name).await;
+    let found = none_if_refused_or_missing(found.map_err(ApiError::from_kube))?;
+    Ok(found.flatten().is_some())
+}
+
+async fn read_addon(hub: &Client, name: &str) -> Result<Option<Addon>, ApiError> {
+    match objects::get(&Api::<Addon>::all(hub.clone()), name).await {
+        // A hub without the kind has no Addons.
+        Err(ApiError::NotFound(_)) => Ok(None),
+        other => other,
+    }
+}
