@@ -37,69 +37,101 @@ use windlass_client::Failure;
 
 #[derive(Subcommand)]
 pub enum CliCommand {
-    /// Run the agent, which fetches the placements of a member cluster from the hub and applies them.
+    /// Run the agent on a member cluster.
+    ///
+    /// It fetches the placements of its cluster from the hub, and applies them.
     Agent(agent::AgentArgs),
     /// Print a script that completes commands, flags and names in your shell.
     Completion(completion::CompletionArgs),
-    /// Convert HelmClusterAddonRepository and TrussiumRuntime manifests to AddonRepositories and Runtimes.
+    /// Convert the manifests of other projects to AddonRepositories and Runtimes.
+    ///
+    /// It reads HelmClusterAddonRepository and TrussiumRuntime manifests.
     Convert(convert::ConvertArgs),
-    /// Keep new placements off a cluster. Those that are there stay, and are still updated.
+    /// Keep new apps off a cluster.
+    ///
+    /// Those that are there stay, and are still updated.
     Cordon(cordon::CordonArgs),
     /// Print the CustomResourceDefinitions as YAML.
     Crds(crds::CrdsArgs),
-    /// Show the fleet in your browser, with the permissions of your kubeconfig.
+    /// Show the fleet in your browser.
+    ///
+    /// The dashboard has the permissions of your kubeconfig.
     Dashboard(dashboard::DashboardArgs),
-    /// Try Windlass: a hub and simulated clusters in one process, with two apps on them.
+    /// Try Windlass with a hub, simulated clusters and two apps in one process.
     Demo(demo::DemoArgs),
-    /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
+    /// Show how an app's objects on the clusters differ from those on the hub.
     Diff(diff::DiffArgs),
-    /// Join the clusters that Cluster API, Argo CD or ClusterProfiles list, or import those of a kubeconfig.
+    /// Join the clusters that Cluster API, Argo CD, ClusterProfiles or a kubeconfig list.
     Discover(Box<discover::DiscoverArgs>),
-    /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it. This deletes their
-    /// objects there, including claims and their data.
+    /// Evict all apps from a cluster, and delete their data there.
+    ///
+    /// It keeps to their disruption budgets, and keeps new apps off the cluster. Their objects there are deleted,
+    /// including claims and their data.
     Drain(drain::DrainArgs),
-    /// List the versions of a placement: what each changes, where it runs, and how its update run ended.
+    /// List an app's versions, and who did what.
+    ///
+    /// For each version, it shows what changes, where it runs, and how its update run ended.
     History(history::HistoryArgs),
-    /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
+    /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up.
     Hook(hook::HookArgs),
     /// Run the hub.
     Hub(Box<hub::HubArgs>),
-    /// Add a cluster to the fleet, so that the hub or an agent delivers to it.
+    /// Add a cluster to the fleet.
+    ///
+    /// The hub or an agent then delivers to it.
     Join(join::JoinArgs),
-    /// Remove a cluster from the fleet. What runs there stays, unless you use --purge.
+    /// Remove a cluster from the fleet.
+    ///
+    /// What runs there stays, unless you use --purge.
     Leave(leave::LeaveArgs),
-    /// Change who delivers to a cluster: the hub or an agent. Nothing on the cluster is deleted.
+    /// Change who delivers to a cluster: the hub or an agent.
+    ///
+    /// Nothing on the cluster is deleted.
     Migrate(migrate::MigrateArgs),
     /// Test the notifications of a placement class.
     Notify(notify::NotifyArgs),
-    /// Run the operator for Runtimes, on the same cluster as the Runtimes.
+    /// Run the operator for Runtimes.
+    ///
+    /// It runs on the same cluster as the Runtimes.
     Operator(operator::OperatorArgs),
-    /// List, delete or adopt objects on member clusters that no longer belong to a placement.
+    /// List, delete or adopt objects on clusters that no longer belong to an app.
     Orphans(orphans::OrphansArgs),
-    /// Keep a placement from rolling out new versions. Repairs, failovers and rollbacks go on.
+    /// Hold back new versions of an app, or keep them off a cluster.
+    ///
+    /// Nothing is deleted. For an app, repairs, failovers and rollbacks go on.
     Pause(pause::PauseArgs),
-    /// Place the manifests in files, a folder or a pipe on clusters, and wait until they run.
+    /// Deploy an app from files, a folder or a pipe, and wait until it runs.
     Place(Box<place::PlaceArgs>),
-    /// Preview what a new or changed placement, app, override or Addon would do. Nothing is changed.
+    /// Preview what a change would do on which cluster.
+    ///
+    /// It takes a new or changed placement, app, override or Addon.
     Plan(plan::PlanArgs),
-    /// Move a PickN placement to the clusters that its policy would choose now. It adds before it removes.
+    /// Move an app to the clusters that its PickN policy would choose now.
+    ///
+    /// It adds before it removes.
     Rebalance(rebalance::RebalanceArgs),
-    /// Compare versions that clusters keep because the hub does not know them, and choose which one to use.
+    /// Choose a version after a restore, if clusters run one that the hub does not know.
     Recover(recover::RecoverArgs),
-    /// Let a placement roll out the version on the hub again, after pause or rollback.
+    /// Let an app or a cluster get new versions again, after pause or rollback.
     Resume(resume::ResumeArgs),
-    /// Roll a placement back to an earlier version. It is paused if it would roll forward again by itself.
+    /// Take an app back to an earlier version.
+    ///
+    /// The app is paused if it would roll forward again by itself.
     Rollback(rollback::RollbackArgs),
-    /// Watch and control staged update runs.
+    /// Show, approve and control an app's rollout in stages.
+    ///
+    /// Each such rollout is an update run.
     Run(run::RunArgs),
     /// Serve simulated API servers for benchmarks.
     #[command(hide = true)]
     SimulateFleet(simulate_fleet::SimulateFleetArgs),
-    /// Show the status of placements, Addons or objects of other kinds: what they wait for and when that times out.
+    /// Show the state of apps and clusters, and what they wait for.
+    ///
+    /// It also shows objects of other kinds, and when a wait times out.
     Status(status::StatusArgs),
-    /// Allow placements on a cluster again, after cordon or drain.
+    /// Allow new apps on a cluster again, after cordon or drain.
     Uncordon(uncordon::UncordonArgs),
-    /// Wait until the version that you just applied is available on every selected cluster.
+    /// Wait until an app's latest version is available on all its clusters.
     Wait(wait::WaitArgs),
 }
 

@@ -4,25 +4,26 @@
 //! |---|---|
 //! | `commands` | one module per command: its flags, its output, and code that only it needs |
 //! | `flags` | flags that several commands share, and parsers for their values |
+//! | `help` | the groups of commands and flags in the help |
 //! | `terminal` | output formats, lists, prompts, and screens that redraw |
 //! | `serve` | the flags, log, traces, leader election and ports of the hub, the operator and the dashboard |
 //! | `simulated` | the simulated fleet, for `demo` and `simulate-fleet` |
 //! | `app` | an app from files, for `place` and `plan`: its objects, envelopes and placement |
 //! | `plans` | printing plans, for `plan` and `place --dry-run` |
-//! | `ready` | waiting until a placement is ready, for `wait` and `place` |
+//! | `ready` | waiting until an app is ready, for `wait` and `place` |
 //!
 //! # Add a command
 //!
 //! 1. Create `commands/NAME.rs` with a `clap::Args` struct `NameArgs` and a function `run`. To choose the hub, flatten
 //!    `ConnectionFlags` or `HubConnectionFlags` from `flags/connection.rs`.
 //! 2. In `commands.rs`, add the module, a variant of `Command` and an arm in `Command::run`. The variant's doc comment
-//!    is the help text.
+//!    is the help text; its first paragraph is one short line. Add the command to a group in `help.rs`.
 //! 3. Print results with `terminal::output::Output`. End a suggested command with `windlass_client::suggest::flags()`,
 //!    so that it reaches the same hub.
 //! 4. Move code that another command needs to one of the other folders. If the dashboard needs it too, put requests in
 //!    `crates/client` and view models in `crates/views`.
 //! 5. Name arguments `placement`, `cluster`, `run` or `strategy`, so that the shell completes them. For other names,
-//!    extend `commands/completion.rs`.
+//!    extend `commands/completion.rs`. Find an app with `flags::app::AppName`.
 //! 6. Add a suite to `tests/tests/simulated`. Generate the command's page (CONTRIBUTING.md#generated-files), and add it
 //!    to `docs/SUMMARY.md`. Use the command in the guide for its task, and list new exit codes in
 //!    docs/reference/command-line.md#exit-codes.
@@ -38,6 +39,7 @@ mod commands;
 mod crds;
 mod exit;
 mod flags;
+mod help;
 mod plans;
 mod ready;
 mod serve;
@@ -67,6 +69,11 @@ use self::exit::ExitError;
 struct Cli {
     #[command(subcommand)]
     command: CliCommand,
+}
+
+/// The command line as users see it.
+fn command() -> clap::Command {
+    help::arrange(Cli::command())
 }
 
 /// Runs a command within this process: `windlass join member-1 …`.
@@ -106,7 +113,7 @@ fn parse() -> Cli {
     if !is_plugin || args.get(1).is_some_and(|command| command == "hub") {
         args = serve::kubefleet_flags::normalize_args(args.into_iter());
     }
-    let matches = Cli::command().get_matches_from(args);
+    let matches = command().get_matches_from(args);
     flags::hub_flags::remember(&matches);
     Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
 }

@@ -10,7 +10,7 @@ use crate::Cli;
 
 #[test]
 fn command_definitions_pass_clap_validation() {
-    Cli::command().debug_assert();
+    crate::command().debug_assert();
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! An Addon passes its class and its dependencies to its placement, and reports the gate that it waits for.
 
+mod names;
+
 use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
@@ -31,6 +33,10 @@ pub(crate) fn tests() -> Vec<Group> {
         each_render_gets_exactly_one_automatic_run,
         addon_waits_for_the_addon_that_it_depends_on,
         commands_take_an_addon,
+        names::every_command_takes_the_name_of_an_addon,
+        names::wait_is_about_the_latest_spec_of_an_addon,
+        names::wait_names_what_an_addon_lacks,
+        names::a_placement_keeps_its_name_beside_an_addon,
         snapshot_has_the_chart_version_and_the_name_of_its_render,
         addon_shows_the_chart_version_that_runs,
         referenced_placement_must_have_the_class_of_its_addon,

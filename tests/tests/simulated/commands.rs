@@ -117,6 +117,11 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
             0,
             &["there are no update runs"],
         );
+        expect(fleet, &format!("history {form}"), 0, &["member-1"]);
+        for command in ["show", "watch", "approve", "stop", "start", "abort"] {
+            let why = ["has no update run, because it uses a rolling update"];
+            expect(fleet, &format!("run {command} {form}"), 1, &why);
+        }
         expect(
             fleet,
             &format!("rollback {form}"),
@@ -156,6 +161,17 @@ fn commands_fail_on_a_mistyped_name(fleet: &Fleet) {
         ("diff web --cluster typo", 2),
         ("rollback typo", 1),
         ("run list typo", 1),
+        ("run show typo", 1),
+        ("run approve team/typo", 1),
+        ("run approve crp/typo", 1),
+        ("run approve addon/typo", 1),
+        ("run list addon/typo", 1),
+        ("status addon/typo", 1),
+        ("wait addon/typo", 1),
+        ("plan addon/typo", 1),
+        ("diff addon/typo", 2),
+        ("rebalance addon/typo", 1),
+        ("recover addon/typo", 1),
         ("run list team/typo --watch", 1),
         ("recover typo", 1),
         ("recover typo --accept hub", 1),

@@ -2,6 +2,7 @@
 
 mod app;
 mod decisions;
+mod names;
 
 use std::path::Path;
 
@@ -21,6 +22,8 @@ struct Fixture {
 pub(crate) fn tests() -> Vec<Group> {
     let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("gates_cli", &MEMBERS));
         decisions::aborted_run_is_retried_with_all_gates,
+        names::run_commands_take_the_name_of_the_app,
+        names::the_name_of_an_app_never_guesses_among_its_runs,
         decisions::skip_lets_one_version_pass_a_freeze,
     };
     let processes = scenarios! { || set_up(fleets::joined("gates_cli", &MEMBERS));

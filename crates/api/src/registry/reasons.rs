@@ -531,11 +531,11 @@ entries! {
             PLACEMENT_REJECTED = "PlacementRejected", Reason;
             /// Wait, or see [Why is my placement stuck?](../operations/why-is-my-placement-stuck.md).
             PLACEMENT_PROGRESSING = "PlacementProgressing", Reason;
-            /// A cluster rejected the objects or takes too long: `windlass status addon-web`.
+            /// A cluster rejected the objects or takes too long: `windlass status web`.
             PLACEMENT_FAILING = "PlacementFailing", Reason;
             /// The placement can't select its objects; its condition `Scheduled` says why.
             PLACEMENT_FAILED = "PlacementFailed", Reason;
-            /// The clusters still have its objects: `windlass status addon-web`.
+            /// The clusters still have its objects: `windlass status web`.
             DELETING = "Deleting", Reason;
             /// The Addon was not ready within `spec.timeout`. The message also has one of the reasons above. The hub
             /// continues, and the reason disappears when the Addon is ready. A component that times out has this

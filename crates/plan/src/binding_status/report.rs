@@ -8,7 +8,7 @@ use windlass_api::extension::binding::BindingExtension;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{Condition, text};
+use windlass_api::{Condition, names, text};
 use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;
@@ -21,7 +21,7 @@ use windlass_status::digest::Digest;
 use super::differences;
 use crate::lists::{self, OmittedCounts};
 use crate::overrides::permission::Effect;
-use crate::owner::named_by;
+use crate::owner::{named_by, placement_of};
 use crate::report_back::ReportBackStatus;
 use crate::shares;
 use crate::works::read::Reading;
@@ -103,14 +103,17 @@ impl Report<'_> {
     }
 
     pub(crate) fn set_rollout_started(&mut self) {
+        let name = &self.binding.spec.resource_snapshot_name;
+        let placement = placement_of(self.binding);
+        let message = match placement.and_then(|it| names::master_snapshot_index(&it.name, name)) {
+            Some(index) => format!("Rolling out version {index}"),
+            None => format!("Rolling out {name}"),
+        };
         self.add_stage_condition(
             Stage::RolloutStarted,
             Status::True,
             BindingReason::RolloutStarted,
-            format!(
-                "Rolling out resource snapshot {}",
-                self.binding.spec.resource_snapshot_name
-            ),
+            message,
         );
     }
 
@@ -145,7 +148,7 @@ impl Report<'_> {
             Stage::WorkSynchronized,
             Status::True,
             BindingReason::AllWorkSynced,
-            "The snapshot has been sent to the cluster",
+            "The version has been sent to the cluster",
         );
     }
 

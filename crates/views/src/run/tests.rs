@@ -82,6 +82,23 @@ To see the rest, add -o wide.
     assert!(found.ends_with(expected), "{found}");
 }
 
+#[test]
+fn the_list_does_not_count_clusters_that_went_back_as_done() {
+    let started = condition("Started", "True", "S", "");
+    let done = condition("Succeeded", "True", "S", "");
+    for (east, expected) in [
+        (json!([]), "1/4"),
+        (json!([started]), "1/4"),
+        (json!([started, done]), "0/4 (1 back)"),
+    ] {
+        let mut status = asks();
+        status["rollbackStatus"] = json!([{ "stageName": "canary", "clusters": [{ "clusterName": "east", "conditions": east }] }]);
+        let view = view::of(&run("Run", &status));
+        let row = text::list_row(&view, false, at("2026-01-01T00:05:00Z"));
+        assert_eq!(row[4], expected);
+    }
+}
+
 /// Collapses runs of spaces.
 fn squeezed(text: &str) -> String {
     let line = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");

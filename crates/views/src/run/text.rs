@@ -1,5 +1,6 @@
 //! Formats update runs for the terminal.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use jiff::Timestamp;
@@ -12,7 +13,7 @@ use windlass_status::duration;
 
 use super::check::{Check, describe};
 use super::cluster_groups;
-use super::state::{AutoRun, CheckState, Phase, TaskState};
+use super::state::{AutoRun, CheckState, ClusterState, Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::groups::{WIDE_HINT, counted};
 use crate::naming::fleet_name;
@@ -58,7 +59,7 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
         &run.placement,
         run.index.as_deref().unwrap_or("-"),
         &format!("{}/{}", run.stage, run.stages_total),
-        &format!("{}/{}", counts.done, counts.total),
+        &done_cell(run),
         &counts.failed.to_string(),
         &counts.skipped.to_string(),
         &format!("{}{}", run.state.text(), origin_suffix(run)),
@@ -68,6 +69,22 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
         row.extend([line(&run.strategy), line(&run.message)]);
     }
     row
+}
+
+/// The clusters that have the run's version. Those that a failed or aborted run has taken back no longer do.
+fn done_cell(run: &View) -> String {
+    fn clusters(stages: &[Stage], state: ClusterState) -> BTreeSet<&str> {
+        let all = stages.iter().flat_map(|stage| &stage.clusters);
+        let found = all.filter(|cluster| cluster.state == state);
+        found.map(|cluster| cluster.name.as_str()).collect()
+    }
+    let back = clusters(&run.rollback, ClusterState::Back);
+    let done = clusters(&run.stages, ClusterState::Updated);
+    let (done, total) = (done.difference(&back).count(), run.counts.total);
+    match back.len() {
+        0 => format!("{done}/{total}"),
+        back => format!("{done}/{total} ({back} back)"),
+    }
 }
 
 fn origin_suffix(run: &View) -> String {

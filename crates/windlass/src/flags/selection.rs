@@ -1,4 +1,5 @@
-//! The flags that limit what can be placed. The hub and the previews share them.
+//! The flags that limit what can be placed. The hub and the previews share them. Few users need
+//! them, so the short help leaves them out.
 
 use windlass_client::Failure;
 use windlass_hub::{ApiFilter, Confinement};
@@ -13,6 +14,7 @@ pub struct SelectionFlags {
         long,
         env = "WINDLASS_SKIPPED_PROPAGATING_APIS",
         default_value = "",
+        hide_short_help = true,
         hide_default_value = true,
         conflicts_with = "allowed_propagating_apis"
     )]
@@ -22,6 +24,7 @@ pub struct SelectionFlags {
         long,
         env = "WINDLASS_ALLOWED_PROPAGATING_APIS",
         default_value = "",
+        hide_short_help = true,
         hide_default_value = true
     )]
     allowed_propagating_apis: String,
@@ -30,6 +33,7 @@ pub struct SelectionFlags {
         long,
         env = "WINDLASS_SKIPPED_PROPAGATING_NAMESPACES",
         default_value = "",
+        hide_short_help = true,
         hide_default_value = true
     )]
     skipped_propagating_namespaces: String,
@@ -40,13 +44,14 @@ pub struct SelectionFlags {
         long,
         env = "WINDLASS_ALLOWED_IN_NAMESPACED_PLACEMENTS",
         default_value = "",
+        hide_short_help = true,
         hide_default_value = true
     )]
     allowed_in_namespaced_placements: String,
     /// Set this if the hub's cluster runs its own workloads: PersistentVolumeClaims are then not placed.
     #[arg(long, alias = "enable-custom-workload", env = "WINDLASS_ENABLE_WORKLOAD", default_value = "false",
         action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true",
-        value_parser = values::parse_bool)]
+        value_parser = values::parse_bool, hide_short_help = true)]
     enable_workload: bool,
 }
 

@@ -8,7 +8,7 @@ use super::{Fixture, contains, dashboard};
 const SLOW: &str = "autoRun: {strategyName: slow}";
 
 /// One app in each scope, whose version 0 has succeeded.
-fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
+pub fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
     let apps = App::both(fixture, name);
     for app in &apps {
         app.class(AUTO_RUN);
@@ -20,14 +20,14 @@ fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
     apps
 }
 
-fn runs(app: &App<'_>, versions: [&str; 2]) {
+pub fn runs(app: &App<'_>, versions: [&str; 2]) {
     eventually(&format!("{} runs {versions:?}", app.name), || {
         app.running() == versions
     });
 }
 
 /// Runs a command that names the app after these words.
-fn command(app: &App<'_>, words: &str) -> String {
+pub fn command(app: &App<'_>, words: &str) -> String {
     app.windlass(&format!("{words} {}", app.name)).unwrap()
 }
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::builder::StyledStr;
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, Command};
 
-use crate::Cli;
+use crate::help;
 use crate::tests::repository::assert_generated;
 
 const FOLDER: &str = "docs/reference/commands";
@@ -104,17 +104,23 @@ fn pages() -> BTreeMap<String, String> {
     let common = "[What commands have in common](../command-line.md)";
     let mut index = format!(
         "{notice}# Commands\n\nEach page has what `--help` prints. {common} has the contexts, output formats and exit \
-         codes.\n\n| command | what it does |\n|---|---|\n"
+         codes.\n"
     );
-    let mut cli = Cli::command();
+    let mut cli = crate::command();
     cli.build();
+    for group in &help::COMMANDS {
+        let heading = group.heading;
+        index.push_str(&format!(
+            "\n## {heading}\n\n| command | what it does |\n|---|---|\n"
+        ));
+        for command in group.commands(&cli) {
+            let (name, about) = (command.get_name(), prose(command.get_about()));
+            index.push_str(&format!("| [`{name}`]({name}.md) | {about} |\n"));
+        }
+    }
     let mut pages = BTreeMap::new();
     for command in visible(&cli) {
         let name = command.get_name();
-        index.push_str(&format!(
-            "| [`{name}`]({name}.md) | {} |\n",
-            prose(command.get_about())
-        ));
         let page = format!(
             "{notice}{}\n[All commands](README.md) · {common}\n",
             section(command, "#")
