@@ -15,6 +15,8 @@ mod outline;
 pub mod proposal;
 #[doc(hidden)]
 pub mod review;
+#[doc(hidden)]
+pub mod summary;
 mod switch;
 pub mod text;
 pub mod without;

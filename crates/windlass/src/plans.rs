@@ -6,6 +6,7 @@ use prometheus::Registry;
 use serde::Serialize;
 use windlass_client::plan::review::{Plan, pull_request_comment};
 use windlass_client::{Failure, stdio};
+use windlass_views::groups::WIDE_HINT;
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;
 
@@ -29,6 +30,11 @@ pub enum Format {
 }
 
 impl Format {
+    /// Whether the output is read apart from standard error.
+    pub const fn is_document(self) -> bool {
+        matches!(self, Self::Json | Self::Yaml | Self::Markdown)
+    }
+
     /// The format that other commands have, too; none for Markdown.
     pub const fn to_common_output(self) -> Option<Output> {
         Some(match self {
@@ -46,7 +52,7 @@ impl Format {
 #[derive(Clone, Copy)]
 pub struct PlanPrintOptions {
     pub format: Format,
-    /// Long lists in full.
+    /// All details, as with the format `wide`.
     pub all: bool,
     pub manifests: bool,
     /// The plan is about a deletion that has not begun.
@@ -79,6 +85,7 @@ impl PlanPrintOptions {
         for warning in warnings.iter().filter(|_| self.format == Format::Name) {
             stdio::print_line_to_stderr(&format!("warning: {}", line(warning)));
         }
+        let summary = self.summary(&plans, &warnings);
         if let Some(first) = plans.first_mut() {
             first
                 .view
@@ -96,15 +103,11 @@ impl PlanPrintOptions {
         match self.format.to_common_output() {
             None => stdio::print(&(pull_request_comment(&plans, &warnings) + nothing))?,
             Some(output) => {
-                let all = self.all || output.is_wide();
-                let texts = plans
-                    .iter()
-                    .map(|it| it.view.text(&it.left_out, self.deletes, all));
-                let text = texts.collect::<Result<Vec<_>, _>>()?.join("\n");
-                let lines = warnings
-                    .iter()
-                    .flat_map(|it| ["warning: ".to_owned(), line(it), "\n".to_owned()]);
-                let text = lines.collect::<String>() + &text + nothing;
+                let text = match self.all || self.manifests || output.is_wide() {
+                    true => self.whole_text(&plans, &warnings)?,
+                    false => summary,
+                };
+                let text = text + nothing;
                 let report = PlansReport {
                     first: plans.first(),
                     other_placements: plans.get(1..).unwrap_or_default(),
@@ -124,9 +127,39 @@ impl PlanPrintOptions {
             .all(|it| it.view.is_decided() || it.view.preview.deleting.is_some())
         {
             true => Ok(()),
-            false => Err("no decision is possible; the condition says why".into()),
+            false => Err("no decision is possible; the plan says why".into()),
         }
     }
+
+    fn whole_text(self, plans: &[Plan], warnings: &[String]) -> Result<String, Failure> {
+        let all = self.all || self.format == Format::Wide;
+        let texts = plans
+            .iter()
+            .map(|it| it.view.text(&it.left_out, self.deletes, all));
+        Ok(warning_lines(warnings) + &texts.collect::<Result<Vec<_>, _>>()?.join("\n"))
+    }
+
+    /// The warnings of all plans come first.
+    fn summary(self, plans: &[Plan], warnings: &[String]) -> String {
+        let (mut warnings, mut texts) = (warnings.to_vec(), Vec::new());
+        for plan in plans {
+            let summary = plan.view.summary(&plan.left_out, self.deletes);
+            warnings.extend(summary.warnings.into_iter().map(|it| match plans.len() {
+                1 => it,
+                _ => format!("{}: {it}", summary.placement),
+            }));
+            texts.push(summary.text);
+        }
+        if !plans.is_empty() {
+            texts.push(WIDE_HINT.to_owned());
+        }
+        warning_lines(&warnings) + &texts.join("\n")
+    }
+}
+
+fn warning_lines(warnings: &[String]) -> String {
+    let lines = warnings.iter().map(|it| format!("warning: {}\n", line(it)));
+    lines.collect()
 }
 
 /// Counts the requests so far, by verb.

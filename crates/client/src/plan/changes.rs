@@ -36,11 +36,11 @@ pub(super) struct ClusterChangeGroup {
 #[derive(Serialize)]
 pub(super) struct ObjectChangeView {
     #[serde(flatten)]
-    id: ResourceIdentifier,
+    pub id: ResourceIdentifier,
     pub action: &'static str,
     /// A unified diff without its header.
     #[serde(skip_serializing_if = "String::is_empty")]
-    diff: String,
+    pub diff: String,
 }
 
 impl ObjectChangeView {

@@ -1,7 +1,5 @@
 //! Formats the preview of a placement's deletion.
 
-use std::fmt::Write as _;
-
 use windlass_api::Condition;
 use windlass_api::placement::DeletePropagationPolicy;
 use windlass_hub::preview::{Deleting, Outcome};
@@ -9,18 +7,7 @@ use windlass_views::table::{cells, line, table};
 
 /// Describes the remaining steps of a placement that is being deleted.
 pub fn of(deleting: &Deleting) -> String {
-    let strategy = match deleting.delete_strategy {
-        DeletePropagationPolicy::Delete => {
-            "deleteStrategy Delete: objects that the placement created are deleted, with their data unless Argo CD or \
-             Flux manages it; objects that it took over stay"
-        }
-        DeletePropagationPolicy::Abandon => "deleteStrategy Abandon: all placed objects stay",
-    };
-    let mut text = format!(
-        "Deletion was requested at {}. The hub now ignores changes of its spec, except for deleteStrategy.\n\
-         {strategy}.\n",
-        deleting.since.0
-    );
+    let mut text = start(deleting);
     text.extend(deleting.condition.as_ref().map(condition_line));
     text.push_str("\nCLUSTERS\n");
     if deleting.clusters.is_empty() {
@@ -37,17 +24,34 @@ pub fn of(deleting: &Deleting) -> String {
         }
         text.push_str(&table(&rows));
     }
-    text.push_str("\nCHANGES\n");
-    if deleting.finalizers.is_empty() {
-        text.push_str("once no cluster is left, the placement is deleted\n");
-    } else {
-        let _ = writeln!(
-            text,
-            "once no cluster is left, the placement waits until others remove these finalizers: {}",
-            deleting.finalizers.join(", ")
-        );
+    text + "\nCHANGES\n" + &end(deleting)
+}
+
+/// When the deletion began, and what it does to the objects.
+pub(super) fn start(deleting: &Deleting) -> String {
+    let strategy = match deleting.delete_strategy {
+        DeletePropagationPolicy::Delete => {
+            "deleteStrategy Delete: objects that the placement created are deleted, with their data unless Argo CD or \
+             Flux manages it; objects that it took over stay"
+        }
+        DeletePropagationPolicy::Abandon => "deleteStrategy Abandon: all placed objects stay",
+    };
+    format!(
+        "Deletion was requested at {}. The hub now ignores changes of its spec, except for deleteStrategy.\n\
+         {strategy}.\n",
+        deleting.since.0
+    )
+}
+
+/// What happens after the last cluster.
+pub(super) fn end(deleting: &Deleting) -> String {
+    match &deleting.finalizers[..] {
+        [] => "once no cluster is left, the placement is deleted\n".to_owned(),
+        finalizers => format!(
+            "once no cluster is left, the placement waits until others remove these finalizers: {}\n",
+            finalizers.join(", ")
+        ),
     }
-    text
 }
 
 /// Formats a condition as one line.

@@ -37,13 +37,22 @@ impl Gates {
     /// One line for each gate, and for the reason why no run starts.
     pub fn lines(&self) -> Vec<String> {
         let forecast = &self.forecast;
+        let problems = forecast.problems.iter();
+        let problems =
+            problems.map(|it| format!("No cluster is updated ({}): {}", it.reason, it.message));
+        let no_run = forecast.no_run.iter();
+        let no_run = no_run.map(|it| format!("No new run starts ({}): {}", it.reason, it.message));
+        let mut lines = self.waiting_lines(names);
+        let after_class = usize::from(forecast.class.is_some());
+        lines.splice(after_class..after_class, problems.map(|it| line(&it)));
+        lines.extend(no_run.map(|it| line(&it)));
+        lines
+    }
+
+    /// The class, and what clusters wait for.
+    pub(super) fn waiting_lines(&self, names: fn(&[String]) -> String) -> Vec<String> {
+        let forecast = &self.forecast;
         let mut lines = Vec::from_iter(forecast.class.iter().map(|class| class.message.clone()));
-        for problem in &forecast.problems {
-            lines.push(format!(
-                "No cluster is updated ({}): {}",
-                problem.reason, problem.message
-            ));
-        }
         let window = forecast.closed_window.iter();
         lines.extend(window.map(|window| format!("Updates wait {}", window.waits)));
         for waiting in &forecast.dependencies {
@@ -60,14 +69,10 @@ impl Gates {
                 agree(new.clusters.len(), "gets", "get"),
             );
             format!(
-                "{clusters} {verb} index {}, the last version that succeeded, without a run",
+                "{clusters} {verb} version {}, the last version that succeeded, without a run",
                 new.index
             )
         }));
-        let no_run = forecast.no_run.iter();
-        lines.extend(
-            no_run.map(|why| format!("No new run starts ({}): {}", why.reason, why.message)),
-        );
         lines.iter().map(|text| line(text)).collect()
     }
 
@@ -94,9 +99,9 @@ pub fn of_run(run: &Run) -> [String; 2] {
     let (index, strategy) = (run.index, line(&run.strategy));
     let what = match run.catch_up {
         true => format!(
-            "Catches up with index {index}, the last version that succeeded, with strategy {strategy}"
+            "Catches up with version {index}, the last version that succeeded, with strategy {strategy}"
         ),
-        false => format!("Rolls out index {index} with strategy {strategy}"),
+        false => format!("Rolls out version {index} with strategy {strategy}"),
     };
     let threshold = run.failure_threshold.as_ref().map(format_threshold);
     [
@@ -121,7 +126,7 @@ pub fn steps(run: &Run, all: bool) -> Vec<(String, Vec<String>)> {
                 format_amount(&stage.max_concurrency)
             ),
         };
-        (title, format_stage(stage))
+        (title, stage_gates(stage, format_check))
     };
     let mut steps: Vec<_> = run.stages.iter().map(stage).collect();
     if !run.removes.is_empty() {
@@ -130,7 +135,8 @@ pub fn steps(run: &Run, all: bool) -> Vec<(String, Vec<String>)> {
     steps
 }
 
-fn format_stage(stage: &Stage) -> Vec<String> {
+/// The tasks, the failure threshold and the checks of a stage, in their order.
+pub(super) fn stage_gates(stage: &Stage, format_check: fn(&Check) -> String) -> Vec<String> {
     let before = stage
         .before
         .iter()
@@ -152,14 +158,19 @@ fn format_task(task: &StageTask) -> String {
     }
 }
 
-fn format_check(check: &Check) -> String {
+pub(super) fn check_with_bounds(check: &Check) -> String {
     let limits = &check.limits;
     let min = limits.min.iter().map(|min| format!("at least {min}"));
     let bounds = min.chain(limits.max.iter().map(|max| format!("at most {max}")));
+    let bounds = Vec::from_iter(bounds).join(" and ");
+    format!("check {}: {bounds}", line(&check.name))
+}
+
+fn format_check(check: &Check) -> String {
+    let limits = &check.limits;
     format!(
-        "check {}: {}; after {}, every {}; {} in a row must pass, {} may fail, then the run {}",
-        line(&check.name),
-        bounds.collect::<Vec<_>>().join(" and "),
+        "{}; after {}, every {}; {} in a row must pass, {} may fail, then the run {}",
+        check_with_bounds(check),
         check.initial_delay,
         check.interval,
         count(limits.passes, "measurement"),
@@ -184,7 +195,7 @@ const fn format_action(action: OnExceeded) -> &'static str {
     }
 }
 
-fn format_amount(amount: &IntOrString) -> String {
+pub(super) fn format_amount(amount: &IntOrString) -> String {
     match amount {
         IntOrString::Int(number) => number.to_string(),
         IntOrString::String(share) => line(share),

@@ -3,12 +3,16 @@
 use kube::Client;
 use serde::Serialize;
 use windlass_api::scoped::Placement;
+use windlass_api::text::some_of;
 use windlass_hub::{ApiFilter, preview};
 use windlass_plan::selection::left_out::{LeftOut, Reason};
+use windlass_views::groups;
 use windlass_views::table::{cells, line, table};
 
 /// How many rows are shown without `--all`.
 const SHOWN: usize = 20;
+/// How many objects the default text names for one cause.
+const NAMED: usize = 3;
 
 /// A selected object or field that is not delivered.
 #[derive(Serialize)]
@@ -86,4 +90,20 @@ pub fn text(rows: &[Row], all: bool) -> String {
         more => format!("and {more} more; --all shows them\n"),
     };
     format!("\nLEFT OUT\n{}{more}", table(&lines))
+}
+
+/// As [`text`], with one line for each cause.
+pub(super) fn summary(rows: &[Row]) -> String {
+    let rows = rows.iter().filter(|row| row.reason != Reason::Everywhere);
+    let named = rows.map(|row| match &row.field {
+        Some(field) => (format!("{field} of {}", row.object), row.message),
+        None => (row.object.clone(), row.message),
+    });
+    let lines = groups::group(named)
+        .into_iter()
+        .map(|it| line(&format!("{}: {}", some_of(&it.clusters, NAMED), it.news)) + "\n");
+    match String::from_iter(lines) {
+        lines if lines.is_empty() => lines,
+        lines => format!("\nLEFT OUT\n{lines}"),
+    }
 }

@@ -3,20 +3,21 @@
 use jiff::SignedDuration;
 use windlass_hub::preview::moves::{Count, Move, Moves, Replicas};
 use windlass_status::duration;
+use windlass_views::groups::{self, Group};
 use windlass_views::table::{cells, line, table};
 
 /// How many clusters of a workload are shown without `--all`.
 const SHOWN: usize = 20;
+/// How many moves and how many rows of replicas the default text has.
+const SUMMARY_MOVES: usize = 4;
+const SUMMARY_ROWS: usize = 8;
+/// How many rows the clusters of one workload may have there, apart from the unhealthy ones.
+const ROWS_PER_WORKLOAD: usize = 4;
 
 /// The bake time, and the sections MOVES and REPLICAS. `all` shows every cluster.
 #[must_use]
 pub fn text(moves: &Moves, all: bool) -> String {
-    let mut text = moves.bake_seconds.map_or_else(String::new, |seconds| {
-        format!(
-            "The first clusters whose Pods are replaced must stay available for {seconds} s before the others \
-             follow (unavailablePeriodSeconds).\n"
-        )
-    });
+    let mut text = bake_sentence(moves).map_or_else(String::new, |it| it + "\n");
     if !moves.moves.is_empty() {
         text += "\nMOVES\n";
         text.extend(moves.moves.iter().map(|step| describe_move(step) + "\n"));
@@ -28,6 +29,68 @@ pub fn text(moves: &Moves, all: bool) -> String {
         text += &table(&Vec::from_iter([heading].into_iter().chain(rows)));
     }
     text
+}
+
+pub(super) fn bake_sentence(moves: &Moves) -> Option<String> {
+    Some(format!(
+        "The first clusters whose Pods are replaced must stay available for {} s before the others follow \
+         (unavailablePeriodSeconds).",
+        moves.bake_seconds?
+    ))
+}
+
+/// The first moves, and the replicas of each group of clusters.
+pub(super) fn summary(moves: &Moves) -> String {
+    let mut text = String::new();
+    if !moves.moves.is_empty() {
+        text += "\nMOVES\n";
+        let shown = moves.moves.iter().take(SUMMARY_MOVES);
+        text.extend(shown.map(|step| describe_move(step) + "\n"));
+    }
+    if let more @ 1.. = moves.moves.len().saturating_sub(SUMMARY_MOVES) {
+        text += &format!("and {more} more\n");
+    }
+    text + &replica_summary(&Vec::from_iter(&moves.replicas), SUMMARY_ROWS)
+}
+
+/// The table of replicas. No further workload starts after `most` rows.
+pub(super) fn replica_summary(all: &[&Replicas], most: usize) -> String {
+    let mut rows = vec![cells(["WORKLOAD", "CLUSTERS", "NOW", "THEN"])];
+    let mut rest = all.iter();
+    while rows.len() <= most
+        && let Some(replicas) = rest.next()
+    {
+        rows.extend(grouped_replica_rows(replicas));
+    }
+    match (all.len(), rest.len()) {
+        (0, _) => String::new(),
+        (_, 0) => format!("\nREPLICAS\n{}", table(&rows)),
+        (_, more) => format!("\nREPLICAS\n{}and {more} more\n", table(&rows)),
+    }
+}
+
+fn grouped_replica_rows(replicas: &Replicas) -> Vec<Vec<String>> {
+    let news = replicas.clusters.iter();
+    let news = news.map(|it| (&it.name, (it.unhealthy, Some((it.before, it.after)))));
+    let all = groups::limit(groups::group(news), ROWS_PER_WORKLOAD, |it| (it.0, None));
+    let workload = workload_display_name(&replicas.workload);
+    let row = |Group { news, clusters }: Group<_>| {
+        let (is_unhealthy, shares): (bool, Option<_>) = news;
+        let [now, then] = shares.map_or_else(
+            || ["various", "various"].map(str::to_owned),
+            |(before, after)| [share_cell(before), share_cell(after)],
+        );
+        let then = then + if is_unhealthy { " (unhealthy)" } else { "" };
+        cells([&workload, &groups::counted(&clusters), &now, &then])
+    };
+    all.into_iter()
+        .map(row)
+        .chain([sum_row(replicas)])
+        .collect()
+}
+
+fn share_cell(count: Option<u32>) -> String {
+    count.map_or_else(|| "-".to_owned(), |it| it.to_string())
 }
 
 /// A step of a move, with its reason and its delay.
@@ -61,18 +124,22 @@ pub(super) fn replica_rows(replicas: &Replicas, all: bool) -> Vec<Vec<String>> {
         .iter()
         .filter(matters)
         .take(if all { usize::MAX } else { SHOWN });
-    let number = |count: Option<u32>| count.map_or_else(|| "-".to_owned(), |it| it.to_string());
     let row = |it: &Count| {
-        let then = number(it.after) + if it.unhealthy { " (unhealthy)" } else { "" };
-        cells([&workload, &it.name, &number(it.before), &then])
+        let then = share_cell(it.after) + if it.unhealthy { " (unhealthy)" } else { "" };
+        cells([&workload, &it.name, &share_cell(it.before), &then])
     };
     let mut rows: Vec<_> = shown.map(row).collect();
     if rows.len() < clusters.len() {
         let more = format!("{} more; --all shows them", clusters.len() - rows.len());
         rows.push(cells([&workload, &more, "", ""]));
     }
+    rows.push(sum_row(replicas));
+    rows
+}
+
+fn sum_row(replicas: &Replicas) -> Vec<String> {
     let sum = |count: fn(&Count) -> Option<u32>| {
-        let counts = clusters.iter().filter_map(count);
+        let counts = replicas.clusters.iter().filter_map(count);
         counts.map(u64::from).reduce(|a, b| a + b)
     };
     let show = |sum: Option<u64>| sum.map_or_else(|| "-".to_owned(), |it| it.to_string());
@@ -84,8 +151,8 @@ pub(super) fn replica_rows(replicas: &Replicas, all: bool) -> Vec<Vec<String>> {
             healthy.unwrap_or_default()
         );
     }
-    rows.push(cells([&workload, "sum", &show(sum(|it| it.before)), &then]));
-    rows
+    let workload = workload_display_name(&replicas.workload);
+    cells([&workload, "sum", &show(sum(|it| it.before)), &then])
 }
 
 /// `Deployment.apps/shop/web` as `Deployment shop/web`.

@@ -3,6 +3,7 @@
 use futures::StreamExt;
 use kube::Client;
 use serde::Serialize;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::PatchDetail;
 use windlass_api::text::{count, some_of};
 use windlass_hub::preview::{self, HubState};
@@ -13,6 +14,7 @@ use windlass_render::deletion::holds_data;
 use windlass_render::differences::{FieldDiffs, WHOLE_OBJECT};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
+use windlass_views::groups::{self, SharedText};
 use windlass_views::table::{cells, line, table};
 
 use super::deletions::DATA;
@@ -154,6 +156,8 @@ fn reported_effect(id: &ManifestId, listed: Vec<PatchDetail>) -> ObjectSwitchEff
 }
 
 const UNCHANGED: &str = "no field changes";
+/// How many routine rows the default text has.
+const ROUTINE_ROWS: usize = 8;
 const TEMPLATE: &str = "/spec/template";
 
 impl ObjectSwitchEffect {
@@ -183,53 +187,103 @@ impl ObjectSwitchEffect {
     }
 }
 
+/// What a switch does to one object, or to several that don't change.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct SwitchRow {
+    /// Whether the default text may leave it out: it neither deletes, fails nor warns.
+    is_routine: bool,
+    object: String,
+    action: &'static str,
+    details: SharedText,
+}
+
+fn rows_of(switch: &ClusterSwitchEffect) -> Vec<SwitchRow> {
+    let row = |is_routine, object: &str, action, details: &str| SwitchRow {
+        is_routine,
+        object: line(object),
+        action,
+        details: SharedText::of(&line(details), &switch.cluster),
+    };
+    let is_quiet = |effect: &&ObjectSwitchEffect| {
+        effect.action == SwitchAction::TakeOver && effect.fields.is_empty() && !effect.has_warning
+    };
+    let (quiet, others): (Vec<_>, Vec<_>) = switch.objects.iter().partition(is_quiet);
+    let mut rows = Vec::new();
+    for effect in others {
+        let (is_routine, action) = match effect.action {
+            SwitchAction::Create => (true, "create"),
+            SwitchAction::TakeOver => (true, "take over"),
+            SwitchAction::Update => (true, "update"),
+            SwitchAction::Delete => (false, "delete"),
+            SwitchAction::NotApplied => (false, "not applied"),
+            SwitchAction::Differs => (true, "differs"),
+        };
+        let is_routine = is_routine && !effect.has_warning;
+        rows.push(row(is_routine, &effect.object, action, &effect.message));
+    }
+    if !quiet.is_empty() {
+        rows.push(row(
+            true,
+            &count(quiet.len(), "object"),
+            "take over",
+            UNCHANGED,
+        ));
+    }
+    match &switch.error {
+        Some(why) => rows.push(row(false, "-", "unknown", why)),
+        None if switch.objects.is_empty() => rows.push(row(true, "-", "-", UNCHANGED)),
+        None => {}
+    }
+    rows
+}
+
+impl SwitchRow {
+    fn cells(&self, clusters: &[String]) -> Vec<String> {
+        let details = self.details.on(clusters);
+        cells([
+            &groups::counted(clusters),
+            &self.object,
+            self.action,
+            &details,
+        ])
+    }
+}
+
 /// Formats the plan's section on a switch from ReportDiff; empty if there is no switch.
 pub fn text(switches: &[ClusterSwitchEffect]) -> String {
+    let mut rows = vec![cells(["CLUSTER", "OBJECT", "ACTION", "DETAILS"])];
+    for switch in switches {
+        let only = std::slice::from_ref(&switch.cluster);
+        rows.extend(rows_of(switch).iter().map(|it| it.cells(only)));
+    }
+    switch_section(switches, &table(&rows))
+}
+
+/// As [`text`], with a row for each group of clusters.
+pub(super) fn summary(switches: &[ClusterSwitchEffect]) -> String {
+    let each = switches.iter().flat_map(|switch| {
+        let rows = rows_of(switch).into_iter();
+        rows.map(|it| (&switch.cluster, it))
+    });
+    let mut all = groups::group(each);
+    all.stable_sort_by_key(|it| it.news.is_routine);
+    let urgent = all.iter().filter(|it| !it.news.is_routine).count();
+    let (shown, hidden) = all.split_at(all.len().min(urgent + ROUTINE_ROWS));
+    let mut rows = vec![cells(["CLUSTERS", "OBJECT", "ACTION", "DETAILS"])];
+    rows.extend(shown.iter().map(|it| it.news.cells(&it.clusters)));
+    let mut text = groups::table_with_details(rows);
+    if !hidden.is_empty() {
+        text += &format!("and {}\n", count(hidden.len(), "more row"));
+    }
+    switch_section(switches, &text)
+}
+
+fn switch_section(switches: &[ClusterSwitchEffect], table: &str) -> String {
     if switches.is_empty() {
         return String::new();
     }
-    let mut rows = vec![cells(["CLUSTER", "OBJECT", "ACTION", "DETAILS"])];
-    for switch in switches {
-        let objects = &switch.objects;
-        let mut row = |object: &str, action: &str, details: &str| {
-            rows.push(cells([
-                &switch.cluster,
-                &line(object),
-                action,
-                &line(details),
-            ]));
-        };
-        let is_quiet = |effect: &&ObjectSwitchEffect| {
-            effect.action == SwitchAction::TakeOver
-                && effect.fields.is_empty()
-                && !effect.has_warning
-        };
-        let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
-        for effect in others {
-            let action = match effect.action {
-                SwitchAction::Create => "create",
-                SwitchAction::TakeOver => "take over",
-                SwitchAction::Update => "update",
-                SwitchAction::Delete => "delete",
-                SwitchAction::NotApplied => "not applied",
-                SwitchAction::Differs => "differs",
-            };
-            row(&effect.object, action, &effect.message);
-        }
-        if !quiet.is_empty() {
-            row(&count(quiet.len(), "object"), "take over", UNCHANGED);
-        }
-        match &switch.error {
-            Some(why) => row("-", "unknown", why),
-            None if objects.is_empty() => row("-", "-", UNCHANGED),
-            None => {}
-        }
-    }
-    format!(
-        "\nFROM REPORTDIFF TO APPLY\n{}{}",
-        table(&rows),
-        report_limitations_note(switches)
-    )
+    let note = report_limitations_note(switches);
+    format!("\nFROM REPORTDIFF TO APPLY\n{table}{note}")
 }
 
 /// Says what the reports of agents don't show.

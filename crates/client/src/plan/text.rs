@@ -75,7 +75,7 @@ pub(super) fn warning_lines(warnings: &[String]) -> String {
 
 pub(super) fn resources_line(count: usize, version: &Version) -> String {
     let state = if version.new { "new" } else { "unchanged" };
-    format!("Resources: {count}, {state} (index {})\n", version.index)
+    format!("Resources: {count}, {state} (version {})\n", version.index)
 }
 
 fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool) -> String {
@@ -313,6 +313,10 @@ pub fn gated_end(rollout: &Rollout, gates: Option<&Gates>) -> String {
 
 /// The changes in one step of a rollout.
 pub fn of_step(step: &[Change]) -> String {
+    describe_step(step, names)
+}
+
+pub(super) fn describe_step(step: &[Change], names: fn(&[String]) -> String) -> String {
     let kinds = [
         (Kind::Add, "add"),
         (Kind::Update, "update"),
@@ -437,7 +441,7 @@ mod tests {
 ClusterResourcePlacement web: exists
 warning: spec.x is dropped
 ClusterResourcePlacementScheduled=True (SchedulingPolicyFulfilled): found 2
-Resources: 2, new (index 1)
+Resources: 2, new (version 1)
 
 CLUSTERS
 CLUSTER   FATE         AFFINITY   SPREAD   WHY NOT

@@ -1,5 +1,7 @@
 //! Answers "what if these clusters fail?" for the placements of a fleet.
 
+mod summary;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -158,17 +160,20 @@ impl WhatIf {
             .map(|it| fleet_name(&it.kind, &it.name))
     }
 
-    /// Formats the answer. `all` shows long lists in full.
-    #[must_use]
-    pub fn text(&self, all: bool) -> String {
-        let named = |some: &[String]| if all { list(some) } else { names(some) };
+    fn brake_line(&self, without: &str) -> String {
         let brake = match self.brake.engaged {
             true => "the brake engages, and only clusters that are declared lost fail over",
             false => "the brake does not engage",
         };
-        let (without, unhealthy) = (named(&self.without), self.brake.unhealthy);
-        let unhealthy = part_are(unhealthy, self.brake.clusters, "cluster");
-        let mut text = format!("Without {without}, {unhealthy} unhealthy: {brake}\n");
+        let unhealthy = part_are(self.brake.unhealthy, self.brake.clusters, "cluster");
+        format!("Without {without}, {unhealthy} unhealthy: {brake}\n")
+    }
+
+    /// Formats the answer. `all` shows long lists in full.
+    #[must_use]
+    pub fn text(&self, all: bool) -> String {
+        let named = |some: &[String]| if all { list(some) } else { names(some) };
+        let mut text = self.brake_line(&named(&self.without));
         text += &warning_lines(&self.warnings);
         if self.placements.is_empty() {
             return text + "no placement is affected\n";
@@ -470,13 +475,17 @@ fn effect_placement_key(effect: &Effect) -> ObjectKey {
 }
 
 /// The moves that start, such as `east to west in 5m`.
-fn describe_moves(effect: &Effect) -> String {
+fn started_moves(effect: &Effect) -> Vec<String> {
     let started = effect.moves.moves.iter().filter(|it| it.phase == "Started");
     let routes = started.map(|step| {
         let to = step.to.as_deref().unwrap_or("the others");
         format!("{} to {to}{}", step.from, moves::delay_suffix(step))
     });
-    let routes = Vec::from_iter(routes).join(", ");
+    routes.collect()
+}
+
+fn describe_moves(effect: &Effect) -> String {
+    let routes = started_moves(effect).join(", ");
     if routes.is_empty() {
         "-".to_owned()
     } else {

@@ -1,5 +1,6 @@
 //! `windlass diff`: how the objects on the clusters differ from the hub's latest content.
 
+mod report;
 mod text;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use windlass_member::preview::Question;
 use windlass_views::naming;
 use windlass_views::table::line;
 
+use self::report::DiffReport;
 use crate::exit::ExitError;
 use crate::flags::app::{self, AppName};
 use crate::flags::connection::ConnectionFlags;
@@ -47,6 +49,9 @@ pub struct DiffArgs {
     /// Compare only this cluster.
     #[arg(long)]
     cluster: Option<String>,
+    /// Output format.
+    #[arg(long, short, default_value = "table")]
+    output: DiffFormat,
     #[command(flatten)]
     members: MemberAccessFlags,
     #[command(flatten)]
@@ -54,6 +59,14 @@ pub struct DiffArgs {
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum DiffFormat {
+    /// Each difference once, for all clusters that have it.
+    Table,
+    /// The differences of each cluster.
+    Wide,
 }
 
 pub async fn run(args: DiffArgs) -> Result<(), Failure> {
@@ -108,7 +121,8 @@ async fn print_differences(args: &DiffArgs) -> Result<bool, Failure> {
         None,
     );
     let reports = stream::iter(comparisons_from_status(state, unread));
-    let printed = print_comparisons(comparison.all(asked).chain(reports).boxed()).await;
+    let printed =
+        print_comparisons(comparison.all(asked).chain(reports).boxed(), args.output).await;
     printed.map_err(|error| match advice {
         Some(advice) => format!("{error}; {advice}").into(),
         None => error,
@@ -171,28 +185,21 @@ fn comparisons_from_status(state: &HubState, targets: BTreeMap<String, Target>) 
     targets.into_iter().map(one).collect()
 }
 
-/// Prints the result for each cluster, and returns whether any object differs.
-async fn print_comparisons(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
-    let (mut differs, mut incomplete) = (false, 0);
+/// Prints the differences, and returns whether there are any.
+async fn print_comparisons(
+    mut results: BoxStream<'_, Compared>,
+    output: DiffFormat,
+) -> Result<bool, Failure> {
+    let (mut differs, mut incomplete, mut report) = (false, 0, DiffReport::default());
     while let Some(compared) = results.next().await {
-        let text = text::format_cluster_diff(&compared);
-        differs |= !text.is_empty();
-        stdio::print(&if stdio::has_colour(&std::io::stdout()) {
-            text::colour_diff(&text)
-        } else {
-            text
-        })?;
-        let objects = compared.objects.iter();
-        let errors = objects.filter_map(|of| Some(format!("{}: {}", of.id, of.problem.as_ref()?)));
-        let errors: Vec<String> = errors.chain(compared.error).collect();
-        incomplete += usize::from(!errors.is_empty());
-        let objects = compared.objects.iter();
-        let warnings =
-            objects.filter_map(|of| Some(format!("warning: {}: {}", of.id, of.warning.as_ref()?)));
-        for error in warnings.chain(errors) {
-            eprintln!("windlass: {}: {}", compared.cluster, line(&error));
+        let findings = report.add(&compared);
+        differs |= findings.differs;
+        incomplete += usize::from(findings.is_incomplete);
+        if output == DiffFormat::Wide {
+            print_report(&std::mem::take(&mut report))?;
         }
     }
+    print_report(&report)?;
     match incomplete {
         0 => Ok(differs),
         number => Err(format!(
@@ -201,6 +208,17 @@ async fn print_comparisons(mut results: BoxStream<'_, Compared>) -> Result<bool,
         )
         .into()),
     }
+}
+
+fn print_report(report: &DiffReport) -> Result<(), Failure> {
+    for problem in report.problems() {
+        eprintln!("windlass: {problem}");
+    }
+    let text = report.diffs();
+    stdio::print(&match stdio::has_colour(&std::io::stdout()) {
+        true => text::colour_diff(&text),
+        false => text,
+    })
 }
 
 async fn read_visible_state(

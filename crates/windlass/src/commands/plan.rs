@@ -88,7 +88,7 @@ pub struct PlanArgs {
     /// Show the manifests as each cluster would get them.
     #[arg(long, env = "WINDLASS_MANIFESTS")]
     manifests: bool,
-    /// Show every cluster, including all that are not picked, and all that is left out.
+    /// The same as --output wide.
     #[arg(long, env = "WINDLASS_ALL")]
     all: bool,
     #[command(
@@ -324,7 +324,10 @@ async fn preview_outage(
         .output
         .to_common_output()
         .ok_or_else(|| ExitError::usage("--without has no output in Markdown"))?;
-    let text = answer.text(args.all || output.is_wide());
+    let text = match args.all || output.is_wide() {
+        true => answer.text(true),
+        false => answer.summary(),
+    };
     output.print(&text, &answer, answer.names())
 }
 

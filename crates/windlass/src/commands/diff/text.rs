@@ -10,8 +10,8 @@ use windlass_render::manifest::ManifestId;
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
 
-/// The diff of one cluster; empty if nothing differs.
-pub fn format_cluster_diff(compared: &Compared) -> String {
+/// The diff of each object that differs on a cluster.
+pub fn object_diffs(compared: &Compared) -> Vec<String> {
     let cluster = &compared.cluster;
     let objects = compared
         .objects
@@ -21,7 +21,10 @@ pub fn format_cluster_diff(compared: &Compared) -> String {
         .reported
         .iter()
         .map(|(id, fields)| format_reported_diff(cluster, id, fields));
-    objects.chain(reported).collect()
+    objects
+        .chain(reported)
+        .filter(|it| !it.is_empty())
+        .collect()
 }
 
 fn format_object_diff(cluster: &str, object: &ObjectPreview) -> String {

@@ -1,0 +1,171 @@
+//! The default text of a plan. It fits on one screen for a fleet of any size: only warnings and the loss of data are
+//! never cut. [`View::text`] has all details.
+
+mod clusters;
+mod objects;
+mod removals;
+mod rollout;
+#[cfg(test)]
+mod tests;
+
+use windlass_api::ObjectKey;
+use windlass_api::placement::ResourceIdentifier;
+use windlass_api::text::{count, some_of};
+use windlass_hub::preview::{Blame, Decided, End, Fate};
+use windlass_plan::identifier::id_of;
+use windlass_views::groups::{self, SharedText, counted};
+use windlass_views::table::line;
+
+use super::{View, deletions, left_out, moves, switch};
+
+/// How many objects a line names.
+const NAMED_OBJECTS: usize = 3;
+
+/// The default text of one plan. The warnings are apart, so that those of several plans can all come first.
+pub struct PlanSummary {
+    pub placement: ObjectKey,
+    pub warnings: Vec<String>,
+    pub text: String,
+}
+
+impl View {
+    /// `deletes` is set if the plan previews a deletion.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn summary(&self, left_out: &[left_out::Row], deletes: bool) -> PlanSummary {
+        let preview = &self.preview;
+        let namespace = preview.namespace.as_deref().unwrap_or_default();
+        let placement = ObjectKey::namespaced(namespace, &preview.name);
+        let mut text = format!(
+            "{} {placement}: {}\n",
+            preview.kind,
+            self.headline_of(deletes)
+        );
+        text += &self.version_line();
+        text += &removals::section(&self.deletions);
+        text += &switch::summary(&self.switch_to_apply);
+        text += &objects::section(&self.changes, preview.decided.as_ref());
+        text += &left_out::summary(left_out);
+        text += &objects::hooks(&self.hooks);
+        text += &self.clusters_section(deletes);
+        text += &moves::summary(&self.moves);
+        text += &rollout::section(preview.decided.as_ref(), self.gates.as_ref(), &self.moves);
+        if deletes {
+            text += &removals::outcome(self);
+        }
+        PlanSummary {
+            placement,
+            warnings: self.all_warnings(),
+            text,
+        }
+    }
+
+    fn headline_of(&self, deletes: bool) -> &'static str {
+        match self.preview.deleting {
+            _ if deletes => "would be deleted",
+            Some(_) => "is being deleted",
+            None if self.preview.exists => "exists",
+            None => "would be new",
+        }
+    }
+
+    fn version_line(&self) -> String {
+        let decided = self.preview.decided.as_ref().map(|it| &it.resources);
+        let objects = decided.or(self.outline.as_ref().map(|it| &it.resources));
+        let Some((version, objects)) = self.version().zip(objects) else {
+            return String::new();
+        };
+        let state = if version.new { "new" } else { "unchanged" };
+        let (index, number) = (version.index, count(objects.len(), "object"));
+        match objects.is_empty() {
+            true => format!("Version {index} is {state}, with no objects\n"),
+            false => format!(
+                "Version {index} is {state}, with {number}: {}\n",
+                named_objects(objects)
+            ),
+        }
+    }
+
+    fn clusters_section(&self, deletes: bool) -> String {
+        match (&self.preview.decided, &self.outline, &self.preview.deleting) {
+            (Some(decided), ..) => clusters::choices(decided),
+            (_, Some(outline), _) if outline.current_clusters.is_empty() => {
+                "\nselected now: none\n".to_owned()
+            }
+            (_, Some(outline), _) => {
+                format!("\nselected now: {}\n", counted(&outline.current_clusters))
+            }
+            (.., Some(deleting)) if !deletes => clusters::leaving(deleting),
+            _ => String::new(),
+        }
+    }
+
+    /// All that the user may not expect, with the loss of data first.
+    fn all_warnings(&self) -> Vec<String> {
+        let loses_data = self.deletions.iter().any(removals::loses_data);
+        let mut all =
+            Vec::from_iter(loses_data.then(|| deletions::summary(&self.deletions).to_owned()));
+        all.extend(self.scheduling_problem());
+        all.extend(self.warnings.iter().cloned());
+        all.extend(self.outline.iter().flat_map(|it| it.problems.clone()));
+        let gates = self.gates.as_ref().map(|it| &it.forecast);
+        let problems = gates.iter().flat_map(|it| &it.problems);
+        all.extend(problems.map(|it| format!("no cluster is updated: {}", it.message)));
+        let Some(decided) = &self.preview.decided else {
+            return all;
+        };
+        all.extend(fault_warnings(decided));
+        all.extend(decided.idle_overrides.iter().cloned());
+        let is_selected = |it: Fate| matches!(it, Fate::Picked | Fate::Kept);
+        if !decided.clusters.iter().any(|it| is_selected(it.fate)) {
+            all.push("the policy selects no cluster".to_owned());
+        }
+        let is_stuck = matches!(decided.rollout.end, End::Stuck { .. });
+        if is_stuck && !gates.is_some_and(|it| it.holds_back) {
+            all.push("the rollout would not reach all clusters".to_owned());
+        }
+        all
+    }
+
+    /// The message of the condition Scheduled, without its first part if that only reports success.
+    fn scheduling_problem(&self) -> Option<String> {
+        let scheduled = self.preview.scheduled.as_ref()?;
+        match scheduled.status == "True" {
+            true => Some(scheduled.message.split_once("; ")?.1.to_owned()),
+            false => Some(scheduled.message.clone()),
+        }
+    }
+}
+
+/// A warning for each group of clusters whose manifests can't be rendered.
+fn fault_warnings(decided: &Decided) -> Vec<String> {
+    let faults = decided.variants.iter().flat_map(|variant| {
+        let fault = variant.fault.iter();
+        fault.flat_map(|fault| {
+            let what = match fault.error_in {
+                Blame::Overrides => "the overrides can't be applied",
+                Blame::Resources => "the resources can't be placed",
+            };
+            let why = line(&format!("{what}: {}", fault.error));
+            let clusters = variant.clusters.iter();
+            clusters.map(move |it| (it, SharedText::of(&why, it)))
+        })
+    });
+    let describe = |it: groups::Group<SharedText>| {
+        let (clusters, why) = (counted(&it.clusters), it.news.on(&it.clusters));
+        format!("{clusters} can't get this version, because {why}")
+    };
+    groups::group(faults).into_iter().map(describe).collect()
+}
+
+fn named_objects<'a>(ids: impl IntoIterator<Item = &'a ResourceIdentifier>) -> String {
+    line(&some_of(ids.into_iter().map(id_of), NAMED_OBJECTS))
+}
+
+/// A section with a title; empty if it has no lines.
+fn titled(title: &str, lines: &[String]) -> String {
+    match lines {
+        [] => String::new(),
+        _ => format!("\n{title}\n{}\n", lines.join("\n")),
+    }
+}

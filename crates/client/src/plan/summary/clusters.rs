@@ -1,0 +1,109 @@
+//! Which clusters get, keep and lose a placement.
+
+use std::collections::BTreeMap;
+
+use windlass_api::collections::StableSort;
+use windlass_hub::preview::{Decided, Deleting, End, Fate, Outcome};
+use windlass_views::groups::{self, Group, SharedText};
+use windlass_views::scheduling::why_not_picked;
+use windlass_views::table::{cells, line};
+
+use super::super::ending;
+
+/// How many rows the clusters with one result may have.
+const ROWS_PER_RESULT: usize = 4;
+
+/// What the clusters in a row have in common. The order of the fields puts problems first.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct ChoiceNews {
+    is_fine: bool,
+    /// The position of the result in the table, and its name.
+    rank: u8,
+    result: &'static str,
+    details: SharedText,
+}
+
+/// The selected clusters that the rollout can't update, with the cause.
+fn troubles(decided: &Decided) -> BTreeMap<&str, &'static str> {
+    let mut all = BTreeMap::new();
+    if let End::Stuck { silent, .. } = &decided.rollout.end {
+        all.extend(silent.iter().map(|it| (&**it, "unreachable")));
+    }
+    let faulty = decided.variants.iter().filter(|it| it.fault.is_some());
+    let faulty = faulty.flat_map(|it| &it.clusters);
+    all.extend(faulty.map(|it| (&**it, "can't get this version")));
+    all
+}
+
+pub(super) fn choices(decided: &Decided) -> String {
+    if decided.clusters.is_empty() {
+        return "\nThere are no clusters.\n".to_owned();
+    }
+    let troubles = troubles(decided);
+    let news = decided.clusters.iter().map(|it| {
+        let trouble = troubles.get(&*it.name).copied();
+        let why_not = || why_not_picked(&it.reason, &it.name);
+        let (rank, result, details) = match it.fate {
+            Fate::Dropped => (0, "dropped", why_not()),
+            Fate::Picked => (1, "picked", trouble.unwrap_or_default().to_owned()),
+            Fate::Kept => (2, "kept", trouble.unwrap_or_default().to_owned()),
+            Fate::Unpicked => (3, "not picked", why_not()),
+        };
+        let news = ChoiceNews {
+            is_fine: trouble.is_none(),
+            rank,
+            result,
+            details: SharedText::of(&details, &it.name),
+        };
+        (&it.name, news)
+    });
+    table(["CHOICE", "COUNT", "CLUSTERS", "WHY"], groups::group(news))
+}
+
+/// The remaining steps of a placement that is being deleted.
+pub(super) fn leaving(deleting: &Deleting) -> String {
+    let news = deleting.clusters.iter().map(|it| {
+        let (rank, result) = match it.outcome {
+            Outcome::Removed => (0, "is deleted"),
+            Outcome::Left => (1, "stays"),
+            Outcome::Nothing => (2, "nothing"),
+        };
+        let news = ChoiceNews {
+            is_fine: true,
+            rank,
+            result,
+            details: SharedText::of(&line(&it.waits_for), &it.name),
+        };
+        (&it.name, news)
+    });
+    let heading = ["WHAT WAS PLACED", "COUNT", "CLUSTERS", "WAITS FOR"];
+    let clusters = match deleting.clusters.is_empty() {
+        true => "no cluster has any of its objects any more\n".to_owned(),
+        false => table(heading, groups::group(news)),
+    };
+    let cause = deleting.condition.iter();
+    let cause = String::from_iter(cause.map(|it| line(&it.message) + "\n"));
+    format!(
+        "\n{}{cause}{clusters}\n{}",
+        ending::start(deleting),
+        ending::end(deleting)
+    )
+}
+
+fn table(heading: [&str; 4], groups: Vec<Group<ChoiceNews>>) -> String {
+    let mut groups = groups::limit(groups, ROWS_PER_RESULT, |it| ChoiceNews {
+        details: SharedText::plain("various reasons"),
+        ..*it
+    });
+    groups.stable_sort_by_key(|it| (it.news.is_fine, it.news.rank));
+    let mut rows = vec![cells(heading)];
+    rows.extend(groups.iter().map(|Group { news, clusters }| {
+        cells([
+            news.result,
+            &clusters.len().to_string(),
+            &groups::named(clusters),
+            &news.details.on(clusters),
+        ])
+    }));
+    format!("\n{}", groups::table_with_details(rows))
+}

@@ -1,0 +1,217 @@
+use std::sync::Arc;
+
+use serde_json::json;
+use windlass_hub::preview::moves::Moves;
+use windlass_hub::preview::{Change, Cluster, Fault, Kind, Preview, Rollout, Variant, Version};
+
+use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
+use super::*;
+
+fn prod(size: usize) -> Vec<String> {
+    (1..=size).map(|it| format!("prod-{it}")).collect()
+}
+
+fn id(kind: &str, name: &str) -> ResourceIdentifier {
+    ResourceIdentifier {
+        kind: kind.to_owned(),
+        namespace: Some("shop".to_owned()),
+        name: name.to_owned(),
+        ..ResourceIdentifier::default()
+    }
+}
+
+fn cluster(name: &str, fate: Fate, reason: &str) -> Cluster {
+    Cluster {
+        name: name.to_owned(),
+        fate,
+        affinity_score: Some(7),
+        topology_spread_score: Some(0),
+        reason: reason.to_owned(),
+    }
+}
+
+/// A new version that reaches one cluster after the other.
+fn update(clusters: &[String]) -> View {
+    let step = |cluster: &String| {
+        vec![Change {
+            cluster: cluster.clone(),
+            kind: Kind::Update,
+        }]
+    };
+    let decided = Decided {
+        snapshot: Version {
+            name: "shop-2-snapshot".to_owned(),
+            index: 2,
+            new: true,
+        },
+        resources: vec![id("Deployment", "web"), id("Ingress", "web")],
+        clusters: Vec::from_iter(clusters.iter().map(|it| cluster(it, Fate::Kept, ""))),
+        variants: Vec::new(),
+        pending: Vec::new(),
+        idle_overrides: Vec::new(),
+        rollout: Rollout {
+            steps: clusters.iter().map(step).collect(),
+            end: End::Complete,
+        },
+        update_runs: Vec::new(),
+        conditions: Vec::new(),
+    };
+    let scheduled = json!({"type": "ClusterResourcePlacementScheduled", "status": "True", "reason": "Fulfilled",
+        "message": "found all", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    View {
+        preview: Preview {
+            kind: "ClusterResourcePlacement".to_owned(),
+            namespace: None,
+            name: "shop".to_owned(),
+            exists: true,
+            deleting: None,
+            scheduled: serde_json::from_value(scheduled).unwrap(),
+            decided: Some(decided),
+        },
+        outline: None,
+        gates: None,
+        moves: Moves::default(),
+        switch_to_apply: Vec::new(),
+        hooks: Vec::new(),
+        changes: Vec::new(),
+        deletions: Vec::new(),
+        warnings: Vec::new(),
+        placement: Arc::default(),
+    }
+}
+
+fn changed(kind: &str, diff: String) -> ObjectChangeView {
+    ObjectChangeView {
+        id: id(kind, "web"),
+        action: "change",
+        diff,
+    }
+}
+
+#[test]
+fn a_change_has_the_same_lines_for_any_number_of_clusters() {
+    for size in [40, 1000] {
+        let clusters = prod(size);
+        let mut view = update(&clusters);
+        // Overrides give each cluster its own host, and its own number of replicas.
+        view.changes.extend(
+            clusters
+                .iter()
+                .enumerate()
+                .map(|(at, name)| ClusterChangeGroup {
+                    clusters: vec![name.clone()],
+                    is_new: false,
+                    objects: vec![
+                        changed(
+                            "Deployment",
+                            format!("@@ -1 +1 @@\n replicas: {at}\n-image: a\n+image: b\n"),
+                        ),
+                        changed("Ingress", format!("-host: {name}.old\n+host: {name}.new\n")),
+                    ],
+                }),
+        );
+        let (more, later) = (size - 3, size - 2);
+        let expected = format!(
+            "\
+ClusterResourcePlacement shop: exists
+Version 2 is new, with 2 objects: Deployment shop/web, Ingress shop/web
+
+OBJECTS
+on {size} clusters (prod-1, prod-2, prod-3 and {more} more):
+  change Deployment shop/web
+    -image: a
+    +image: b
+  change Ingress shop/web
+    -host: <cluster>.old
+    +host: <cluster>.new
+
+CHOICE   COUNT   CLUSTERS
+kept     {size:<5}   prod-1, prod-2, prod-3 and {more} more
+
+ROLLOUT
+1. update prod-1
+2. update prod-2
+3-{size}. update {later} clusters (prod-3, prod-4, prod-5 and {} more), 1 at a time
+In the end, version 2 is on {size} clusters, if every step becomes ready.
+",
+            later - 3
+        );
+        let found = view.summary(&[], false);
+        assert_eq!((found.text, found.warnings), (expected, vec![]));
+    }
+}
+
+#[test]
+fn a_cluster_that_cannot_be_updated_is_a_warning_and_has_its_own_row() {
+    let mut view = update(&prod(40));
+    let decided = view.preview.decided.as_mut().unwrap();
+    decided
+        .variants
+        .extend(["prod-7", "prod-9"].map(|name| Variant {
+            clusters: vec![name.to_owned()],
+            resources: Vec::new(),
+            left_out: Vec::new(),
+            manifests: None,
+            fault: Some(Fault {
+                error: format!("{name} has no label region"),
+                error_in: Blame::Overrides,
+            }),
+        }));
+    decided.clusters.extend(["a", "b"].map(|name| {
+        let why = format!("cluster \"{name}\" does not score high enough (affinity score: 7)");
+        cluster(name, Fate::Unpicked, &why)
+    }));
+    let found = view.summary(&[], false);
+    assert_eq!(
+        found.warnings,
+        [
+            "prod-7, prod-9 can't get this version, because the overrides can't be applied: <cluster> has no label region"
+        ]
+    );
+    let expected = "
+CHOICE       COUNT   CLUSTERS                             WHY
+kept         2       prod-7, prod-9                       can't get this version
+kept         38      prod-1, prod-2, prod-3 and 35 more
+not picked   2       a, b                                 the policy prefers other clusters
+";
+    assert!(found.text.contains(expected), "{}", found.text);
+}
+
+#[test]
+fn only_a_problem_of_the_scheduler_is_a_warning() {
+    for (status, message, expected) in [
+        ("True", "found all", &[][..]),
+        (
+            "True",
+            "found all; selector 2 is idle",
+            &["selector 2 is idle"],
+        ),
+        ("False", "found 1 of 2", &["found 1 of 2"]),
+    ] {
+        let mut view = update(&prod(1));
+        let scheduled = view.preview.scheduled.as_mut().unwrap();
+        (scheduled.status, scheduled.message) = (status.to_owned(), message.to_owned());
+        assert_eq!(view.summary(&[], false).warnings, expected);
+    }
+}
+
+#[test]
+fn many_changes_and_long_diffs_are_counted() {
+    let clusters = prod(40);
+    let mut view = update(&clusters);
+    let objects = (0..100).map(|it| changed(&format!("Kind{it}"), "-a\n+b\n".repeat(50)));
+    view.changes.push(ClusterChangeGroup {
+        clusters,
+        is_new: false,
+        objects: objects.collect(),
+    });
+    let text = view.summary(&[], false).text;
+    assert!(
+        text.contains("  change Kind0 shop/web (100 lines differ)\n"),
+        "{text}"
+    );
+    assert!(
+        text.contains("\nand 94 more changes\n") && text.lines().count() <= 24,
+        "{text}"
+    );
+}
