@@ -1,25 +1,75 @@
 //! Detects whether a hub is running. Without one, statuses are outdated.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
+use tokio::sync::watch;
+use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_cluster::clock;
 use windlass_cluster::lease::unused;
 use windlass_hub::FIELD_MANAGER;
 use windlass_views::table;
+
+use crate::kubernetes::wait;
+use crate::stdio;
 
 /// A warning if the hub's lease has not been renewed. Empty if the lease is missing or can't be read.
 pub async fn warning(client: &Client, now: Timestamp) -> String {
     let api: Api<Lease> = Api::namespaced(client.clone(), HUB_NAMESPACE);
     let lease = api.get_opt(FIELD_MANAGER).await;
     let stopped = lease.ok().flatten().and_then(|lease| stopped(&lease, now));
-    stopped.map_or_else(String::new, |since| {
-        format!(
-            "\nNo hub is running: Lease {HUB_NAMESPACE}/{FIELD_MANAGER} was last renewed {} ago. Nothing changes \
-             until a hub runs again.\n",
-            table::age(since, now)
-        )
-    })
+    stopped.map_or_else(String::new, |since| format!("\n{}\n", describe(since, now)))
+}
+
+fn describe(stopped: Timestamp, now: Timestamp) -> String {
+    format!(
+        "No hub is running: Lease {HUB_NAMESPACE}/{FIELD_MANAGER} was last renewed {} ago. Nothing changes until a \
+         hub runs again.",
+        table::age(stopped, now)
+    )
+}
+
+/// Does some work that waits for the hub. Meanwhile, it prints a warning each time that the hub stops.
+pub async fn warn_during<T>(client: &Client, work: impl Future<Output = T>) -> T {
+    let (mut work, warnings) = (Box::pin(work), Box::pin(warn_when_stopped(client)));
+    tokio::select! {
+        biased;
+        result = &mut work => result,
+        () = warnings => work.await,
+    }
+}
+
+/// Returns only if there is no lease that the user may read.
+async fn warn_when_stopped(client: &Client) {
+    let api: Api<Lease> = Api::namespaced(client.clone(), HUB_NAMESPACE);
+    let Ok(Some(first)) = api.get_opt(FIELD_MANAGER).await else {
+        return;
+    };
+    let (notifier, mut changes) = watch::channel(());
+    let cache = wait::watch_one(
+        "lease",
+        api,
+        FIELD_MANAGER,
+        wait::notify_on_change(&notifier),
+    );
+    let (key, mut warned) = (ObjectKey::of(&first), None);
+    let mut lease = Arc::new(first);
+    loop {
+        let now = clock::now();
+        if let Some(since) = stopped(&lease, now).filter(|it| warned != Some(*it)) {
+            stdio::print_line_to_stderr(&format!("warning: {}", describe(since, now)));
+            warned = Some(since);
+        }
+        let left = overdue(&lease).and_then(|it| Duration::try_from(it.duration_since(now)).ok());
+        drop(tokio::time::timeout(left.unwrap_or(Duration::MAX), changes.changed()).await);
+        // If the watch fails, the hub may have renewed the lease.
+        let current = cache.get(&key).filter(|_| cache.failure().is_none());
+        lease = current.unwrap_or_default();
+    }
 }
 
 /// When the hub stopped renewing its lease. `None` if it still renews it, or runs without a lease.

@@ -12,7 +12,7 @@ use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
 use windlass_client::stdio::print_line;
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, api_failure, lease, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
@@ -60,9 +60,8 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
     hub.delete(&cluster)
         .await
         .context("deleting the MemberCluster")?;
-    let clean = watch
-        .wait_until_gone(&options.name, options.timeout)
-        .await?;
+    let gone = watch.wait_until_gone(&options.name, options.timeout);
+    let clean = lease::warn_during(hub.client(), gone).await?;
     let found = watch.final_report();
     let reported = match has_agent && !found.is_the_hub {
         true => {

@@ -3,10 +3,14 @@
 //! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
 //! placement's generation hasn't changed. So this also reads the objects, and runs the hub's planner on them.
 
+mod assessment;
+pub mod dead_end;
 mod first_status;
 mod gates;
+mod progress;
 mod replicas;
 pub mod rollback;
+mod runs;
 mod tolerance;
 
 use std::collections::BTreeSet;
@@ -16,12 +20,12 @@ use kube::Client;
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State, class_warnings};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, backoff};
 use windlass_client::kubernetes::wait;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -35,7 +39,10 @@ use windlass_status::conditions::find;
 use windlass_views::naming;
 use windlass_views::table::line;
 
-use self::rollback::{AcceptedRollbacks, RollbackFollower};
+use self::assessment::{Assessment, Assessor};
+use self::dead_end::GracePeriod;
+use self::progress::{PrintTime, ProgressLog, Urgency};
+use self::rollback::AcceptedRollbacks;
 use self::tolerance::{MaxUnreachable, UnreachableCount};
 use crate::exit::ExitError;
 use crate::flags::values;
@@ -77,8 +84,8 @@ impl WaitFlags {
         key: &ObjectKey,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
-        self.wait_accepting(hub, key, filter, AcceptedRollbacks::None)
-            .await
+        let waited = self.wait_accepting(hub, key, filter, AcceptedRollbacks::None);
+        lease::warn_during(hub, waited).await
     }
 
     /// As [`Self::wait_until_ready`], but a complete rollback may end the wait, too.
@@ -114,7 +121,12 @@ async fn wait_for_result(
     )
     .await;
     waited.unwrap_or(Ok(()))?;
-    let (name, why) = (naming::placement_text(key), line(&last.message));
+    conclude(&naming::placement_text(key), &last, timeout)
+}
+
+/// The result of a wait that has ended in this state.
+fn conclude(name: &str, last: &Readiness, timeout: Duration) -> Result<String, Failure> {
+    let why = line(&last.message);
     let (code, problem) = match last.state {
         State::Ready if last.reason == rollback::ROLLED_BACK => {
             return Ok(format!("{name} is rolled back: {why}"));
@@ -158,12 +170,9 @@ async fn wait_until_ready_or_stalled(
     );
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
-    let (mut rechecks, mut warned) = (0, BTreeSet::new());
-    let mut follower = RollbackFollower::Undecided;
-    let mut next_recheck = || {
-        rechecks += 1;
-        backoff::delay(RECHECK.0, rechecks - 1, RECHECK.1)
-    };
+    let mut assessor = Assessor::new(hub, criteria, notifier);
+    let (mut log, mut warned) = (ProgressLog::new(clock::monotonic()), BTreeSet::new());
+    let mut grace = GracePeriod::default();
     loop {
         changes.mark_unchanged();
         let placement = objects::current(&cache, key)?
@@ -174,37 +183,20 @@ async fn wait_until_ready_or_stalled(
                 naming::placement_text(key)
             )
         })?;
-        let (mut found, mut pause) = (
-            reported_readiness(&placement, criteria.tolerance),
-            Duration::MAX,
-        );
-        // A status in KubeFleet's format does not say whether only unreachable clusters remain.
-        let may_be_done = found.state != State::Reconciling
-            || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
-        if let Some(rollback) = follower.readiness(hub, &placement, criteria).await? {
-            (found, pause) = (rollback, next_recheck());
-        } else if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
-            found = verify_readiness(hub, &placement, filter, criteria.tolerance, found).await?;
-            pause = next_recheck();
-        } else if first_status::may_be_hidden(&placement, &found) {
-            found = first_status::read_wait(hub, &placement)
-                .await?
-                .unwrap_or(found);
-            pause = next_recheck();
-        }
-        if needs_attention(&found) && found.message != last.message {
-            eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
-        }
-        for warning in current_class_warnings(&placement) {
-            let is_printed = needs_attention(&found) && found.message.contains(warning);
-            if warned.insert(warning.to_owned()) && !is_printed {
-                warn(key, warning);
-            }
-        }
+        let assessed = assessor.assess(&placement).await?;
+        let next_line = print_progress(&placement, &assessed, &mut log, &mut warned);
+        let mut found = assessed.readiness;
+        let dead_end = assessed.needs_change.then_some(found.reason.as_str());
+        let time_left = grace.remaining(dead_end, clock::monotonic());
+        let pauses = next_line.into_iter().chain(time_left);
+        let mut pause = pauses.fold(assessor.pause, Duration::min);
         // A corrected class, annotation or total changes no generation, so give the hub a moment to see it.
         let is_stall = gates::is_stalled_by_gate(&found)
             || replicas::is_stalled_by_division(&placement, &found);
         let may_be_outdated = is_stall && found != *last;
+        if time_left == Some(Duration::ZERO) {
+            found.state = State::Stalled;
+        }
         *last = found;
         if may_be_outdated {
             pause = RECHECK.0;
@@ -213,7 +205,35 @@ async fn wait_until_ready_or_stalled(
             warn_about_what_clusters_lack(&placement);
             return Ok(());
         }
-        drop(tokio::time::timeout(pause, changes.changed()).await);
+        let changed = tokio::time::timeout(pause, changes.changed()).await;
+        assessor.is_quiet = changed.is_err();
+    }
+}
+
+/// Prints what the placement waits for, and the warnings that are not in `warned`. Returns when a line will be due.
+fn print_progress(
+    placement: &Placement,
+    assessed: &Assessment,
+    log: &mut ProgressLog,
+    warned: &mut BTreeSet<String>,
+) -> Option<Duration> {
+    let (key, found) = (ObjectKey::of(placement), &assessed.readiness);
+    let time = match found.state {
+        State::Reconciling => log.offer(found, urgency(assessed), clock::monotonic()),
+        State::Ready | State::Stalled => PrintTime::Never,
+    };
+    if time == PrintTime::Now {
+        eprintln!("{}: {}", naming::placement_text(&key), line(&found.message));
+    }
+    for warning in current_class_warnings(placement) {
+        let is_printed = time == PrintTime::Now && found.message.contains(warning);
+        if warned.insert(warning.to_owned()) && !is_printed {
+            warn(&key, warning);
+        }
+    }
+    match time {
+        PrintTime::After(pause) => Some(pause),
+        PrintTime::Now | PrintTime::Never => None,
     }
 }
 
@@ -261,13 +281,17 @@ fn reported_readiness(placement: &Placement, tolerance: MaxUnreachable) -> Readi
     )
 }
 
-/// Whether to report this state immediately, and not only after the timeout.
-fn needs_attention(found: &Readiness) -> bool {
-    found.state == State::Reconciling
-        && (found.is_blocked()
-            || found.reason == READY_WHERE_REACHABLE
-            || found.reason == reasons::BAKING
-            || gates::is_held_by_gate(found))
+fn urgency(assessed: &Assessment) -> Urgency {
+    let found = &assessed.readiness;
+    let is_problem = assessed.needs_change
+        || found.is_blocked()
+        || found.reason == READY_WHERE_REACHABLE
+        || found.reason == reasons::BAKING
+        || gates::is_held_by_gate(found);
+    match is_problem {
+        true => Urgency::Problem,
+        false => Urgency::Routine,
+    }
 }
 
 /// Checks the readiness in the status against the current objects on the hub.
@@ -276,8 +300,8 @@ async fn verify_readiness(
     placement: &Placement,
     filter: &ApiFilter,
     tolerance: MaxUnreachable,
-    reported: Readiness,
-) -> Result<Readiness, Failure> {
+    reported: Assessment,
+) -> Result<Assessment, Failure> {
     let proposal = Proposal {
         placement: placement.clone(),
         exists: true,
@@ -290,20 +314,21 @@ async fn verify_readiness(
     };
     match read.await {
         Ok((visible, known)) => {
-            let was_ready = reported.state == State::Ready;
-            let found = compare_with_plan(&visible, known.gates.as_ref(), reported, tolerance);
+            let was_ready = reported.readiness.state == State::Ready;
+            let found = assess_with_plan(&visible, known.gates.as_ref(), reported, tolerance);
             let unsettled = replicas::find_count_mismatch(&visible.state.picture, &known.workloads);
             Ok(
-                match unsettled.filter(|_| was_ready || found.state == State::Ready) {
+                match unsettled.filter(|_| was_ready || found.readiness.state == State::Ready) {
                     Some(workload) => waiting_readiness(&format!(
                         "The hub has not divided the {} replicas of {} yet; check that it runs",
                         workload.total, workload.key
-                    )),
+                    ))
+                    .into(),
                     None => found,
                 },
             )
         }
-        Err(error) if error.is_outage() => Ok(waiting_readiness(error.message())),
+        Err(error) if error.is_outage() => Ok(waiting_readiness(error.message()).into()),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
         }
@@ -311,30 +336,51 @@ async fn verify_readiness(
     }
 }
 
-/// Compares the reported readiness with that of a plan. If the user may not read the gates, their state comes from the
-/// status.
-fn compare_with_plan(
+/// Plans, and compares the result with the status. If the user may not read the gates or the clusters, their state
+/// comes from the status.
+fn assess_with_plan(
     visible: &Visible,
     known: Option<&Gates>,
-    reported: Readiness,
+    reported: Assessment,
     tolerance: MaxUnreachable,
-) -> Readiness {
+) -> Assessment {
     let (state, unknown) = (&visible.state, Gates::default());
-    let input = PlannerInput::new(&state.picture, known.unwrap_or(&unknown));
-    let Plan {
-        placement: plan,
-        gates: gated,
-    } = planner::plan(input);
-    let is_new = plan.creates_snapshot();
-    if (is_new || state.selection.is_err()) && reported.reason == readiness::SNAPSHOT_REJECTED {
+    let plan = planner::plan(PlannerInput::new(&state.picture, known.unwrap_or(&unknown)));
+    let is_new = plan.placement.creates_snapshot();
+    if (is_new || state.selection.is_err())
+        && reported.readiness.reason == readiness::SNAPSHOT_REJECTED
+    {
         return reported;
     }
     if is_new || !state.pending.is_empty() {
         return waiting_readiness(
-            "The hub has not stored the current objects and overrides as a version; check that it runs, and that this \
-             command has the same flags for what can be placed",
-        );
+            "The hub has not stored the current objects and overrides as a version. It combines quick changes, for \
+             up to 10 s; if this lasts, check that it runs, and that this command has the same flags for what can be \
+             placed",
+        )
+        .into();
     }
+    let sees_all = known.is_some() && visible.refusal.is_none();
+    if reported.needs_change && !sees_all && state.selection.is_ok() {
+        return reported;
+    }
+    let is_planned = dead_end::is_in(plan.placement.status.as_ref(), &state.picture.placement);
+    let readiness = compare_with_plan(visible, plan, known, reported.readiness, tolerance);
+    Assessment {
+        needs_change: sees_all && is_planned && readiness.state == State::Reconciling,
+        readiness,
+    }
+}
+
+/// Compares the reported readiness with that of a plan that makes no new version.
+fn compare_with_plan(
+    visible: &Visible,
+    plan: Plan,
+    known: Option<&Gates>,
+    reported: Readiness,
+    tolerance: MaxUnreachable,
+) -> Readiness {
+    let (state, gated, plan) = (&visible.state, plan.gates, plan.placement);
     if replicas::is_stalled_by_division(&state.picture.placement, &reported) {
         return reported;
     }

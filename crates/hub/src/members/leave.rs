@@ -222,8 +222,9 @@ impl Members {
                     describe_placements(bindings)
                 ),
                 Some(problem) => format!(
-                    "Leaving: the cluster can't be reached and still has resources of {}: {problem}",
-                    text::count(bindings.len(), "placement")
+                    "Leaving: the cluster can't be reached and still has resources of {}: {problem}. {}",
+                    text::count(bindings.len(), "placement"),
+                    self.describe_leave_deadline(cluster)
                 ),
             };
             self.report_leaving(cluster, Leaving::Left, &message)
@@ -406,6 +407,19 @@ impl Members {
             self.put_status(cluster, status).await?;
         }
         Ok(())
+    }
+
+    /// Says when the hub stops waiting for a leaving cluster.
+    pub(super) fn describe_leave_deadline(&self, cluster: &MemberCluster) -> String {
+        let since = cluster.metadata.deletion_timestamp.as_ref();
+        let until = since.and_then(|it| it.0.checked_add(self.policy.force_delete_wait).ok());
+        let until = until
+            .map(|it| format!(" until {it:.0}"))
+            .unwrap_or_default();
+        format!(
+            "The hub waits for it{until}; if it is gone for good: windlass leave {} --force",
+            cluster.name_any()
+        )
     }
 
     /// Whether the hub has stopped waiting for a leaving cluster, and has reported that.

@@ -24,7 +24,7 @@ use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 use windlass_views::table::line;
 
 use super::placement::{PlacementFile, RequestedApp};
-use super::{argo_cd, overrides, secrets};
+use super::{argo_cd, hooks, overrides, secrets};
 
 /// The most objects of one app.
 const MOST: usize = 10_000;
@@ -215,6 +215,7 @@ impl AppObjects {
                 .as_ref()
                 .and_then(|_| secrets::misplaced_reason(&it.value, &sources, &all));
             let why = why.or_else(|| self.selected_twice_reason(&it.value));
+            let why = why.or_else(|| hooks::refusal_reason([&it.value]));
             Some((&it.at, why.or_else(|| rules.rejection_reason(&it.value))?))
         });
         fail_on_problems(duplicates(&all).chain(duplicates(&sources)).chain(refused))?;
@@ -225,7 +226,7 @@ impl AppObjects {
         self.objects = all.into_iter().map(|it| it.value).collect();
         match self.objects.is_empty() {
             true => Err(EMPTY.to_owned()),
-            false => Ok(()),
+            false => hooks::refusal_reason(&self.objects).map_or(Ok(()), Err),
         }
     }
 

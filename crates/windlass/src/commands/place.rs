@@ -39,6 +39,7 @@ use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::plans::{Format, PlanPrintOptions};
 use crate::ready::WaitFlags;
+use crate::ready::dead_end::missing_clusters_warning;
 
 const FIELD_MANAGER: &str = "windlass-place";
 
@@ -55,7 +56,8 @@ const FIELD_MANAGER: &str = "windlass-place";
 
 Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
 
-Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled."))]
+Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
+succeed without a change."))]
 pub struct PlaceArgs {
     /// The name of the app and of its placement. Default: that of the placement among the files.
     placement: Option<String>,
@@ -124,7 +126,8 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         let mut draft = PlacementDraft::new(&version, existing.as_ref(), &args.policy)?;
         draft.fit_to_class(&client).await?;
         draft.warn_without_writing();
-        let (plan, warnings) = plan(&client, &version, draft.manifest, filter).await?;
+        let (plan, mut warnings) = plan(&client, &version, draft.manifest, filter).await?;
+        warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
         let shown = PlanPrintOptions {
             format: args.output,
             all: false,
@@ -226,6 +229,11 @@ async fn place(
     let reported = draft.first_report(client).await?;
     if args.no_wait {
         reported.iter().for_each(class::print_warnings);
+        warn(
+            missing_clusters_warning(client, &draft.wanted)
+                .await
+                .as_slice(),
+        );
         crate::ready::rollback::refuse_undone_version(client, key, filter).await?;
         stdio::print_line(&format!(
             "To follow the rollout, run: windlass wait {key}{}",

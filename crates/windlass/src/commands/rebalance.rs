@@ -15,7 +15,7 @@ use windlass_api::{Condition, ObjectKey, text};
 use windlass_client::kubernetes::{update, wait};
 use windlass_client::rebalance::{Move, State, progress, routes};
 use windlass_client::stdio::print_line;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Cache, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
@@ -103,7 +103,7 @@ pub async fn run(args: RebalanceArgs) -> Result<(), Failure> {
     args.print_progress(&format!("requested {requested}"));
     let mut message = None;
     let followed = args.follow(client, &key, &request, outdated, &mut message);
-    let end = tokio::time::timeout(args.timeout, followed).await;
+    let end = tokio::time::timeout(args.timeout, lease::warn_during(client, followed)).await;
     let end = end.unwrap_or(Ok(RebalanceWaitOutcome::TimedOut))?;
     let moves = progress(client, &key, &request.moves).await?;
     // The hub ends a request although it keeps an old copy, if that has volumes or is on an unhealthy cluster.

@@ -4,7 +4,7 @@
 use futures::TryStreamExt;
 use futures::stream::FuturesUnordered;
 use windlass_api::ObjectKey;
-use windlass_client::{Failure, stdio};
+use windlass_client::{Failure, lease, stdio};
 
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::reference;
@@ -18,7 +18,8 @@ use crate::ready::rollback::AcceptedRollbacks;
 
 After a rollback, it waits until the clusters are back, unless the hub has a newer version.
 
-Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
+Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled or
+can't succeed without a change.")]
 pub struct WaitArgs {
     /// The placements: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     #[arg(required = true)]
@@ -54,5 +55,5 @@ pub async fn run(args: WaitArgs) -> Result<(), Failure> {
         Ok(())
     };
     let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();
-    all.try_collect().await
+    lease::warn_during(&hub, all.try_collect()).await
 }

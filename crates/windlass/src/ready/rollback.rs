@@ -14,7 +14,7 @@ use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::extension::placement::{RollbackStatus, UndoneVersion};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_client::{Failure, api_failure, decisions, objects, suggest};
+use windlass_client::{Failure, api_failure, decisions, lease, objects, suggest};
 use windlass_cluster::ApiError;
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -69,7 +69,8 @@ impl RollbackWaitFlags {
             tolerance: self.max_unreachable,
             rollbacks: AcceptedRollbacks::All,
         };
-        super::wait_for_result(hub, key, criteria, self.timeout).await
+        let waited = super::wait_for_result(hub, key, criteria, self.timeout);
+        lease::warn_during(hub, waited).await
     }
 }
 

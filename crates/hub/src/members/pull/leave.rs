@@ -140,7 +140,9 @@ impl Members {
             }
             "Leaving: the cluster's agent is releasing the placed resources"
         };
-        self.report_leaving(cluster, Leaving::Left, message).await?;
+        let message = format!("{message}. {}", self.describe_leave_deadline(cluster));
+        self.report_leaving(cluster, Leaving::Left, &message)
+            .await?;
         Ok(self.next_leave_check(cluster))
     }
 

@@ -12,7 +12,7 @@ use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_plan::planner::gates::parts_that_need_runs;
+use windlass_plan::planner::gates::{check_dependency_names, parts_that_need_runs};
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
@@ -46,6 +46,7 @@ impl<'a> PlacementDraft<'a> {
         policy: &'a PolicyFlags,
     ) -> Result<Self, Failure> {
         let (manifest, wanted) = version.build_placement(existing, policy)?;
+        check_dependency_names(&wanted).map_err(|it| it.message)?;
         let is_asked = policy.class.is_some() || existing.and_then(class_of) != class_of(&wanted);
         let unchecked = class_of(&wanted)
             .filter(|_| is_asked && !is_external(&wanted))

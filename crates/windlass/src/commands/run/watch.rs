@@ -1,5 +1,6 @@
 //! `windlass run watch`: follows a run until it has ended.
 
+use std::fmt::Write;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -9,7 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
-use windlass_client::{Failure, objects};
+use windlass_client::{Failure, lease, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::run_text;
 use windlass_views::run::state::Phase;
@@ -40,7 +41,8 @@ pub async fn follow(
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
     let key = &target.key;
-    let checks = checks::MetricCheckWatch::new(runs.clone().into_client(), notifier.clone());
+    let hub = runs.clone().into_client();
+    let checks = checks::MetricCheckWatch::new(hub.clone(), notifier.clone());
     let cache = wait::watch_one("run", runs, &key.name, wait::notify_on_change(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
     let name = &target.placement.name;
@@ -63,7 +65,7 @@ pub async fn follow(
         let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
         format!("the run did not end within {seconds} s: {last}")
     });
-    let result = result.await;
+    let result = lease::warn_during(&hub, result).await;
     cache.stop();
     placement.stop();
     result
@@ -142,7 +144,15 @@ impl ScreenContent for RunScreenContent<'_> {
     }
 
     fn line(&self) -> String {
-        text::progress(self.view)
+        let mut line = text::progress(self.view);
+        for (stage, _) in view::pending_approvals(self.view) {
+            let (app, flags) = (&self.view.placement, self.flags);
+            let _ = write!(
+                line,
+                "; to approve: windlass run approve {app} {stage}{flags}"
+            );
+        }
+        line
     }
 
     fn name(&self) -> String {
@@ -197,7 +207,8 @@ mod tests {
         let mut lines = Screen::new(Output::Table, false);
         assert_eq!(
             lines.next_output(&shown, now).unwrap().unwrap(),
-            "12:00:05 web-3 Waiting: Stage canary waits; 1 of 4 clusters done, 1 failed\n"
+            "12:00:05 web-3 Waiting: Stage canary waits; 1 of 4 clusters done, 1 failed; to approve: windlass run \
+             approve web canary\n"
         );
         assert_eq!(lines.next_output(&shown, now).unwrap(), None);
         let mut terminal = Screen::new(Output::Table, true);

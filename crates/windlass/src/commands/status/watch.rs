@@ -10,7 +10,7 @@ use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
-use windlass_client::{Failure, objects};
+use windlass_client::{Failure, lease, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::app_summary::{self, ClusterEvidence};
 use windlass_views::naming::placement_text;
@@ -33,6 +33,7 @@ pub async fn follow(
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
+    let hub = api.clone().into_client();
     let cache = wait::watch_one(
         "placement",
         api,
@@ -45,7 +46,7 @@ pub async fn follow(
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
         format!("the rollout did not complete within {seconds} s: {last}")
     });
-    let result = result.await;
+    let result = lease::warn_during(&hub, result).await;
     cache.stop();
     result
 }

@@ -1,0 +1,133 @@
+//! Judges the state of a placement: from its status, and from other objects where the status may be outdated or silent.
+
+use std::time::Duration;
+
+use kube::Client;
+use tokio::sync::watch;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::backoff;
+use windlass_api::class::GateReason;
+use windlass_api::registry::reasons;
+use windlass_api::scoped::Placement;
+use windlass_client::Failure;
+use windlass_hub::preview::{Proposal, tenant};
+
+use super::rollback::RollbackFollower;
+use super::runs::{self, RunWatch};
+use super::{
+    RECHECK, ReadinessCriteria, dead_end, first_status, reported_readiness, verify_readiness,
+};
+
+pub(super) struct Assessment {
+    pub readiness: Readiness,
+    /// The state is Reconciling, but only a user can end it.
+    pub needs_change: bool,
+}
+
+impl From<Readiness> for Assessment {
+    fn from(readiness: Readiness) -> Self {
+        Self {
+            readiness,
+            needs_change: false,
+        }
+    }
+}
+
+pub(super) struct Assessor<'a> {
+    hub: &'a Client,
+    criteria: ReadinessCriteria<'a>,
+    follower: RollbackFollower,
+    runs: RunWatch,
+    rechecks: u32,
+    /// When to repeat the last assessment, even if nothing changes.
+    pub pause: Duration,
+    /// Nothing has changed since the last assessment.
+    pub is_quiet: bool,
+}
+
+impl<'a> Assessor<'a> {
+    pub fn new(
+        hub: &'a Client,
+        criteria: ReadinessCriteria<'a>,
+        notifier: watch::Sender<()>,
+    ) -> Self {
+        Self {
+            hub,
+            criteria,
+            follower: RollbackFollower::Undecided,
+            runs: RunWatch::new(hub.clone(), notifier),
+            rechecks: 0,
+            pause: Duration::MAX,
+            is_quiet: false,
+        }
+    }
+
+    pub async fn assess(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
+        self.pause = Duration::MAX;
+        let rollback = self.follower.readiness(self.hub, placement, self.criteria);
+        if let Some(rollback) = rollback.await? {
+            self.recheck_later();
+            return Ok(rollback.into());
+        }
+        let mut found = self.assess_version(placement).await?;
+        let (reason, message) = (&found.readiness.reason, &mut found.readiness.message);
+        if reason == GateReason::RunInProgress.as_str()
+            && let Some(wait) = self.runs.describe_wait(placement)
+        {
+            *message = format!("{}. {wait}", message.trim_end_matches('.'));
+        } else if reason == reasons::ROLLOUT_PENDING
+            && let Some(failure) = self.describe_failed_run(placement).await
+        {
+            *message = failure;
+            found.needs_change = true;
+        }
+        Ok(found)
+    }
+
+    async fn assess_version(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
+        let (hub, tolerance) = (self.hub, self.criteria.tolerance);
+        let reported = Assessment {
+            readiness: reported_readiness(placement, tolerance),
+            needs_change: dead_end::is_in(placement.status.as_ref(), placement),
+        };
+        // A status in KubeFleet's form says neither what it waits for, nor whether only unreachable clusters remain.
+        let is_silent = Readiness::reported(placement).is_none();
+        let may_end = reported.readiness.state != State::Reconciling
+            || reported.needs_change
+            || is_silent && (self.is_quiet || !tolerance.is_zero());
+        match self.criteria.filter {
+            Some(filter) if may_end => {
+                self.recheck_later();
+                verify_readiness(hub, placement, filter, tolerance, reported).await
+            }
+            _ if first_status::may_be_hidden(placement, &reported.readiness) => {
+                self.recheck_later();
+                let wait = first_status::read_wait(hub, placement).await?;
+                Ok(wait.map_or(reported, Assessment::from))
+            }
+            Some(_) if is_silent => {
+                self.pause = RECHECK.0;
+                Ok(reported)
+            }
+            _ => Ok(reported),
+        }
+    }
+
+    /// If the objects can't be read, they may have the fix.
+    async fn describe_failed_run(&mut self, placement: &Placement) -> Option<String> {
+        let filter = self.criteria.filter?;
+        let run = self.runs.last_failure(placement)?;
+        let proposal = Proposal {
+            placement: placement.clone(),
+            exists: true,
+            filter: filter.clone(),
+        };
+        let visible = tenant::read(self.hub, proposal).await.ok()?;
+        runs::describe_failure(&visible.state, &run)
+    }
+
+    fn recheck_later(&mut self) {
+        self.pause = backoff::delay(RECHECK.0, self.rechecks, RECHECK.1);
+        self.rechecks += 1;
+    }
+}
