@@ -1,5 +1,5 @@
-//! Messages for chat services. They quote what users and clusters have written, so each service gets plain text that
-//! mentions nobody.
+//! Messages for chat services. They quote what users and clusters have written, so each service gets text that can't
+//! become markup or mention anybody.
 
 use serde_json::{Value, json};
 use windlass_api::class::NotificationEvent;
@@ -16,9 +16,13 @@ const LONGEST_LINE: usize = 750;
 const NAMED_IMAGES: usize = 5;
 /// The flag of a Discord message that keeps links from getting previews.
 const SUPPRESS_EMBEDS: u32 = 1 << 2;
+/// A zero-width space. It separates characters that would be markup together.
+const BREAK: char = '\u{200b}';
 
 pub(super) fn slack_payload(notice: &Notice, channel: Option<&str>) -> Value {
-    let mut message = json!({ "text": message_lines(notice, escape_for_slack).join("\n") });
+    let text = message_lines(notice, escape_for_slack).join("\n");
+    let mut message =
+        json!({ "text": text, "parse": "none", "unfurl_links": false, "unfurl_media": false });
     if let Some(channel) = channel {
         message["channel"] = channel.into();
     }
@@ -77,9 +81,8 @@ fn details(notice: &Notice) -> impl Iterator<Item = String> {
 /// The title, the details and the command, within [`LONGEST`]. The details share what room is left.
 fn message_lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
     let title = truncate_and_escape(&notice.data.title, LONGEST_LINE, escape);
-    // A command has only names of objects and flags, and its backticks keep the markup of Discord away.
-    let command = truncate_and_escape(&notice.data.command, LONGEST_LINE, escape_for_slack);
-    let next = format!("{}: `{command}`", command_caption(notice));
+    let command = truncate_and_escape(&notice.data.command, LONGEST_LINE, code_span);
+    let next = format!("{}: {command}", command_caption(notice));
     let mut room = LONGEST - title.len() - next.len() - 1;
     let details: Vec<String> = details(notice).collect();
     let mut lines = vec![title];
@@ -110,33 +113,69 @@ fn truncate_and_escape(text: &str, bytes: usize, escape: fn(&str) -> String) -> 
 }
 
 fn one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
+    text.replace(|it: char| it.is_control() || it.is_whitespace(), " ")
 }
 
+/// Whether a text is one address, without characters that could end a link early.
+fn is_plain_link(text: &str) -> bool {
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || ":/._-?=&#%+".contains(it);
+    is_link(text) && text.chars().all(is_plain)
+}
+
+/// Slack has no escape for its markup, and Mattermost reads the same message as Markdown. Both leave code alone.
 fn escape_for_slack(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut previous = ' ';
-    for letter in one_line(text).chars() {
+    if is_plain_link(text) {
+        // Mattermost previews a bare address, but not a link that has a text.
+        let link = text.replace('&', "&amp;");
+        format!("<{link}|{link}>")
+    } else if may_be_markup(text) {
+        code_span(text)
+    } else {
+        escape_links_and_mentions(text)
+    }
+}
+
+/// Whether a line is more than words and harmless punctuation. Its start decides about headings, lists and quotes.
+fn may_be_markup(line: &str) -> bool {
+    let is_harmless = |it: char| it.is_alphanumeric() || " .,:;!?'\"()/-+=%&<>@…→".contains(it);
+    let has_emoji = |word: &str| word.matches(':').count() > 1;
+    line.starts_with(|it: char| !it.is_alphabetic())
+        || !line.chars().all(is_harmless)
+        || line.contains("://")
+        || line.to_lowercase().contains("www.")
+        || line.split([' ', '@']).any(has_emoji)
+}
+
+/// Slack has no way to put a backtick into code.
+fn code_span(text: &str) -> String {
+    format!("`{}`", escape_links_and_mentions(&text.replace('`', "'")))
+}
+
+/// Slack reads `<…>` even in code. Mattermost and Discord take a plain `@here` for a mention.
+fn escape_links_and_mentions(text: &str) -> String {
+    let (line, mut out) = (one_line(text), String::with_capacity(text.len()));
+    for (at, letter) in line.char_indices() {
         match letter {
             '&' => out.push_str("&amp;"),
             '<' => out.push_str("&lt;"),
             '>' => out.push_str("&gt;"),
-            // Mattermost treats a plain @channel as a mention. A zero-width space prevents that.
-            '@' if !previous.is_ascii_alphanumeric() => out.push_str("@\u{200b}"),
+            '@' if !line[at..].starts_with("@sha256:") => out.extend([letter, BREAK]),
+            ']' if line[at..].starts_with("](") => out.extend([letter, BREAK]),
             _ => out.push(letter),
         }
-        previous = letter;
     }
     out
 }
 
 fn escape_for_discord(text: &str) -> String {
     // An escape would break an address, and these brackets keep the markup away from it.
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || ":/._-?=&#%+".contains(it);
-    if is_link(text) && text.chars().all(is_plain) {
+    if is_plain_link(text) {
         return format!("<{text}>");
     }
     let mut out = String::with_capacity(text.len());
+    let may_start_list =
+        |it: char| it == '-' || it.is_ascii_digit() || it.is_whitespace() || it.is_control();
+    out.extend(text.starts_with(may_start_list).then_some(BREAK));
     for letter in one_line(text).chars() {
         if r"\*_~`|[]<>#".contains(letter) {
             out.push('\\');
@@ -194,7 +233,8 @@ mod tests {
         let lines = |text: &Value| Vec::from_iter(text.as_str().unwrap().lines())[1..4].join("|");
         assert_eq!(
             lines(&slack_payload(&notice, None)["text"]),
-            "Latest version 3: v2 by &lt;!channel&gt; @\u{200b}here: [a](b)|https://a.example/b_c#d|Images: web:2"
+            "`Latest version 3: v2 by &lt;!channel&gt; @\u{200b}here: [a]\u{200b}(b)`|\
+             <https://a.example/b_c#d|https://a.example/b_c#d>|Images: web:2"
         );
         assert_eq!(
             lines(&discord_payload(&notice)["content"]),
@@ -203,6 +243,63 @@ mod tests {
         let card = &teams_payload(&notice)["attachments"][0]["content"];
         let run = json!({ "type": "TextRun", "text": "Latest version 3: v2 by <!channel> @here: [a](b)" });
         assert_eq!(card["body"][1]["inlines"], json!([run]));
+    }
+
+    #[test]
+    fn line_that_could_be_markup_is_code_in_slacks_format() {
+        for text in [
+            "a **bold** word",
+            "a *bold* _slanted_ ~struck~ word",
+            "a [reference] link",
+            "[reference]: /x",
+            "see https://example.com/p.png",
+            "see WWW.example.com",
+            "# heading",
+            "===",
+            "---",
+            "- item",
+            "1. item",
+            "    code",
+            "a | table",
+            "a #tag in ~channel",
+            "an :emoji: image",
+            "a $formula$",
+            "a backslash \\",
+        ] {
+            assert_eq!(escape_for_slack(text), format!("`{text}`"));
+        }
+        for (text, expected) in [
+            ("a ![p](/p.png)", "`a ![p]\u{200b}(/p.png)`"),
+            ("a` **b** ```", "`a' **b** '''`"),
+            ("a\n\u{2028}# b", "`a  # b`"),
+            ("https://a.example/*b*", "`https://a.example/*b*`"),
+            ("https://a.example|b", "`https://a.example|b`"),
+        ] {
+            assert_eq!(escape_for_slack(text), expected);
+        }
+    }
+
+    #[test]
+    fn title_and_command_can_not_add_markup() {
+        let mut notice = notice(Default::default());
+        notice.data.title = "Check **a** has failed".to_owned();
+        notice.data.command = "approve `**a**`".to_owned();
+        let command = "For details: `approve '**a**'`";
+        assert_eq!(
+            slack_payload(&notice, None)["text"],
+            format!("`Check **a** has failed`\n{command}")
+        );
+        assert_eq!(
+            discord_payload(&notice)["content"],
+            format!("Check \\*\\*a\\*\\* has failed\n{command}")
+        );
+    }
+
+    #[test]
+    fn line_starts_no_list_in_discord() {
+        for text in ["- item", "1. item", "  - item"] {
+            assert_eq!(escape_for_discord(text), format!("{BREAK}{text}"));
+        }
     }
 
     #[test]

@@ -273,7 +273,7 @@ fn slack_text_has_the_event_its_cause_and_the_next_step() {
             "check-fails",
             &[
                 "has failed check errors in stage canary",
-                "0.02 is above 0.01",
+                "`0.02 is above 0.01`",
                 show,
             ],
         ),
@@ -303,23 +303,25 @@ fn slack_text_has_the_event_its_cause_and_the_next_step() {
     for (before, then, lines) in rows {
         let text = format!("Update run web-3 of placement web {}", lines.join("\n"));
         let found = sent(&notices(before, then)[0], "Slack");
-        assert_eq!(found, ("application/json", json!({ "text": text })));
+        let body =
+            json!({ "text": text, "parse": "none", "unfurl_links": false, "unfurl_media": false });
+        assert_eq!(found, ("application/json", body));
     }
 }
 
 #[test]
 fn text_from_a_cluster_stays_one_line_of_plain_text_in_slack() {
     for (summary, expected) in [
-        ("<!channel>", "&lt;!channel&gt;"),
+        ("<!channel>", "`&lt;!channel&gt;`"),
         (
             "<https://example.com|a link>",
-            "&lt;https://example.com|a link&gt;",
+            "`&lt;https://example.com|a link&gt;`",
         ),
         ("a && &lt;b", "a &amp;&amp; &amp;lt;b"),
-        ("@here (@all)", "@\u{200b}here (@\u{200b}all)"),
+        ("hi@here (@all)", "hi@\u{200b}here (@\u{200b}all)"),
         ("web@sha256:12", "web@sha256:12"),
-        ("one\nTo approve it:\r\ttwo", "one To approve it:  two"),
-        ("\"größe\" \\", "\"größe\" \\"),
+        ("one\nTo approve it:\r\ttwo", "`one To approve it:  two`"),
+        ("no \"größe\"", "no \"größe\""),
     ] {
         let (_, body) = sent(&blocked(&json!({"name": "web"}), summary), "Slack");
         let line = body["text"].as_str().unwrap().lines().nth(1);
