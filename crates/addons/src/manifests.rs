@@ -41,6 +41,9 @@ use windlass_render::{ObjectId, chart_crds, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 
+/// The most keys and values of a render. This limits the hub's memory, because a value can take far more than its text.
+const MOST_VALUES: usize = 2_000_000;
+
 /// The identity of a rendered object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RenderedObjectKey {
@@ -144,13 +147,18 @@ pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
     let text = std::str::from_utf8(output)
         .map_err(|_| object_rejected_error("the rendered chart is not UTF-8 text".to_owned()))?;
     let mut all = Vec::new();
-    let left = Cell::new(yaml::LARGEST);
+    let (left, values_left) = (Cell::new(yaml::LARGEST), Cell::new(MOST_VALUES));
     for chunk in files::documents(text) {
         let source = source_template(chunk);
-        let values = yaml::read(chunk, &left).map_err(|error| {
-            let mut why = error.to_string();
-            text::fit_middle(&mut why, 200);
-            object_rejected_error(format!("{source}: not YAML: {why}"))
+        let values = yaml::read_counted(chunk, &left, &values_left).map_err(|error| {
+            let why = match yaml::exceeded_limit(&error, yaml::LARGEST) {
+                Some(why) => why,
+                None if values_left.get() == 0 => format!(
+                    "the rendered chart has more than {MOST_VALUES} keys and values; turn off a part of the chart"
+                ),
+                None => format!("not YAML: {}", text::shortened(&error.to_string(), 200)),
+            };
+            object_rejected_error(format!("{source}: {why}"))
         })?;
         for value in values.into_iter().flat_map(files::items) {
             match value {
@@ -285,6 +293,9 @@ pub fn crd_scopes<'a>(
 /// What it lacks.
 #[doc(hidden)]
 pub fn check_identity_fields(object: &Value) -> Result<(), String> {
+    if !object.is_object() {
+        return Err("this is not a Kubernetes object".to_owned());
+    }
     let id = ObjectId::of(object);
     if id.version.is_empty() || id.kind.is_empty() {
         return Err("an object has no apiVersion or no kind".to_owned());

@@ -11,7 +11,8 @@
 mod capabilities;
 mod child;
 mod errors;
-mod kinds;
+#[doc(hidden)]
+pub mod kinds;
 mod lookup;
 mod output;
 mod scratch;

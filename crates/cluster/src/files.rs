@@ -3,6 +3,9 @@
 
 #[doc(hidden)]
 pub mod located;
+#[doc(hidden)]
+pub mod outline;
+mod syntax;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -12,6 +15,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use self::syntax::{RejectedDocument, SyntaxError};
 use crate::yaml;
 
 /// Reads the values in a file, in the manifests of a folder, or from standard input for `-`. Empty documents are
@@ -26,36 +30,61 @@ pub fn read(path: &Path) -> Result<Vec<Value>, String> {
         let all: Result<Vec<_>, _> = files.iter().map(|file| read(file)).collect();
         return Ok(all?.concat());
     }
-    Ok(read_file(path)?.into_iter().map(|it| it.value).collect())
+    Ok(into_values(read_file(path)?))
 }
 
-/// A value, and the line on which its document starts.
-#[derive(Default)]
-struct ValueWithLine {
-    line: usize,
-    /// Its index in a list of several.
-    item: Option<usize>,
-    /// The line on which its document seems to have another object.
-    second_kind: Option<usize>,
-    value: Value,
+/// A part of a text, with one JSON object or usually one YAML document.
+struct ParsedDocument {
+    text: String,
+    format: DocumentFormat,
+    /// The line of the file on which `text` starts.
+    first_line: usize,
+    values: Vec<Value>,
 }
 
-/// The values of a file, or of the standard input.
-fn read_file(path: &Path) -> Result<Vec<ValueWithLine>, String> {
+#[derive(Clone, Copy)]
+enum DocumentFormat {
+    Json,
+    Yaml,
+}
+
+fn into_values(documents: Vec<ParsedDocument>) -> Vec<Value> {
+    let values = documents.into_iter().flat_map(|it| it.values);
+    values.flat_map(items).filter(|it| !it.is_null()).collect()
+}
+
+/// A line of a file, as messages name it.
+fn describe_line(file: &Path, line: usize) -> String {
+    match file == Path::new("-") {
+        true => format!("standard input, line {line}"),
+        false => format!("{}:{line}", file.display()),
+    }
+}
+
+/// The documents of a file, or of the standard input.
+fn read_file(path: &Path) -> Result<Vec<ParsedDocument>, String> {
     let mut bytes = Vec::new();
     let most = yaml::LARGEST as u64;
-    let all = match path == Path::new("-") {
-        true => std::io::stdin().take(most + 1).read_to_end(&mut bytes),
-        false => {
-            std::fs::File::open(path).and_then(|file| file.take(most + 1).read_to_end(&mut bytes))
+    let (name, all) = match path == Path::new("-") {
+        true => (
+            "standard input".into(),
+            std::io::stdin().take(most + 1).read_to_end(&mut bytes),
+        ),
+        false => (
+            path.to_string_lossy(),
+            std::fs::File::open(path).and_then(|file| file.take(most + 1).read_to_end(&mut bytes)),
+        ),
+    };
+    match all {
+        Ok(size) if size > yaml::LARGEST => Err(format!(
+            "{name}: it is larger than {} MiB; split it into several files",
+            most >> 20
+        )),
+        Ok(_) => {
+            decode(&bytes).map_err(|it| format!("{}: {}", describe_line(path, it.line), it.why))
         }
-    };
-    let read = match all {
-        Ok(size) if size > yaml::LARGEST => Err(format!("it is larger than {} MiB", most >> 20)),
-        Ok(_) => decode(&bytes),
-        Err(error) => Err(error.to_string()),
-    };
-    read.map_err(|why| format!("{}: {why}", path.display()))
+        Err(error) => Err(format!("{name}: {error}")),
+    }
 }
 
 /// The JSON and YAML files in a folder, without those in its subfolders.
@@ -71,37 +100,40 @@ fn list_manifest_files(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
     Ok(files)
 }
 
-/// The values in a file's content. Comments can have any encoding. In values, kubectl would silently replace the bytes
-/// that are not UTF-8.
-fn decode(bytes: &[u8]) -> Result<Vec<ValueWithLine>, String> {
-    let is_intact =
-        |it: &ValueWithLine| !it.value.to_string().contains(char::REPLACEMENT_CHARACTER);
-    match decode_text(bytes.to_vec()) {
-        Ok(text) => parse_documents(&text, yaml::LARGEST),
-        Err(why) => parse_documents(&String::from_utf8_lossy(bytes), yaml::LARGEST)
-            .ok()
-            .filter(|values| values.iter().all(is_intact))
-            .ok_or(why),
+/// The documents in a file's content. Comments can have any encoding. In values, kubectl would silently replace the
+/// bytes that are not UTF-8.
+fn decode(bytes: &[u8]) -> Result<Vec<ParsedDocument>, SyntaxError> {
+    let lossy = match decode_text(bytes) {
+        Ok(text) => return parse_documents(&text, yaml::LARGEST),
+        Err(lossy) => lossy,
+    };
+    let is_intact = |it: &Value| !it.to_string().contains(char::REPLACEMENT_CHARACTER);
+    let all = parse_documents(&lossy, yaml::LARGEST)?;
+    match all.iter().flat_map(|it| &it.values).all(is_intact) {
+        true => Ok(all),
+        false => Err(syntax::encoding_error(&lossy)),
     }
 }
 
 /// The text of a file.
 ///
 /// # Errors
-/// The file is not a text.
-fn decode_text(bytes: Vec<u8>) -> Result<String, String> {
+/// The text, with replacement characters for the bytes that don't fit its encoding.
+fn decode_text(bytes: &[u8]) -> Result<String, String> {
     let wide = |bytes: &[u8], read: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks();
-        let units: Vec<u16> = pairs.iter().copied().map(read).collect();
-        String::from_utf16(&units).ok().filter(|_| rest.is_empty())
+        // Half a surrogate pair stands for a byte that is left over.
+        let left_over = rest.iter().map(|_| 0xD800);
+        let units: Vec<u16> = pairs.iter().copied().map(read).chain(left_over).collect();
+        String::from_utf16(&units).map_err(|_| String::from_utf16_lossy(&units))
     };
-    let text = match bytes.as_slice() {
+    match bytes {
         [0xFF, 0xFE, rest @ ..] => wide(rest, u16::from_le_bytes),
         [0xFE, 0xFF, rest @ ..] => wide(rest, u16::from_be_bytes),
-        [0xEF, 0xBB, 0xBF, rest @ ..] => String::from_utf8(rest.to_vec()).ok(),
-        _ => String::from_utf8(bytes).ok(),
-    };
-    text.ok_or_else(|| "the file is not UTF-8 or UTF-16 text".to_owned())
+        [0xEF, 0xBB, 0xBF, rest @ ..] | rest => {
+            String::from_utf8(rest.to_vec()).map_err(|_| String::from_utf8_lossy(rest).into_owned())
+        }
+    }
 }
 
 /// The values in a text. Lists are split into their items.
@@ -112,36 +144,19 @@ pub fn values(text: &str) -> Result<Vec<Value>, String> {
     values_within(text, yaml::LARGEST)
 }
 
-/// As [`values`], if YAML takes at most about `largest` bytes after its aliases are expanded.
+/// As [`values`], if the aliases in YAML add at most about `largest` bytes.
 ///
 /// # Errors
 /// The position that is neither YAML nor JSON, or at which the values become too large.
 pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
-    Ok(parse_documents(text, largest)?
-        .into_iter()
-        .map(|it| it.value)
-        .collect())
+    let documents = parse_documents(text, largest).map_err(|error| error.to_string())?;
+    Ok(into_values(documents))
 }
 
-fn parse_documents(text: &str, largest: usize) -> Result<Vec<ValueWithLine>, String> {
-    let (mut read, end) = parse_leading_json(text);
-    read.extend(parse_yaml_documents(text, end, largest)?);
-    let each = |mut whole: ValueWithLine| {
-        let all = items(whole.value.take());
-        let is_list = all.len() > 1;
-        all.into_iter()
-            .enumerate()
-            .map(move |(at, value)| ValueWithLine {
-                item: is_list.then_some(at),
-                value,
-                ..whole
-            })
-    };
-    Ok(read
-        .into_iter()
-        .flat_map(each)
-        .filter(|it| !it.value.is_null())
-        .collect())
+fn parse_documents(text: &str, largest: usize) -> Result<Vec<ParsedDocument>, SyntaxError> {
+    let (mut all, end) = parse_leading_json(text);
+    all.extend(parse_yaml_documents(text, end, largest)?);
+    Ok(all)
 }
 
 fn count_line_breaks(text: &str) -> usize {
@@ -158,17 +173,17 @@ fn count_preamble_lines(document: &str) -> usize {
 }
 
 /// The JSON objects at the start of a text, and where they end. What follows is YAML, which may start with a brace, too.
-fn parse_leading_json(text: &str) -> (Vec<ValueWithLine>, usize) {
+fn parse_leading_json(text: &str) -> (Vec<ParsedDocument>, usize) {
     let (mut all, mut end, mut before) = (Vec::new(), 0, 0);
     let mut stream = serde_json::Deserializer::from_str(text).into_iter();
     while let Some(Ok(mut value @ Value::Object(_))) = stream.next() {
         convert_whole_floats(&mut value);
         let document = text.get(end..stream.byte_offset()).unwrap_or_default();
-        let line = before + count_preamble_lines(document) + 1;
-        all.push(ValueWithLine {
-            line,
-            value,
-            ..ValueWithLine::default()
+        all.push(ParsedDocument {
+            text: document.to_owned(),
+            format: DocumentFormat::Json,
+            first_line: before + 1,
+            values: vec![value],
         });
         (end, before) = (stream.byte_offset(), before + count_line_breaks(document));
     }
@@ -189,50 +204,35 @@ fn convert_whole_floats(value: &mut Value) {
     }
 }
 
-/// The values in the text from an offset on.
+/// The documents in the text from an offset on.
 fn parse_yaml_documents(
     text: &str,
     from: usize,
     largest: usize,
-) -> Result<Vec<ValueWithLine>, String> {
+) -> Result<Vec<ParsedDocument>, SyntaxError> {
     let left = Cell::new(largest);
     let (mut all, mut counted, mut before) = (Vec::new(), 0, 0);
     for document in documents(text.get(from..).unwrap_or_default()) {
         let offset = document.as_ptr() as usize - text.as_ptr() as usize;
         before += count_line_breaks(text.get(counted..offset).unwrap_or_default());
         counted = offset;
-        let values =
-            yaml::read(&strip_document_markers(document), &left).map_err(|error| match before {
-                0 => error.to_string(),
-                _ => format!(
-                    "in the document that starts on line {}: {error}",
-                    before + 1
-                ),
-            })?;
-        let line = before + count_preamble_lines(document) + 1;
-        let second_kind = duplicate_kind_line(document)
-            .filter(|_| values.len() == 1)
-            .map(|at| before + at + 1);
-        all.extend(values.into_iter().map(|value| ValueWithLine {
-            line,
-            item: None,
-            second_kind,
-            value,
-        }));
+        let (text, first_line) = (strip_document_markers(document), before + 1);
+        let values = yaml::read(&text, &left).map_err(|error| {
+            let rejected = RejectedDocument {
+                text: &text,
+                first_line,
+                content_line: first_line + count_preamble_lines(&text),
+            };
+            rejected.explain(&error, largest)
+        })?;
+        all.push(ParsedDocument {
+            text,
+            format: DocumentFormat::Yaml,
+            first_line,
+            values,
+        });
     }
     Ok(all)
-}
-
-/// The index of the line with the second `kind` of a document that also has a second `metadata`.
-fn duplicate_kind_line(document: &str) -> Option<usize> {
-    let second = |key| {
-        document
-            .lines()
-            .enumerate()
-            .filter(|it| it.1.starts_with(key))
-            .nth(1)
-    };
-    second("metadata:").and(second("kind:")).map(|it| it.0)
 }
 
 /// kubectl reads each document as a file of its own. So a comment may touch the `---`, and files with byte-order marks
@@ -276,31 +276,23 @@ pub fn documents(text: &str) -> Vec<&str> {
 /// unchanged.
 #[must_use]
 pub fn items(mut value: Value) -> Vec<Value> {
-    let kind = value.get("kind").and_then(Value::as_str);
-    let Some(of) = kind
-        .and_then(|kind| kind.strip_suffix("List"))
-        .map(str::to_owned)
-    else {
-        return vec![value];
-    };
-    let items = match value.get_mut("items").map(Value::take) {
-        Some(Value::Array(items)) => items,
-        Some(other) => {
-            value["items"] = other;
-            return vec![value];
-        }
-        None => return vec![value],
-    };
-    let version = value.get("apiVersion");
-    let typed = items.into_iter().map(|mut item| {
-        if let (false, Some(item)) = (of.is_empty(), item.as_object_mut()) {
-            item.entry("kind").or_insert_with(|| of.as_str().into());
-            item.entry("apiVersion")
-                .or_insert_with(|| version.cloned().unwrap_or_default());
-        }
-        item
-    });
-    typed.flat_map(self::items).collect()
+    match take_items(&mut value) {
+        Some(all) => all.into_iter().flat_map(items).collect(),
+        None => vec![value],
+    }
+}
+
+/// The direct items of a list; none for any other value.
+fn take_items(list: &mut Value) -> Option<Vec<Value>> {
+    let of = list.get("kind")?.as_str()?.strip_suffix("List")?.to_owned();
+    let mut items = std::mem::take(list.get_mut("items")?.as_array_mut()?);
+    let objects = items.iter_mut().filter_map(Value::as_object_mut);
+    for item in objects.filter(|_| !of.is_empty()) {
+        item.entry("kind").or_insert_with(|| of.as_str().into());
+        item.entry("apiVersion")
+            .or_insert_with(|| list["apiVersion"].clone());
+    }
+    Some(items)
 }
 
 #[cfg(test)]
@@ -329,10 +321,10 @@ mod tests {
             wide([0xFF, 0xFE], u16::to_le_bytes),
             wide([0xFE, 0xFF], u16::to_be_bytes),
         ] {
-            assert_eq!(values(&decode_text(bytes).unwrap()), Ok(vec![object()]));
+            assert_eq!(values(&decode_text(&bytes).unwrap()), Ok(vec![object()]));
         }
         for bytes in [b"\xFF\xFEa".as_slice(), b"a\xFF", b"\xFE\xFF\xD8\x00"] {
-            assert!(decode_text(bytes.to_vec()).is_err(), "{bytes:?}");
+            assert!(decode_text(bytes).is_err(), "{bytes:?}");
         }
     }
 
@@ -340,7 +332,8 @@ mod tests {
     fn invalid_utf8_is_allowed_only_in_comments() {
         let with = |line: &[u8]| {
             decode(&[OBJECT.as_bytes(), line].concat())
-                .map(|all| Vec::from_iter(all.into_iter().map(|it| it.value)))
+                .map(into_values)
+                .map_err(|error| error.to_string())
         };
         assert_eq!(with(b"# caf\xE9"), Ok(vec![object()]));
         assert!(with(b"a: caf\xE9").unwrap_err().contains("not UTF-8"));
@@ -405,10 +398,56 @@ mod tests {
         for broken in ["{\"a\": 1", "{\"a\": 1} {\"b\"", "{a: [}"] {
             assert!(values(broken).unwrap_err().contains("line"), "{broken}");
         }
-        let error = values(&format!("{OBJECT}---\na: [")).unwrap_err();
-        assert!(
-            error.starts_with("in the document that starts on line 3"),
-            "{error}"
+    }
+
+    #[test]
+    fn parse_error_has_its_line_in_any_document() {
+        let deep = "[".repeat(200) + &"]".repeat(200);
+        let rows: [(&[u8], usize, &str); 20] = [
+            (b"```yaml\na: 1\n```\n", 1, "a Markdown fence"),
+            (b"a: 1\n```\n", 2, "a Markdown fence"),
+            (b"Try this\n~~~yaml\na: 1\n", 2, "a Markdown fence"),
+            (b"a: 1\n<<<<<<< HEAD\nb: 1\n=======\n", 2, "merge conflict"),
+            (b"a:\n\tb: 1\n", 2, "with a tab"),
+            (b"a:\n  b: 1\n\tc: 2\n", 3, "with a tab"),
+            (b"a: 1\nb: {{ .Values.b }}\n", 2, "a template"),
+            (b"a: 1\nb: !hidden\n", 2, "starts with !"),
+            (b"a: 1\nb: !!int hidden\n", 2, "its YAML tag"),
+            (b"a: 1\nb: *hidden\n", 2, "no anchor"),
+            (b"a: 1\nb: \"hidden\nc: 2\nd: 3\n", 2, "quoted scalar"),
+            (b"a: 1\nhidden\n\nc: 2\n", 2, "expected ':'"),
+            (b"a:\n    b: 1\n  c: 2\n", 3, "expected key"),
+            (b"a: 1\nb: c: d\n", 2, "mapping values"),
+            (b"a: 1\nb: [\n", 2, "expected node content"),
+            (b"a: 1\nb: \x1b[0m\n", 2, "a control character"),
+            (b"# caf\xE9\na: 1\nb: caf\xE9\n", 3, "not UTF-8"),
+            (b"{\n\"a\": \"b\"\n\"c\": 2\n}\n", 3, "expected ','"),
+            (b"# a comment\n\n@a\n", 3, "cannot start any token"),
+            (deep.as_bytes(), 1, "128 levels"),
+        ];
+        let json = format!("{:#}\n---\n", object());
+        for before in ["", "---\n", &format!("{OBJECT}\n---\r\n"), &json] {
+            for (text, line, why) in rows {
+                let error = decode(&[before.as_bytes(), text].concat()).err().unwrap();
+                let about = format!("{before}{}: {error}", String::from_utf8_lossy(text));
+                assert_eq!(error.line, count_line_breaks(before) + line, "{about}");
+                assert!(error.why.contains(why), "{about}");
+                assert!(!error.why.contains("hidden"), "{about}");
+            }
+        }
+    }
+
+    #[test]
+    fn parsers_own_message_has_the_lines_of_the_file() {
+        assert_eq!(
+            values(&format!("{OBJECT}---\na:\n    b: 1\n  c: 2")).unwrap_err(),
+            "line 6: did not find expected key at line 6 column 3, while parsing a block mapping at line 4 column 1"
         );
+    }
+
+    #[test]
+    fn limit_for_aliases_does_not_apply_to_other_values() {
+        let many = format!("---\n{OBJECT}").repeat(100);
+        assert_eq!(values_within(&many, 0).unwrap().len(), 100);
     }
 }

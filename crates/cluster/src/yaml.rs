@@ -12,37 +12,85 @@ use std::fmt;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
-/// Approximate maximum size of a text after its aliases are expanded, in bytes.
+/// Approximate maximum size that aliases may add to a text, in bytes. This is also the maximum size of a file.
 pub const LARGEST: usize = 96 * 1024 * 1024;
 /// Estimated size of a value in addition to its text. A small map needs more, a large one less.
 const EACH: usize = 64;
+/// The parser's limit of nested maps and lists.
+const DEEPEST: usize = 128;
+const TOO_LARGE: &str = "too large after its aliases are expanded";
 
-/// Reads every document in a text. `left` is the remaining size budget, out of [`LARGEST`].
+/// Reads every document in a text. `left` is the remaining size budget for aliases, out of [`LARGEST`]. A text without
+/// aliases takes none of it.
 ///
 /// # Errors
 /// The text is not valid YAML, has tags, or is too large.
 pub fn read(text: &str, left: &Cell<usize>) -> Result<Vec<Value>, yaml_serde::Error> {
-    let reader = YamlValueReader { text, left };
+    read_counted(text, left, &Cell::new(usize::MAX))
+}
+
+/// As [`read`], for a text that must not fill the memory. Each key and value takes one of `values`.
+///
+/// # Errors
+/// As for [`read`], or `values` has reached zero.
+#[doc(hidden)]
+pub fn read_counted(
+    text: &str,
+    left: &Cell<usize>,
+    values: &Cell<usize>,
+) -> Result<Vec<Value>, yaml_serde::Error> {
+    let reader = YamlValueReader {
+        text,
+        own: &Cell::new(2 * (text.len() + 1)),
+        left,
+        values,
+    };
     yaml_serde::Deserializer::from_str(text)
         .map(|document| reader.deserialize(document))
         .collect()
 }
 
+/// The limit that an error of [`read`] is about, and what to do. `largest` was the budget for aliases.
+#[doc(hidden)]
+#[must_use]
+pub fn exceeded_limit(error: &yaml_serde::Error, largest: usize) -> Option<String> {
+    let message = error.to_string();
+    let advice = "use fewer aliases";
+    if message.contains(TOO_LARGE) {
+        let most = largest >> 20;
+        Some(format!("{TOO_LARGE}: they may add {most} MiB; {advice}"))
+    } else if message.starts_with("repetition limit") {
+        Some(format!(
+            "aliases are expanded more than 100 times per value of the document; {advice}"
+        ))
+    } else if message.starts_with("recursion limit") {
+        Some(format!(
+            "maps and lists are nested more than {DEEPEST} levels deep; check the brackets and the indentation"
+        ))
+    } else {
+        None
+    }
+}
+
 #[derive(Clone, Copy)]
 struct YamlValueReader<'a> {
     text: &'a str,
+    /// The values and bytes that the text can have without aliases: at most two for each of its own bytes.
+    own: &'a Cell<usize>,
     left: &'a Cell<usize>,
+    values: &'a Cell<usize>,
 }
 
 impl YamlValueReader<'_> {
     fn consume_budget<E: Error>(&self, bytes: usize) -> Result<(), E> {
-        match self.left.get().checked_sub(bytes + EACH) {
-            Some(left) => {
-                self.left.set(left);
-                Ok(())
-            }
-            None => Err(E::custom("too large after its aliases are expanded")),
-        }
+        let take = |from: &Cell<usize>, amount| {
+            let rest = from.get().checked_sub(amount);
+            rest.map(|rest| from.set(rest))
+        };
+        take(self.values, 1).ok_or_else(|| E::custom("too many values"))?;
+        take(self.own, bytes.max(1))
+            .or_else(|| take(self.left, bytes + EACH))
+            .ok_or_else(|| E::custom(TOO_LARGE))
     }
 
     /// Whether a part of the text has neither quotes nor a tag.
@@ -360,13 +408,42 @@ mod tests {
     }
 
     #[test]
-    fn excessive_alias_expansion_is_rejected() {
-        let mut text = format!("a0: &a0 [{}]\n", vec!["xxxxxxxxxxxxxxxx"; 1000].join(","));
-        for level in 1..9 {
-            let last = format!("*a{}", level - 1);
-            let items = [last.as_str(); 10].join(",");
-            text.push_str(&format!("a{level}: &a{level} [{items}]\n"));
+    fn text_without_aliases_takes_no_budget() {
+        for text in [
+            "",
+            "a",
+            "{a,b,c,d,e,f,g,h}",
+            "[[[[[[[[]]]]]]]]",
+            "[a: ,b: ,c: ,d: ]",
+            "?\n?\n?\n?",
+            "- - - - - -",
+            r#""\L\L\L\L\L\L\L\L\L\L""#,
+            "a: b\n---\nc: [1, 2]",
+        ] {
+            assert!(read(text, &Cell::new(0)).is_ok(), "{text:?}");
         }
-        assert!(read(&text, &Cell::new(LARGEST)).is_err());
+    }
+
+    #[test]
+    fn refusal_names_the_limit_that_was_exceeded() {
+        let levels = |first: String| {
+            let level =
+                |at: usize| format!("a{at}: &a{at} [{}]\n", format!("*a{},", at - 1).repeat(10));
+            format!("a0: &a0 {first}\n{}", String::from_iter((1..9).map(level)))
+        };
+        let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
+        for (text, expected) in [
+            (levels("x".repeat(10_000)), Some("they may add 1 MiB")),
+            (levels("x".to_owned()), Some("more than 100 times")),
+            (nested(DEEPEST + 1), Some("more than 128 levels")),
+            ("a: [".to_owned(), None),
+        ] {
+            let error = read(&text, &Cell::new(1 << 20)).unwrap_err();
+            match (exceeded_limit(&error, 1 << 20), expected) {
+                (Some(why), Some(expected)) => assert!(why.contains(expected), "{why}"),
+                (why, expected) => assert_eq!(why.as_deref(), expected, "{error}"),
+            }
+        }
+        assert!(read(&nested(DEEPEST), &Cell::new(0)).is_ok());
     }
 }

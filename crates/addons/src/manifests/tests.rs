@@ -150,6 +150,22 @@ fn invalid_object_error_names_the_template() {
         ("just words", "c/t.yaml: this is not an object"),
         ("a: [", "c/t.yaml: not YAML: "),
         (
+            "&a [*a]",
+            "c/t.yaml: maps and lists are nested more than 128",
+        ),
+        (
+            &format!("a: &a [{}]\nb: [{}]", "1,".repeat(2000), "*a,".repeat(1000)),
+            "c/t.yaml: too large after its aliases are expanded: they may add 96 MiB",
+        ),
+        (
+            &format!(
+                "{{a: [{}]}}\n---\n# Source: c/t.yaml\n",
+                "1,".repeat(100_000)
+            )
+            .repeat(20),
+            "c/t.yaml: the rendered chart has more than 2000000 keys and values",
+        ),
+        (
             "kind: Pod",
             "c/t.yaml: an object has no apiVersion or no kind",
         ),

@@ -87,6 +87,30 @@ pub fn built_in_kinds(minor: u64) -> Vec<String> {
         .collect()
 }
 
+/// An API version that has or had a built-in kind.
+pub struct KindVersion {
+    pub api_version: &'static str,
+    pub kind: &'static str,
+    /// The minor version of Kubernetes that added it.
+    pub added: u64,
+    /// The minor version of Kubernetes that removed it.
+    pub removed: Option<u64>,
+}
+
+/// All versions of the built-in kinds.
+pub fn kind_versions() -> impl Iterator<Item = KindVersion> {
+    KINDS
+        .iter()
+        .flat_map(|&(api_version, added, until, kinds)| {
+            kinds.iter().map(move |kind| KindVersion {
+                api_version,
+                kind,
+                added,
+                removed: Some(until).filter(|it| *it != STILL),
+            })
+        })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

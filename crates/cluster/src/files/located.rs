@@ -8,25 +8,49 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-/// Where a document starts, and which item of it is meant if it is a list.
+use super::outline::{FieldLines, FieldPath, FieldStep};
+use super::{DocumentFormat, ParsedDocument};
+
+/// Where an object starts, and which item it is if its document is a list.
 #[derive(Clone, Debug)]
 pub struct DocumentPosition {
     file: Arc<Path>,
     line: usize,
     item: Option<usize>,
+    fields: Arc<FieldLines>,
+}
+
+impl DocumentPosition {
+    /// The position of one of the object's fields.
+    #[must_use]
+    pub fn of_field(&self, path: &FieldPath) -> Self {
+        Self {
+            line: self.fields.line_of(&path.0).unwrap_or(self.line),
+            ..self.clone()
+        }
+    }
+
+    /// The keys that the object has more than once. As in kubectl, the last one counts.
+    #[must_use]
+    pub fn repeated_keys(&self) -> Vec<FieldPath> {
+        self.fields.repeated_keys()
+    }
+
+    #[must_use]
+    pub const fn line(&self) -> usize {
+        self.line
+    }
 }
 
 impl fmt::Display for DocumentPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &*self.file == Path::new("-") {
-            true => write!(f, "standard input, line {}", self.line),
-            false => write!(f, "{}:{}", self.file.display(), self.line),
-        }?;
+        f.write_str(&super::describe_line(&self.file, self.line))?;
         self.item
             .map_or(Ok(()), |at| write!(f, ", item {}", at + 1))
     }
 }
 
+#[derive(Clone)]
 pub struct LocatedManifest {
     pub at: DocumentPosition,
     pub value: Value,
@@ -84,21 +108,59 @@ fn collect_manifest_paths(
 /// # Errors
 /// As for [`super::read`], or two objects lack a separator. kubectl reads only the last of them.
 pub fn read(file: &Path) -> Result<Vec<LocatedManifest>, String> {
-    let name: Arc<Path> = file.into();
-    let located = |it: super::ValueWithLine| LocatedManifest {
-        at: DocumentPosition {
-            file: Arc::clone(&name),
-            line: it.line,
-            item: it.item,
-        },
-        value: it.value,
-    };
-    let all = super::read_file(file)?;
-    match all.iter().find_map(|it| it.second_kind) {
-        Some(line) => Err(format!(
-            "{}: line {line} has a second kind in one document; put a line with --- between the objects",
-            file.display()
-        )),
-        None => Ok(all.into_iter().map(located).collect()),
+    let (name, mut all) = (Arc::from(file), Vec::new());
+    for document in super::read_file(file)? {
+        all.extend(locate_objects(&name, document));
     }
+    match all.iter().find_map(|it| second_kind(&it.at)) {
+        Some(at) => Err(format!(
+            "{at}: this is a second kind in one document; put a line with --- between the objects"
+        )),
+        None => Ok(all),
+    }
+}
+
+fn locate_objects(file: &Arc<Path>, document: ParsedDocument) -> Vec<LocatedManifest> {
+    let (text, first_line) = (&document.text, document.first_line);
+    let outlines = match document.format {
+        DocumentFormat::Json => FieldLines::of_json(text, first_line),
+        DocumentFormat::Yaml => FieldLines::of_yaml(text, first_line),
+    };
+    let start = first_line + super::count_preamble_lines(text);
+    let objects = split_lists(document.values, outlines);
+    let is_list = objects.len() > 1;
+    let located = objects
+        .into_iter()
+        .enumerate()
+        .map(|(at, (value, fields))| {
+            let at = DocumentPosition {
+                file: Arc::clone(file),
+                line: fields.line.filter(|_| is_list).unwrap_or(start),
+                item: is_list.then_some(at),
+                fields: Arc::new(fields),
+            };
+            LocatedManifest { at, value }
+        });
+    located.filter(|it| !it.value.is_null()).collect()
+}
+
+/// Gives each value its outline, and replaces lists by their items.
+fn split_lists(values: Vec<Value>, outlines: Vec<FieldLines>) -> Vec<(Value, FieldLines)> {
+    let (mut all, mut outlines) = (Vec::new(), outlines.into_iter());
+    for mut value in values {
+        let outline = outlines.next().unwrap_or_default();
+        match super::take_items(&mut value) {
+            Some(items) => all.extend(split_lists(items, outline.into_items())),
+            None => all.push((value, outline)),
+        }
+    }
+    all
+}
+
+/// The position of the last `kind` of an object that also has several `metadata`.
+fn second_kind(at: &DocumentPosition) -> Option<DocumentPosition> {
+    let repeated = at.repeated_keys();
+    let [kind, metadata] =
+        ["kind", "metadata"].map(|it| FieldPath(vec![FieldStep::Key(it.to_owned())]));
+    (repeated.contains(&kind) && repeated.contains(&metadata)).then(|| at.of_field(&kind))
 }
