@@ -12,6 +12,7 @@
 //! | `write`, `patch`, `strategic`, `scale`, `delete` | serve writes |
 //! | `store`, `state`, `events` | store objects and their history |
 //! | [`builtin`], `types`, `decode`, `defaults`, `checks` | decode, default and validate built-in kinds |
+//! | `schema_check` | check manifests against the same schemas, for `windlass place` and `windlass plan` |
 //! | `roles`, `admission` | enforce RBAC and admission policies |
 //! | `custom`, `structural` | serve and validate custom resources |
 //! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
@@ -50,6 +51,8 @@ mod refusal;
 mod registry;
 mod roles;
 mod scale;
+#[doc(hidden)]
+pub mod schema_check;
 mod selector;
 mod served;
 mod server;
