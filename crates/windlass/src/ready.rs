@@ -3,6 +3,7 @@
 //! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
 //! placement's generation hasn't changed. So this also reads the objects, and runs the hub's planner on them.
 
+mod addon;
 mod assessment;
 pub mod dead_end;
 mod first_status;
@@ -45,10 +46,12 @@ use self::progress::{PrintTime, ProgressLog, Urgency};
 use self::rollback::AcceptedRollbacks;
 use self::tolerance::{MaxUnreachable, UnreachableCount};
 use crate::exit::ExitError;
+use crate::flags::app::AppName;
 use crate::flags::values;
 
 const TIMED_OUT: u8 = 3;
 const STALLED: u8 = 4;
+const NO_ANSWER: &str = "The API server has not answered";
 /// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
 /// comparison is repeated, after a delay that doubles from the first value to the second.
 const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
@@ -84,27 +87,50 @@ impl WaitFlags {
         key: &ObjectKey,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
-        let waited = self.wait_accepting(hub, key, filter, AcceptedRollbacks::None);
-        lease::warn_during(hub, waited).await
+        let criteria = self.criteria(filter, AcceptedRollbacks::None);
+        lease::warn_during(hub, wait_for_result(hub, key, criteria, self.timeout)).await
     }
 
-    /// As [`Self::wait_until_ready`], but a complete rollback may end the wait, too.
+    /// As [`Self::wait_until_ready`], for a placement or an Addon. A complete rollback may end the wait, too.
     ///
     /// # Errors
     /// As there.
-    pub async fn wait_accepting(
+    pub async fn wait_for_app(
         &self,
         hub: &Client,
-        key: &ObjectKey,
+        name: &AppName,
         filter: &ApiFilter,
-        rollbacks: AcceptedRollbacks,
     ) -> Result<String, Failure> {
-        let criteria = ReadinessCriteria {
+        let criteria = self.criteria(filter, AcceptedRollbacks::OfLatestVersion);
+        let (mut subject, mut last) = (format!("app {name}"), waiting_readiness(NO_ANSWER));
+        let waiting = async {
+            let until = clock::monotonic() + wait::SYNC_TIMEOUT;
+            let find = async || name.find_preferring_addon(hub).await;
+            let app =
+                name.require(wait::retry(until, RECHECK.0, ApiError::is_outage, find).await)?;
+            let key = &app.placement;
+            let Some(addon) = &app.addon else {
+                subject = naming::placement_text(key);
+                return wait_until_ready_or_stalled(hub, key, criteria, &mut last).await;
+            };
+            subject = format!("Addon {addon}");
+            addon::wait_until_ready_or_stalled(hub, addon, key, criteria, &mut last).await
+        };
+        let waited = tokio::time::timeout(self.timeout, Box::pin(waiting)).await;
+        waited.unwrap_or(Ok(()))?;
+        conclude(&subject, &last, self.timeout)
+    }
+
+    fn criteria<'a>(
+        &self,
+        filter: &'a ApiFilter,
+        rollbacks: AcceptedRollbacks,
+    ) -> ReadinessCriteria<'a> {
+        ReadinessCriteria {
             filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
             rollbacks,
-        };
-        wait_for_result(hub, key, criteria, self.timeout).await
+        }
     }
 }
 
@@ -114,7 +140,7 @@ async fn wait_for_result(
     criteria: ReadinessCriteria<'_>,
     timeout: Duration,
 ) -> Result<String, Failure> {
-    let mut last = waiting_readiness("The API server has not answered");
+    let mut last = waiting_readiness(NO_ANSWER);
     let waited = tokio::time::timeout(
         timeout,
         wait_until_ready_or_stalled(hub, key, criteria, &mut last),

@@ -23,9 +23,10 @@ use windlass_status::conditions::{find, status};
 use windlass_views::naming::{fleet_name, placement_text};
 use windlass_views::table::line;
 
+use crate::flags::app::{self, AppName};
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::{namespace, reference, values};
+use crate::flags::{namespace, values};
 use crate::terminal::output::Output;
 
 const FIELD_MANAGER: &str = "windlass-rebalance";
@@ -37,9 +38,9 @@ const FIELD_MANAGER: &str = "windlass-rebalance";
 
 The hub removes a copy only after the new one is available, and within the placement's disruption budget.")]
 pub struct RebalanceArgs {
-    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. That of an Addon is addon-NAME.
+    #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
-    /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
+    /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     /// Show the moves, and change nothing.
@@ -87,9 +88,10 @@ enum RebalanceWaitOutcome {
 
 pub async fn run(args: RebalanceArgs) -> Result<(), Failure> {
     let chosen = args.namespace.as_deref().unwrap_or_default();
-    let key = reference::resolve_placement(&args.placement, chosen, &args.connection)?;
+    let name = AppName::parse(&args.placement, chosen, &args.connection)?;
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let client = hub.client();
+    let key = name.resolve(client).await?.placement;
     let placement = require_live_placement(objects::existing(client, &key).await?, &key)?;
     let request = args.current_or_new_request(client, &placement).await?;
     // An empty request ends an earlier one that can't continue.
