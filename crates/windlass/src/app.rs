@@ -1,7 +1,9 @@
 //! An app from files, for `place` and `plan`: its objects, and the envelopes and the placement that carry them.
 
 mod argo_cd;
+mod hooks;
 mod labels;
+pub mod mistakes;
 pub mod name;
 pub mod objects;
 pub mod overrides;

@@ -1,6 +1,7 @@
 //! `windlass place`: from files to clusters, in one version per run.
 
 mod folders;
+mod mistakes;
 mod previews;
 mod renames;
 
@@ -22,6 +23,8 @@ pub(crate) fn tests() -> Vec<Group> {
         rollback_and_protection_work_across_a_merge_of_envelopes,
         refusals_of_reserved_namespaces_name_the_way,
         app_brings_its_own_reserved_namespace,
+        mistakes::every_command_refuses_a_mistake_with_its_line,
+        mistakes::unknown_field_gets_one_warning_in_every_format,
         previews::objects_and_overrides_are_previewed_without_a_placement_in_the_files,
         previews::new_namespace_and_kind_are_previewed,
         previews::dry_run_shows_changes_and_deletions_as_a_comment,

@@ -21,15 +21,13 @@ use windlass_plan::selection::listed::{is_allowed_app_namespace, namespace_of};
 use windlass_render::app_overrides::is_override;
 use windlass_render::fields::{annotation, is_secret};
 use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
-use windlass_views::table::line;
 
+use super::mistakes::{Mistakes, fail_on_problems};
 use super::placement::{PlacementFile, RequestedApp};
 use super::{argo_cd, hooks, overrides, secrets};
 
 /// The most objects of one app.
 const MOST: usize = 10_000;
-/// How many problems an error lists.
-const LISTED: usize = 10;
 
 /// The flags about the namespaces of the objects.
 #[derive(clap::Args, Default)]
@@ -142,7 +140,7 @@ impl AppObjects {
     ) -> Result<Self, String> {
         if all.len() > MOST {
             return Err(format!(
-                "the input has {} objects; an app can have at most {MOST}",
+                "the input has {} objects; an app can have at most {MOST}, so split it into several apps",
                 all.len()
             ));
         }
@@ -161,6 +159,11 @@ impl AppObjects {
             None => Vec::new(),
         };
         warnings.extend(argo_cd::convert_hooks(&mut all));
+        let mut mistakes = Mistakes::find(&all, malformed_reason);
+        if let Some(placement) = &placement {
+            mistakes.add_repeated_keys(&placement.at, &placement.manifest);
+        }
+        warnings.splice(..0, mistakes.into_warnings()?);
         let mut app = Self {
             key: key.clone(),
             objects: Vec::new(),
@@ -171,10 +174,6 @@ impl AppObjects {
             reserved: BTreeSet::new(),
             warnings,
         };
-        fail_on_problems(
-            all.iter()
-                .filter_map(|it| Some((&it.at, malformed_reason(&it.value)?))),
-        )?;
         let own_overrides = Vec::from_iter(all.extract_if(.., |it| is_override(&it.value)));
         let assumed = rules.normalize_namespaces(&mut all);
         app.add_objects(all, &rules)?;
@@ -374,15 +373,9 @@ fn unbuilt_kustomization_error(folder: &str) -> String {
 /// Why a value is no object that could be placed.
 fn malformed_reason(value: &Value) -> Option<String> {
     let id = ObjectId::of(value);
-    let is_map_of_texts = |field: &&str| match &value["metadata"][field] {
-        Value::Object(all) => all.values().all(|it| it.is_string() || it.is_null()),
-        other => other.is_null(),
-    };
     if id.group == "kustomize.config.k8s.io" || id.kind == "Kustomization" && id.version.is_empty()
     {
         Some(unbuilt_kustomization_error("FOLDER"))
-    } else if !value.is_object() {
-        Some("this is not a Kubernetes object".to_owned())
     } else if let Err(why) = check_identity_fields(value) {
         Some(why)
     } else if [PLACEMENT_GROUP, CLUSTER_GROUP, class::GROUP, addon::GROUP].contains(&id.group)
@@ -393,24 +386,17 @@ fn malformed_reason(value: &Value) -> Option<String> {
         ))
     } else if secrets::is_encrypted(value) && !is_secret(value) {
         Some(encrypted_error(&id))
-    } else if !value["metadata"]["namespace"].is_null()
-        && !value["metadata"]["namespace"].is_string()
-        || id.namespace.is_some_and(|it| !is_name(it))
-    {
+    } else if id.namespace.is_some_and(|it| !is_name(it)) {
         Some(format!(
             "the namespace of {} {} is not a valid name",
             id.kind, id.name
         ))
-    } else if let Some(events) = delete_or_rollback_hook(value) {
-        Some(format!(
-            "{id} is a Helm hook for {events}, and would run at once; add --no-hooks to helm template, or use an Addon"
-        ))
     } else {
-        let wrong = ["labels", "annotations"]
-            .into_iter()
-            .find(|it| !is_map_of_texts(it));
-        wrong
-            .map(|field| format!("the {field} of {id} must be strings; put their values in quotes"))
+        delete_or_rollback_hook(value).map(|events| {
+            format!(
+                "{id} is a Helm hook for {events}, and would run at once; add --no-hooks to helm template, or use an Addon"
+            )
+        })
     }
 }
 
@@ -428,21 +414,6 @@ fn delete_or_rollback_hook(object: &Value) -> Option<&str> {
     let has = |words: [&str; 2]| words.iter().any(|it| events.to_lowercase().contains(it));
     let runs = object["kind"] == "Job" || object["kind"] == "Pod";
     (runs && has(["delete", "rollback"]) && !has(["install", "upgrade"])).then_some(events)
-}
-
-fn fail_on_problems<'a>(
-    problems: impl Iterator<Item = (&'a DocumentPosition, String)>,
-) -> Result<(), String> {
-    let all = Vec::from_iter(problems.map(|(at, why)| line(&format!("{at}: {why}"))));
-    match all.len() {
-        0 => Ok(()),
-        1..=LISTED => Err(all.join("\n")),
-        many => Err(format!(
-            "{}\nand {} more",
-            all[..LISTED].join("\n"),
-            many - LISTED
-        )),
-    }
 }
 
 /// Whether the name of a kind follows the convention for cluster-scoped ones. An object's namespace proves nothing,

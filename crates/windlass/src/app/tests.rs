@@ -1,4 +1,5 @@
 mod folders;
+mod mistakes;
 
 use std::path::PathBuf;
 
@@ -115,7 +116,7 @@ fn refusal_names_the_file_and_the_line() {
         (
             "a.yaml",
             "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\napiVersion: v1\nkind: Secret\nmetadata: {name: b}".to_owned(),
-            "a.yaml: line 5 has a second kind",
+            "a.yaml:5: this is a second kind",
         ),
         (
             "a.yaml",
@@ -150,7 +151,7 @@ fn refusal_names_the_file_and_the_line() {
         (
             "a.yaml",
             named("Secret", "name: a, labels: {port: 80}"),
-            "a.yaml:7: the labels of Secret a must be strings",
+            "a.yaml:7: Secret a: metadata.labels.port must be a string",
         ),
         (
             "a.yaml",

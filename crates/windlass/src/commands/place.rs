@@ -30,6 +30,7 @@ use windlass_views::table::line;
 
 use self::class::PlacementDraft;
 use self::store::{AppWriteOutcome, StoredApp};
+use crate::app::mistakes::warn;
 use crate::app::name::{NameFlags, NameSources};
 use crate::app::objects::{AppObjects, NamespaceFlags};
 use crate::app::placement::RequestedApp;
@@ -97,12 +98,6 @@ pub struct PlaceArgs {
     selection: SelectionFlags,
 }
 
-fn warn(warnings: &[String]) {
-    for warning in warnings {
-        stdio::print_line_to_stderr(&format!("warning: {}", line(warning)));
-    }
-}
-
 pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     let asked = RequestedApp {
         name: args.placement.as_deref(),
@@ -110,7 +105,8 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     };
     let filter = args.selection.filter()?;
     let app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
-    warn(&app.warnings);
+    let about_files = app.warnings.clone();
+    warn(&about_files);
     let mut version = AppVersion::of(app)?;
     version.name = NameSources::of(args.name.clone());
     if args.print {
@@ -128,6 +124,9 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         draft.warn_without_writing();
         let (plan, mut warnings) = plan(&client, &version, draft.manifest, filter).await?;
         warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
+        if args.output.is_document() {
+            warnings.splice(..0, about_files);
+        }
         let shown = PlanPrintOptions {
             format: args.output,
             all: false,

@@ -1,13 +1,13 @@
 //! `windlass plan`: previews a change of a placement.
 
 mod apps;
+mod documents;
 
 use std::path::PathBuf;
 
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
-use windlass_api::ObjectKey;
 use windlass_client::Failure;
 use windlass_client::kubernetes::connect::read_only_hub;
 use windlass_client::objects::existing;
@@ -16,12 +16,14 @@ use windlass_client::plan::input::Input;
 use windlass_client::plan::proposal;
 use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
 use windlass_client::plan::without::{Subject, WhatIf};
-use windlass_cluster::files::located;
+use windlass_cluster::files::located::{self, LocatedManifest};
 use windlass_hub::ApiFilter;
 use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
-use windlass_views::table::line;
 
+use self::apps::FilesOf;
+use self::documents::FileRemarks;
+use crate::app::mistakes::warn;
 use crate::app::objects::{AppObjects, ManifestFiles, NamespaceFlags};
 use crate::app::placement::RequestedApp;
 use crate::app::policy::PolicyFlags;
@@ -141,13 +143,13 @@ impl PlanArgs {
     }
 
     /// The values in the files.
-    fn read_manifests(&self, sources: &mut ManifestFiles) -> Result<Vec<Value>, Failure> {
+    fn read_manifests(&self, sources: &mut ManifestFiles) -> Result<Vec<LocatedManifest>, Failure> {
         let mut all = Vec::new();
         for path in &self.file {
             let mut files = located::files(std::slice::from_ref(path))?;
             files.retain(|it| self.recursive || it == path || it.parent() == Some(path));
             for file in files {
-                all.extend(sources.peek(&file)?.iter().map(|it| it.value.clone()));
+                all.extend_from_slice(sources.peek(&file)?);
             }
         }
         Ok(all)
@@ -203,48 +205,44 @@ impl PlanArgs {
         registry: &Registry,
     ) -> Result<(Client, ProposedFiles), Failure> {
         let mut sources = ManifestFiles::default();
-        let values = self.read_manifests(&mut sources)?;
-        let mut review = self.build_review(values.clone())?;
+        let located = self.read_manifests(&mut sources)?;
+        let mut remarks = FileRemarks::of(&located)?;
+        let values = Vec::from_iter(located.into_iter().map(|it| it.value));
+        let review = self.build_review(values.clone());
+        let mut review = review.map_err(|why| remarks.explain(&why))?;
         let manifests = &review.files.placements;
         let client = self.connect(&values, manifests, registry).await?;
         let named = self.placement_reference()?;
         let namespace = self
             .namespace(named.as_ref(), manifests)?
             .filter(|it| !it.is_empty());
-        if self.delete || !values.iter().any(apps::is_placeable_object) {
-            return Ok((client, review));
-        }
-        if !manifests.is_empty() {
-            let asked = RequestedApp {
-                name: named.as_ref().map(|it| &*it.name),
-                namespace: namespace.as_deref(),
-            };
-            if apps::is_whole_app(&client, manifests, asked).await? {
-                review = self.pack_app(&client, sources, asked, filter).await?;
-            }
-            return Ok((client, review));
-        }
-        let keys = match &named {
-            Some(named) => [ObjectKey::namespaced(
-                namespace.unwrap_or_default(),
-                &named.name,
-            )]
-            .into(),
-            None => apps::find_apps_containing(&client, &values, namespace.as_deref()).await?,
+        let asked = RequestedApp {
+            name: named.as_ref().map(|it| &*it.name),
+            namespace: namespace.as_deref(),
         };
-        for key in &keys {
-            if !apps::is_app(&client, key).await? {
-                continue;
+        let files = match self.delete || !values.iter().any(apps::is_placeable_object) {
+            true => FilesOf::Hub,
+            false => apps::identify(&client, &values, manifests, asked).await?,
+        };
+        match files {
+            FilesOf::Hub => {}
+            FilesOf::AppWithPlacement => {
+                (review, remarks) = self.pack_app(&client, sources, asked, filter).await?;
             }
-            if keys.len() > 1 {
-                review.record_ignored(
-                    format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES")
-                );
-                continue;
+            FilesOf::App(key) => {
+                (review, remarks) = self
+                    .pack_app(&client, sources, (&key).into(), filter)
+                    .await?;
             }
-            review = self.pack_app(&client, sources, key.into(), filter).await?;
-            break;
+            FilesOf::SeveralApps(keys) => {
+                for key in keys {
+                    review.record_ignored(format!(
+                        "the files have objects of several apps; preview each alone: windlass plan {key} -f FILES"
+                    ));
+                }
+            }
         }
+        remarks.report(&mut review, self.output);
         Ok((client, review))
     }
 
@@ -255,12 +253,14 @@ impl PlanArgs {
         sources: ManifestFiles,
         asked: RequestedApp<'_>,
         filter: &ApiFilter,
-    ) -> Result<ProposedFiles, Failure> {
+    ) -> Result<(ProposedFiles, FileRemarks), Failure> {
         let (own, others): (Vec<_>, Vec<_>) = sources
             .into_app_manifests(&self.file)?
             .into_iter()
             .partition(|it| apps::is_packed(&it.value, asked));
         let app = AppObjects::of(own, asked, &self.reading, filter)?;
+        let mut remarks = FileRemarks::of(&others)?;
+        remarks.warnings.extend_from_slice(&app.warnings);
         let placement = existing(client, &app.key).await?;
         let version = AppVersion::of(app)?;
         let (manifest, _) = version.build_placement(placement.as_ref(), &PolicyFlags::default())?;
@@ -268,7 +268,7 @@ impl PlanArgs {
         let mut review =
             self.build_review(others.chain(version.objects_to_preview(manifest)).collect())?;
         review.add_warnings(version.preview_warning());
-        Ok(review)
+        Ok((review, remarks))
     }
 
     /// The namespace of objects without one.
@@ -373,10 +373,7 @@ pub async fn run(mut args: PlanArgs) -> Result<(), Failure> {
             .await?;
     }
     if !args.without.is_empty() {
-        review
-            .warnings()
-            .iter()
-            .for_each(|it| eprintln!("warning: {}", line(it)));
+        warn(&review.warnings());
         return preview_outage(&args, &client, review, filter).await;
     }
     let shown = PlanPrintOptions {

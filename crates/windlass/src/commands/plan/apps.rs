@@ -75,14 +75,55 @@ pub fn require_own_placement(app: &App) -> Result<(), Failure> {
     }
 }
 
+/// Whose objects some files have.
+pub enum FilesOf {
+    /// They are applied on the hub as they are.
+    Hub,
+    AppWithPlacement,
+    App(ObjectKey),
+    SeveralApps(Vec<ObjectKey>),
+}
+
+/// Finds out whether files are those of an app from `windlass place`. `placements` are among their `values`.
+pub async fn identify(
+    client: &Client,
+    values: &[Value],
+    placements: &[Value],
+    asked: RequestedApp<'_>,
+) -> Result<FilesOf, Failure> {
+    if !placements.is_empty() {
+        return Ok(match is_whole_app(client, placements, asked).await? {
+            true => FilesOf::AppWithPlacement,
+            false => FilesOf::Hub,
+        });
+    }
+    let keys = match asked.name {
+        Some(name) => [ObjectKey::namespaced(
+            asked.namespace.unwrap_or_default(),
+            name,
+        )]
+        .into(),
+        None => find_apps_containing(client, values, asked.namespace).await?,
+    };
+    let mut apps = Vec::new();
+    for key in &keys {
+        apps.extend(is_app(client, key).await?.then(|| key.clone()));
+    }
+    Ok(match (&apps[..], keys.len()) {
+        ([], _) => FilesOf::Hub,
+        ([only], 1) => FilesOf::App(only.clone()),
+        _ => FilesOf::SeveralApps(apps),
+    })
+}
+
 /// Whether `windlass place` has written a placement.
-pub async fn is_app(client: &Client, key: &ObjectKey) -> Result<bool, Failure> {
+async fn is_app(client: &Client, key: &ObjectKey) -> Result<bool, Failure> {
     let placement = existing(client, key).await?;
     Ok(placement.is_some_and(|it| envelope_list_of(&it).is_some()))
 }
 
 /// Whether the placements of some files show that these are one app's folder.
-pub async fn is_whole_app(
+async fn is_whole_app(
     client: &Client,
     placements: &[Value],
     asked: RequestedApp<'_>,
@@ -133,7 +174,7 @@ pub async fn find_apps_overlapping(
 }
 
 /// The apps that have one of these objects, as far as the user may read them. Apps can share a Namespace.
-pub async fn find_apps_containing(
+async fn find_apps_containing(
     client: &Client,
     values: &[Value],
     namespace: Option<&str>,
