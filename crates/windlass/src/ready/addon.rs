@@ -3,6 +3,8 @@
 //! Until the hub has rendered the Addon's latest spec, its placement describes the previous one. So the wait for the
 //! placement starts only then, and its success counts only if the Addon's status agrees.
 
+use std::time::Duration;
+
 use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
@@ -16,6 +18,7 @@ use windlass_cluster::{Cache, clock};
 use windlass_status::conditions::{find, is_true};
 use windlass_views::table::line;
 
+use super::dead_end::GracePeriod;
 use super::rollback::ROLLED_BACK;
 use super::{ReadinessCriteria, waiting_readiness};
 
@@ -53,6 +56,15 @@ impl AddonProgress {
             Self::Settled
         } else {
             Self::Rendered(ready.message.clone())
+        }
+    }
+
+    /// The reason, if the Addon waits for an object that only a user can create.
+    fn dead_end(&self) -> Option<&str> {
+        let missing = [reasons::REPOSITORY_NOT_FOUND, reasons::PLACEMENT_NOT_FOUND];
+        match self {
+            Self::Held(found) if missing.contains(&&*found.reason) => Some(&found.reason),
+            _ => None,
         }
     }
 
@@ -128,15 +140,20 @@ pub(super) async fn wait_until_ready_or_stalled(
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let mut addon = WatchedAddon::start(hub, name).await?;
+    let mut grace = GracePeriod::default();
     loop {
         let (generation, progress) = addon.read()?;
+        let time_left = grace.remaining(progress.dead_end(), clock::monotonic());
         match progress {
             AddonProgress::Unseen => {
                 *last = waiting_readiness(
                     "The hub has not rendered the Addon's latest spec yet; check that it runs",
                 );
             }
-            AddonProgress::Held(found) => {
+            AddonProgress::Held(mut found) => {
+                if time_left == Some(Duration::ZERO) {
+                    found.state = State::Stalled;
+                }
                 if found.state == State::Reconciling && found.message != last.message {
                     eprintln!("Addon {name}: {}", line(&found.message));
                 }
@@ -166,7 +183,8 @@ pub(super) async fn wait_until_ready_or_stalled(
         if last.state != State::Reconciling {
             return Ok(());
         }
-        addon.changed().await?;
+        let changed = tokio::time::timeout(time_left.unwrap_or(Duration::MAX), addon.changed());
+        changed.await.unwrap_or(Ok(()))?;
     }
 }
 
