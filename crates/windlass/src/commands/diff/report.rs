@@ -94,12 +94,10 @@ mod tests {
             hub: Some(json!({"data": {"k": "new"}})),
             ..ObjectPreview::default()
         };
-        Compared {
-            cluster: cluster.to_owned(),
-            objects: vec![object],
-            reported: Vec::new(),
-            error: error.map(str::to_owned),
-        }
+        let mut compared = Compared::default();
+        (compared.cluster, compared.objects) = (cluster.to_owned(), vec![object]);
+        compared.error = error.map(str::to_owned);
+        compared
     }
 
     #[test]
