@@ -18,6 +18,10 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: [addons]
+      - apiGroups: [cluster.kubernetes-fleet.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [memberclusters]
   matchConditions: []
   variables:
     - name: now

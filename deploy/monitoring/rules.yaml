@@ -168,7 +168,7 @@ spec:
         - alert: WindlassAddonNotReady
           expr: >-
             max by (addon) (windlass_addon_ready unless on (addon)
-            (windlass_addon_placement_info and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"})) == 0
+            (windlass_addon_placement_info and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused|ClusterPaused"})) == 0
           for: 30m
           labels: {severity: warning}
           annotations:

@@ -59,6 +59,13 @@ impl Pause {
     }
 }
 
+/// The advice that ends a message about a paused cluster.
+#[doc(hidden)]
+#[must_use]
+pub fn resume_cluster_advice(cluster: &str) -> String {
+    format!("to continue: windlass resume cluster/{cluster}")
+}
+
 impl fmt::Display for Pause {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "paused{}", by_user_suffix(self.by.as_deref()))?;

@@ -2,7 +2,7 @@
 //!
 //! | what has changed | placements that decide again |
 //! |---|---|
-//! | whether the cluster exists, its labels, values, taints, deletion | all |
+//! | whether the cluster exists, its labels, values, taints, pause, deletion | all |
 //! | whether the cluster takes part: joined, healthy by its own report or by the hub's verdict, ever sent a heartbeat | all |
 //! | the value of a property, its capacity and use | those that select or rank clusters by properties |
 //! | its namespaces | those in a namespace |
@@ -18,6 +18,7 @@
 use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
+use windlass_api::decisions::Pause;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
@@ -54,6 +55,7 @@ impl ClusterChange {
             to_all: old.labels() != new.labels()
                 || !values::entries(old).eq(values::entries(new))
                 || old.spec.taints != new.spec.taints
+                || Pause::of(old) != Pause::of(new)
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
                 || unhealthy_state(old) != unhealthy_state(new)
                 || membership_differs(old, new),
@@ -177,6 +179,10 @@ mod tests {
                 "lastTransitionTime": "2026-01-01T00:00:00Z" })
     }
 
+    fn pause(value: &str) -> Value {
+        json!({ "windlass.dev/pause": value })
+    }
+
     fn with(pointer: &str, value: Value) -> MemberCluster {
         let mut cluster = base();
         let (parent, key) = pointer.rsplit_once('/').unwrap();
@@ -238,6 +244,8 @@ mod tests {
             ("/status/properties".to_owned(), nodes("3", 9), none),
             ("/metadata/labels".to_owned(), json!({ "zone": "y" }), all),
             ("/spec/taints".to_owned(), taint, all),
+            ("/metadata/annotations".to_owned(), pause("true"), all),
+            ("/metadata/annotations".to_owned(), pause("false"), none),
             (
                 "/metadata/deletionTimestamp".to_owned(),
                 json!("2026-01-01T00:00:00Z"),

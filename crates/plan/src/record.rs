@@ -74,7 +74,9 @@ schema! {
     OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = keys::OVERRIDE_COPIES;
     /// UID of the last update run that has changed it.
     UPDATE_RUN, update_run: String = labels::MOVED_BY_RUN;
-    /// The version that its cluster ran before that run.
+    /// Under strategy External: since when runs may have passed over its cluster, because that was paused.
+    PAUSED_SINCE, paused_since: Timestamp = keys::PAUSED_SINCE;
+    /// The version that its cluster ran before its last run.
     PREVIOUS_VERSION, previous_version: ClusterVersion = keys::PREVIOUS_VERSION;
     /// The last version before the current one that was available on its cluster.
     LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;

@@ -1,5 +1,6 @@
 //! Reads the status of an update run.
 
+use windlass_api::class::GateReason;
 use windlass_api::conditions::RunCondition;
 use windlass_api::registry::reasons;
 use windlass_api::run::{ClusterStatus, StageStatus, TaskStatus, UpdateRunStatus};
@@ -88,6 +89,33 @@ pub fn is_changed_by_run(cluster: &ClusterStatus) -> bool {
     let started = find(&cluster.conditions, RunCondition::Started);
     cluster.previous.is_some()
         && started.is_none_or(|it| it.reason != reasons::CLUSTER_HAS_SAME_CONTENT)
+}
+
+/// When a run passed over a cluster because that was paused.
+#[doc(hidden)]
+#[must_use]
+pub fn skipped_for_pause_at(cluster: &ClusterStatus) -> Option<jiff::Timestamp> {
+    let skipped = find(&cluster.conditions, RunCondition::Skipped)?;
+    (skipped.reason == GateReason::ClusterPaused.as_str()).then_some(skipped.last_transition_time.0)
+}
+
+/// Whether a run has passed over a cluster because that was paused.
+#[doc(hidden)]
+#[must_use]
+pub fn is_skipped_for_pause(cluster: &ClusterStatus) -> bool {
+    skipped_for_pause_at(cluster).is_some()
+}
+
+/// Whether a stage has paused clusters, and no other on which it could try its version.
+#[doc(hidden)]
+#[must_use]
+pub fn has_only_paused_clusters(stage: &StageStatus) -> bool {
+    let is_out = |it: &ClusterStatus| {
+        is(&it.conditions, RunCondition::Skipped)
+            || find(&it.conditions, RunCondition::Succeeded).is_some()
+                && !is(&it.conditions, RunCondition::Succeeded)
+    };
+    stage.clusters.iter().any(is_skipped_for_pause) && stage.clusters.iter().all(is_out)
 }
 
 /// Whether a run has succeeded.

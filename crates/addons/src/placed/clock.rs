@@ -56,11 +56,12 @@ pub fn apply_timeout(
     now: Timestamp,
 ) -> Option<Timestamp> {
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    // As for placements, time spent waiting for an unreachable cluster or for a window doesn't count. After a
-    // rollback, nothing is on its way.
+    // As for placements, time spent waiting for an unreachable or paused cluster or for a window doesn't count.
+    // After a rollback, nothing is on its way.
     let pauses = [
         CLUSTER_UNREACHABLE,
         GateReason::WindowClosed.as_str(),
+        GateReason::ClusterPaused.as_str(),
         RunCondition::RolledBack.as_str(),
     ];
     let is_done = is_true(conditions, READY)

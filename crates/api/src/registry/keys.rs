@@ -328,7 +328,10 @@ entries! {
             OVERRIDES_MAY = "windlass.dev/overrides-may", Annotation(Digest);
             /// UID of the last run that changed it.
             UPDATE_RUN = "windlass.dev/update-run", Annotation(Uid);
-            /// Its version before that run, for `onExceeded: Rollback`.
+            /// With strategy External: since when runs may have passed over its cluster, because that was paused. It
+            /// ends when the cluster has caught up.
+            PAUSED_SINCE = "windlass.dev/paused-since", Annotation(Time);
+            /// Its version before its last run, for `onExceeded: Rollback`.
             PREVIOUS_VERSION = "windlass.dev/previous-version", Annotation(Json);
             /// The last version before its current one that was available on its cluster. A version without replicas
             /// there doesn't count.

@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{CheckPhase, class_of};
 use windlass_api::conditions::{RunCondition, Stage, Status};
+use windlass_api::decisions::Pause;
 use windlass_api::health::unhealthy_state;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
@@ -88,11 +89,19 @@ impl<'a> CheckTarget<'a> {
         let placement = placement_of_run(run);
         let bindings = world.bindings_of(&placement);
         let updated = UpdatedClusters::of(world, run, &bindings);
-        let clusters = Vec::from_iter(
+        let mut clusters = Vec::from_iter(
             updated
                 .finished_in_stage(stage)
                 .map(|(_, it, since)| (Arc::clone(it), since)),
         );
+        // Maintenance must not fail a version. Only a stage that has ended still has finished clusters that are paused.
+        let is_paused = |it: &(Arc<Binding>, Timestamp)| {
+            let cluster = world.cluster(&it.0.spec.target_cluster);
+            cluster.is_some_and(|it| Pause::of(&*it).is_some())
+        };
+        if !clusters.iter().all(is_paused) {
+            clusters.retain(|it| !is_paused(it));
+        }
         if clusters.is_empty() && check.is_dry_run() {
             return Err(NotMeasuredReason::Over);
         }

@@ -173,7 +173,13 @@ fn fill_series(series: &FleetSeries, tally: &Tally) {
     }
     for (name, cluster) in tally.clusters() {
         set_gauge(&series.failed, &[name], cluster.failed);
-        set_gauge(&series.lagging, &[name], cluster.lagging);
+        // A paused cluster is behind on purpose.
+        let lagging = if tally.is_cluster_paused(name) {
+            0
+        } else {
+            cluster.lagging
+        };
+        set_gauge(&series.lagging, &[name], lagging);
     }
     let (failing, all) = tally.failing();
     for (placement, cluster, stage) in failing.take(FAILING_SERIES) {

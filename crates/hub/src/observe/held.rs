@@ -10,7 +10,9 @@ use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Registry};
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
+use windlass_status::conditions::find;
 use windlass_status::decisions::paused_condition;
 
 use super::collector::{new_gauge_vec, set_gauge};
@@ -49,6 +51,10 @@ impl HeldPlacementMetrics {
                 .and_then(paused_condition)
                 .map(|_| GateReason::Paused),
         );
+        let ready = find(conditions.unwrap_or_default(), condition_types::READY);
+        let waits_for_cluster =
+            ready.is_some_and(|it| it.reason == GateReason::ClusterPaused.as_str());
+        reasons.extend(waits_for_cluster.then_some(GateReason::ClusterPaused));
         let mut all = self.reasons.lock();
         match reasons.is_empty() {
             true => all.remove(key),

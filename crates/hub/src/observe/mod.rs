@@ -31,6 +31,7 @@ use kube::Resource;
 use parking_lot::Mutex;
 use prometheus::Registry;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
+use windlass_api::decisions::Pause;
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
@@ -161,9 +162,9 @@ impl Observer {
 
     /// Updates the metrics after a member cluster has changed.
     pub fn cluster_changed(&self, change: &Change<MemberCluster>) {
-        self.tally
-            .lock()
-            .cluster(&change.key.name, change.new.is_some());
+        let (mut tally, new) = (self.tally.lock(), change.new.as_deref());
+        tally.cluster(&change.key.name, new.is_some());
+        tally.set_cluster_paused(&change.key.name, new.and_then(Pause::of).is_some());
     }
 
     /// Updates the metrics after an eviction has changed.

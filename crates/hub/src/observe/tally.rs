@@ -1,6 +1,6 @@
 //! Counters for the fleet. Each change of an object changes them by the difference. Pure: time is a parameter.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -102,6 +102,7 @@ pub struct Tally {
     failing: BTreeMap<Failing, usize>,
     /// Placement of each counted binding.
     owners: HashMap<Arc<str>, Arc<str>>,
+    paused_clusters: BTreeSet<String>,
 }
 
 impl Tally {
@@ -173,6 +174,18 @@ impl Tally {
         if *tally == ClusterTally::default() {
             self.clusters.remove(name);
         }
+    }
+
+    /// Records whether a member cluster is paused.
+    pub(super) fn set_cluster_paused(&mut self, name: &str, is_paused: bool) {
+        match is_paused {
+            true => self.paused_clusters.insert(name.to_owned()),
+            false => self.paused_clusters.remove(name),
+        };
+    }
+
+    pub(super) fn is_cluster_paused(&self, name: &str) -> bool {
+        self.paused_clusters.contains(name)
     }
 
     /// Placements that exist, by name.

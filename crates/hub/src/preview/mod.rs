@@ -288,8 +288,9 @@ pub fn preview_moves(
         _ if preview.deleting.is_some() => return (preview, None, Moves::default()),
         Ok(selection) => {
             let (forecast, moves) = fill_preview(live, selection, gates, &mut preview, now);
-            let has_gates =
-                class_of(placement).is_some() || dependencies_of(placement).next().is_some();
+            let has_gates = class_of(placement).is_some()
+                || dependencies_of(placement).next().is_some()
+                || forecast.paused_clusters.is_some();
             return (preview, has_gates.then_some(forecast), moves);
         }
         Err(SelectError::User(message)) => Scheduling::InvalidSelectors(message),

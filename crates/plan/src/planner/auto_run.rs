@@ -484,6 +484,7 @@ impl AutoRunPlanner<'_> {
             it.binding.spec.state == BindingState::Unscheduled
                 && !it.is_deleting()
                 && it.version.is_some()
+                && !self.context.is_cluster_paused(it.cluster)
                 && !is_kept_if_deselected(&self.context.observed.placement, it.binding)
         })
     }
@@ -503,7 +504,8 @@ impl AutoRunPlanner<'_> {
             .map(|it| to_run_binding(self.context, it));
         let mut new = bindings.filter(|binding| {
             let is_selected = self.facts.selected.contains(&*binding.spec.target_cluster);
-            is_selected && !binding.deleting && binding.moved_by.is_none()
+            let is_paused = self.context.is_cluster_paused(&binding.spec.target_cluster);
+            is_selected && !is_paused && !binding.deleting && binding.moved_by.is_none()
         });
         new.all(|it| it.is_ready())
             && LastCopy::among_deselected(self.context, &self.facts.selected).is_none()

@@ -12,7 +12,7 @@
 //! | a canary of an earlier version has lasted with the same Pods | is a follower |
 //! | otherwise | is a canary |
 //!
-//! A canary that is unreachable or has failed doesn't count. It still uses the budget. If all clusters get a
+//! A canary that is unreachable, paused or has failed doesn't count. It still uses the budget. If all clusters get a
 //! version at once, only one of them is a canary.
 
 mod pods;
@@ -239,7 +239,7 @@ impl<'a> Bake<'a> {
             Readiness::InProgress if self.has_lasted_before_scaling(stored) => CanaryState::Lasted,
             _ => CanaryState::Interrupted,
         };
-        Some((record, state))
+        (state == CanaryState::Lasted || cluster.pause().is_none()).then_some((record, state))
     }
 
     /// In a large first batch, some cluster is always starting a Pod.

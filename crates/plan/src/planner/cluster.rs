@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingSpec, BindingState};
-use windlass_api::decisions::SkippableGate;
+use windlass_api::decisions::{Pause, SkippableGate};
 use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_render::data::is_only_retaining_data;
@@ -213,6 +213,14 @@ impl<'a> ClusterPlan<'a> {
     /// Whether it runs a copy for which its binding has no version.
     pub fn has_found_copy(&self) -> bool {
         self.stored.is_some_and(|it| it.found.is_some())
+    }
+
+    /// The pause of the cluster itself.
+    pub fn pause(&self) -> Option<&Pause> {
+        self.holds.iter().find_map(|hold| match hold {
+            RolloutHold::ClusterPaused(pause) => Some(pause),
+            _ => None,
+        })
     }
 
     pub fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::decisions::Pause;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
@@ -324,8 +325,22 @@ impl<'a> PlanContext<'a> {
         })
     }
 
-    /// The gates that are closed for a cluster.
+    /// The pause of a cluster, if a user has paused it.
+    pub(super) fn cluster_pause(&self, cluster: &str) -> Option<Pause> {
+        Pause::of(self.member(cluster)?)
+    }
+
+    pub(super) fn is_cluster_paused(&self, cluster: &str) -> bool {
+        self.cluster_pause(cluster).is_some()
+    }
+
+    /// The gates that are closed for a cluster. Its pause hides its windows and dependencies, so that nobody is
+    /// alerted about those.
     pub(super) fn cluster_holds(&self, cluster: &str, has_version: bool) -> Vec<RolloutHold> {
+        if let Some(pause) = self.cluster_pause(cluster) {
+            let own = RolloutHold::ClusterPaused(pause);
+            return self.gates.placement_holds().chain([own]).collect();
+        }
         let window = self.windows.hold_for_cluster(cluster, self.labels(cluster));
         self.gates.cluster_holds(cluster, has_version, window)
     }

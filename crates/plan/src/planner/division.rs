@@ -10,6 +10,7 @@
 //! | has no version, and was selected later | none; the others keep everything |
 //! | its version lacks the workload, or its annotation | none; its share is kept free |
 //! | the placement no longer has a class with `replicas` | stays, or is 0 for a new binding |
+//! | paused, and neither evicted nor failed over | stays; the others divide the rest |
 //! | deselected, evicted, or a move removes it | goes to 0 as the others become available |
 //! | failed over | stays; the others divide the total |
 //! | unhealthy | stays; the others divide the rest |
@@ -317,7 +318,9 @@ impl<'a> ReplicaDivision<'a> {
                 role if self.versions.divides_workload(party, key) => {
                     (role, party.stored_replica_count(key))
                 }
-                DivisionRole::Outgoing { .. } | DivisionRole::FailedOver => continue,
+                DivisionRole::Outgoing { .. } | DivisionRole::FailedOver | DivisionRole::Paused => {
+                    continue;
+                }
                 _ if self.reserves_share(party) || party.snapshot().is_some() => {
                     (DivisionRole::Reserved, None)
                 }

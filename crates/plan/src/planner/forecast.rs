@@ -25,7 +25,7 @@ use super::context::{PlanContext, PlannerInput};
 use super::entry::{Plan, execute_steps, plan};
 use super::gates::hold::{BlockingGates, RolloutChange};
 use super::gates::is_rollback;
-use super::gates::report::GateNote;
+use super::gates::report::{GateNote, paused_clusters_note};
 use super::gates::windows::WindowStates;
 use super::gates::{GatePlan, GateSource, Gates};
 use super::observed_state::ObservedState;
@@ -55,7 +55,11 @@ pub struct Forecast {
     /// The dependencies that clusters would wait for.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<Waiting>,
-    /// Whether a problem, a window or a dependency holds back a change on a cluster.
+    /// The paused clusters that would not be changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
+    pub paused_clusters: Option<Notice>,
+    /// Whether a problem, a pause, a window or a dependency holds back a change on a cluster.
     pub holds_back: bool,
     /// The automatic run that would start.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -243,6 +247,7 @@ impl Settled {
                 waits: closed.awaited(),
             }),
             dependencies: dependency_waits(&held),
+            paused_clusters: paused_clusters_note(&held).as_ref().map(Notice::of_note),
             holds_back: !held.is_empty(),
             no_run: report
                 .auto_run
@@ -280,8 +285,12 @@ impl Settled {
         let unproven = initialized
             .as_ref()
             .map(|it| unproven_clusters(context, it));
+        let mut held = BlockingGates {
+            by_cluster_pause: self.gated.report.held.by_cluster_pause.clone(),
+            ..BlockingGates::default()
+        };
         if unproven.as_ref().is_some_and(BTreeSet::is_empty) {
-            return BlockingGates::default();
+            return held;
         }
         let behind = context
             .selected_bindings()
@@ -300,7 +309,6 @@ impl Settled {
             .selected_bindings()
             .filter(|it| it.version.is_some());
         let versioned = BTreeSet::from_iter(versioned.map(|it| it.cluster));
-        let mut held = BlockingGates::default();
         for (cluster, change) in changes.chain(removed.map(|it| (&**it, RolloutChange::Removal))) {
             let holds = context.cluster_holds(cluster, versioned.contains(cluster));
             for hold in holds.iter().filter(|hold| hold.blocks_change(change)) {

@@ -23,6 +23,7 @@ use windlass_api::class::{AutoRun, class_of};
 use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
+pub use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_gates::{Class, Problem};
 
 use self::auto_run_record::AutoRunRecord;
@@ -240,7 +241,7 @@ impl Gates {
     }
 
     /// The gates that are closed for the whole placement.
-    fn placement_holds(&self) -> impl Iterator<Item = RolloutHold> {
+    pub(super) fn placement_holds(&self) -> impl Iterator<Item = RolloutHold> {
         let holds = [
             self.class_problem().map(|_| RolloutHold::ClassProblem),
             self.dependency_problem()

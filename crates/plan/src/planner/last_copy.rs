@@ -193,6 +193,9 @@ impl Successor<'_> {
             let has_failed = matches!(stored.served.readiness, Readiness::Failed(_));
             return has_failed.then(|| "has failed".to_owned());
         }
+        if let Some(pause) = context.cluster_pause(&self.cluster) {
+            return Some(format!("is {pause}"));
+        }
         if let Some(problem) = context.gates.problem_blocking_moves() {
             return Some(format!("waits because {}", problem.message));
         }

@@ -12,6 +12,7 @@
 //! | a cluster blocks the rollout | Reconciling | the commonest cause |
 //! | too few clusters are selected | Reconciling | that of Scheduled |
 //! | a cluster waits for the class, a dependency, a window, the end of a pause or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
+//! | only paused clusters are behind, or a stage has no other | Reconciling | ClusterPaused |
 //! | all clusters are updated, but checks still measure, or the automatic run did not succeed | Reconciling, or Stalled | RunInProgress, VersionNotRolledOut |
 //! | all reachable clusters are updated, but divided replicas are moving, left over or refused | Stalled if a user must act, else Reconciling | that of ReplicasDivided |
 //! | a reachable cluster is not updated | Reconciling | Progressing, Baking, or RolloutPending if it waits for an update run |
@@ -22,6 +23,7 @@
 //! that don't end by themselves.
 
 mod dead_end;
+mod paused_clusters;
 mod rollback;
 pub mod run_wait;
 
@@ -42,6 +44,7 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, labels};
 use windlass_status::conditions::{self, find};
 
+use self::paused_clusters::PausedClusters;
 use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
@@ -165,6 +168,10 @@ fn compute_readiness(
         true => gates.readiness_blocker(),
         false => gates.rollout_blocker(pause.is_some()),
     };
+    let paused = PausedClusters::of(&outdated, runs, gates);
+    let is_waiting = gate.is_none() && !is_done && counts.updating == 0;
+    let paused_gate = paused.as_gate.as_ref().filter(|_| is_waiting);
+    let gate = gate.or(paused_gate);
     // Otherwise, the summary or the gate names the cause.
     let is_idle = gate.is_none() && problems.is_none() && shown.counts().updating == 0;
     let turn = gates.turn.as_ref().filter(|it| is_idle || it.is_endless);
@@ -197,6 +204,9 @@ fn compute_readiness(
     }
     if let Some(newer) = gates.newer.as_ref().filter(|_| !is_done) {
         message = format!("{message} {newer}.");
+    }
+    if let Some(paused) = paused.note.as_ref().filter(|_| paused_gate.is_none()) {
+        message = format!("{message} {}.", paused.message);
     }
     let objection = division_report::readiness_blocker(status);
     let reason = match (summary.blocking().next(), unfulfilled) {
@@ -310,6 +320,9 @@ fn why_no_run_progresses(
         let automatic = gates.auto_run.as_ref();
         if let Some(note) = automatic.filter(|note| note.reason == GateReason::RunInProgress) {
             return Some(note.message.clone());
+        }
+        if gates.is_catching_up {
+            return None;
         }
         return Some(format!(
             "Waiting for an update run to roll out version {} and the current overrides",

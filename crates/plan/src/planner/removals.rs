@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::decisions::{Pause, resume_cluster_advice};
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
@@ -52,7 +53,19 @@ pub(super) fn removals_by_runs_message(observed: &ObservedState) -> Option<Strin
         .into_iter()
         .filter(|it| it.metadata.deletion_timestamp.is_none());
     let mut left = BTreeSet::from_iter(waiting.map(|it| it.spec.target_cluster.as_str()));
-    let mut sentences = Vec::new();
+    let paused = Vec::from_iter(
+        left.iter()
+            .copied()
+            .filter(|it| cluster_pause(observed, it).is_some()),
+    );
+    left.retain(|it| !paused.contains(it));
+    let mut sentences = Vec::from_iter(paused.first().map(|first| {
+        let (names, advice) = (
+            text::some_of(&paused, EXPLAINED),
+            resume_cluster_advice(first),
+        );
+        format!("A pause keeps the app on {names}; {advice}")
+    }));
     let mut announce = |run: &str, clusters: Vec<&str>| {
         if !clusters.is_empty() {
             let clusters = text::some_of(clusters, EXPLAINED);
@@ -114,11 +127,18 @@ fn why_removal_not_started(observed: &ObservedState, cluster: &str) -> String {
     let protection = labels::DELETION_PROTECTION;
     if protects_all(&observed.placement) {
         format!("held by the annotation {protection}")
+    } else if let Some(pause) = cluster_pause(observed, cluster) {
+        format!("the cluster is {pause}; {}", resume_cluster_advice(cluster))
     } else if observed.unreachable.contains(cluster) {
         format!("{ROOM}, and {}", unreachable_message(cluster))
     } else {
         ROOM.to_owned()
     }
+}
+
+fn cluster_pause(observed: &ObservedState, cluster: &str) -> Option<Pause> {
+    let mut all = observed.clusters.iter();
+    Pause::of(&**all.find(|it| it.metadata.name.as_deref() == Some(cluster))?)
 }
 
 fn unreachable_message(cluster: &str) -> String {

@@ -39,8 +39,8 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     }
     let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {
         RoleInPlacement::Removed | RoleInPlacement::Draining => false,
-        // Protection keeps these bindings, so they must not use the surge budget of their replacements.
-        RoleInPlacement::Deselected => !is_protected(context, cluster),
+        // These bindings stay, so they must not use the surge budget of their replacements.
+        RoleInPlacement::Deselected => !is_kept(context, cluster),
         _ => true,
     };
     let last_copy = draft.gates.report.last_copy.as_ref();
@@ -100,9 +100,9 @@ impl<'a> DrainingClusters<'a> {
             .iter()
             .filter(|it| !context.observed.unreachable.contains(&it.name));
         let counted = |cluster: &ClusterPlan<'a>| {
-            let stored = cluster
-                .stored
-                .filter(|_| cluster.role == RoleInPlacement::Draining)?;
+            let stored = cluster.stored.filter(|_| {
+                cluster.role == RoleInPlacement::Draining && cluster.pause().is_none()
+            })?;
             Some(RolloutBinding {
                 name: stored.name,
                 cluster: stored.cluster,
@@ -117,7 +117,7 @@ impl<'a> DrainingClusters<'a> {
         };
         let bindings = Vec::from_iter(reachable.clone().filter_map(counted));
         let is_leaving = |it: &ClusterPlan<'_>| match it.role {
-            RoleInPlacement::Deselected => !is_protected(context, it),
+            RoleInPlacement::Deselected => !is_kept(context, it),
             role => role == RoleInPlacement::Undecided,
         };
         let is_stalled =
@@ -129,12 +129,13 @@ impl<'a> DrainingClusters<'a> {
     }
 }
 
-/// Whether protection keeps the binding of a deselected cluster.
-fn is_protected(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
+/// Whether protection or a pause keeps the binding of a deselected cluster.
+fn is_kept(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
     let placement = &context.observed.placement;
-    cluster
-        .stored
-        .is_some_and(|it| is_kept_if_deselected(placement, it.binding))
+    cluster.pause().is_some()
+        || cluster
+            .stored
+            .is_some_and(|it| is_kept_if_deselected(placement, it.binding))
 }
 
 /// A cluster, and what its turn would give it.

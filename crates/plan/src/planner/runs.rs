@@ -141,6 +141,7 @@ fn apply_step_to_clusters(
     for name in &step.plan.remove {
         if let Some(cluster) = by_binding.get_mut(&**name)
             && cluster.role != RoleInPlacement::Evicting
+            && cluster.pause().is_none()
         {
             cluster.role = RoleInPlacement::Removed;
         }

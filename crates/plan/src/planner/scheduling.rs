@@ -21,7 +21,7 @@ use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::observed_state::ObservedState;
 use super::surplus::{self, Contender};
-use super::{data_affinity, scheduled_copies};
+use super::{data_affinity, scheduled_copies, unpaused_first};
 use crate::cluster_change::{awaits_properties, uses_properties};
 use crate::record::{FAILED_OVER, replacement_of};
 
@@ -268,7 +268,9 @@ fn choose_clusters(
     });
     let policy = raised.as_ref().or(observed.policy());
     let mut schedule = data_affinity::schedule_with_data_affinity(whole, &existing, |existing| {
-        schedule_with_policy(observed, policy, &clusters, existing)
+        unpaused_first::schedule(observed, &clusters, existing, |clusters, existing| {
+            schedule_with_policy(observed, policy, clusters, existing)
+        })
     });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;

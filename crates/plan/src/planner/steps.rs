@@ -6,8 +6,8 @@
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::{
-    auto_run, decisions, division, evictions, found, holds, lag, last_copy, moves, rolling, runs,
-    scheduling,
+    auto_run, decisions, division, evictions, found, holds, lag, last_copy, moves, paused_clusters,
+    rolling, runs, scheduling,
 };
 
 pub(crate) type PlannerStep = for<'a> fn(&'a PlanContext<'a>, &mut PlanDraft<'a>);
@@ -31,6 +31,8 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     &[
         // Does the same for the next step of each update run.
         runs::advance_runs,
+        // Gives resumed clusters the version of the run that has passed over them.
+        paused_clusters::catch_up_after_pause,
         // Asks for automatic runs, and gives new clusters the last version that succeeded.
         auto_run::plan_auto_run,
         // Records and reports what people have decided with commands.

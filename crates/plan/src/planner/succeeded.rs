@@ -201,14 +201,20 @@ impl<'a> LastSucceededVersion<'a> {
             .with_labels(cluster, assignment, &context.labels_and_values(cluster))
     }
 
-    /// The clusters of a catch-up run: those that have other content, and the first ones of a stage.
+    /// The clusters of a catch-up run: those that have other content, and the first ones of a stage. A cluster
+    /// that is paused, or catches up with a run that has passed over it, needs none.
     pub fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.bindings_for_runs().filter(|it| match it.found {
-            Some(_) => it.found_index(self.context.observed) <= Some(self.version.index),
-            None => {
-                self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
-            }
-        })
+        let is_free = |it: &&StoredBinding<'_>| {
+            it.record.paused_since.is_none() && !self.context.is_cluster_paused(it.cluster)
+        };
+        self.bindings_for_runs()
+            .filter(is_free)
+            .filter(|it| match it.found {
+                Some(_) => it.found_index(self.context.observed) <= Some(self.version.index),
+                None => {
+                    self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
+                }
+            })
     }
 
     /// Those of [`Self::bindings_needing_catch_up`] that a run may take without a user's retry.

@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 31] = [
+const STORED: [(&str, &str); 32] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -18,6 +18,7 @@ const STORED: [(&str, &str); 31] = [
         r#"[{"name":"eu-0","namespace":"web","spec":{"overrideHash":"aA==","overrideSpec":{"policy":{"overrideRules":[]},"resourceSelectors":[]}}}]"#,
     ),
     ("windlass.dev/update-run", "run-uid"),
+    ("windlass.dev/paused-since", "2026-01-02T03:04:05Z"),
     (
         "windlass.dev/previous-version",
         r#"{"clusterResourceOverrideSnapshots":["big-1"],"resourceSnapshotName":"web-1-snapshot"}"#,

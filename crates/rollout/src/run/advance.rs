@@ -10,7 +10,7 @@ use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, 
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
 use windlass_status::runs::{
-    clusters_in, describe_emptied_clusters, find_custom_condition, index_used,
+    clusters_in, describe_emptied_clusters, find_custom_condition, index_used, is_skipped_for_pause,
 };
 
 use super::clusters::RunClusters;
@@ -362,13 +362,15 @@ fn success_summary(status: &UpdateRunStatus) -> String {
         |cluster: &&ClusterStatus| walk::is_done(cluster) && waits.contains(&cluster.cluster_name);
     let lost = all().filter(lost).count();
     let skipped = all().filter(|cluster| is_skipped(cluster)).count();
+    let paused = all().filter(|it| is_skipped_for_pause(it)).count();
     let mut message = format!(
         "{} updated",
         text::count(all().count() - failed - skipped - lost, "cluster")
     );
     for (count, what) in [
         (failed, "failed within the threshold"),
-        (skipped, "skipped"),
+        (skipped - paused, "skipped"),
+        (paused, "paused"),
         (
             waits.len(),
             text::agree(
@@ -454,7 +456,9 @@ fn report_joined_clusters(
         bare.is_some_and(|binding| !moved.contains(binding.name))
     };
     let taking_part: BTreeSet<&str> = clusters_in(status)
-        .filter(|cluster| !is_skipped(cluster) || back::has_nothing_to_go_back_to(cluster))
+        .filter(|it| {
+            !is_skipped(it) || back::has_nothing_to_go_back_to(it) || is_skipped_for_pause(it)
+        })
         .filter(|cluster| {
             walk::is_unfinished(cluster) || is_skipped(cluster) || !lost(&cluster.cluster_name)
         })

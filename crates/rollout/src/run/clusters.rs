@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::binding::BindingState;
-use windlass_api::conditions::RunReason;
+use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::run::StageStatus;
 
+use super::stamp;
 use super::view::{RunBinding, RunCluster, RunInput, RunView, has_no_version};
 
 /// The clusters of a placement, for a run.
@@ -67,6 +69,14 @@ impl<'a> RunClusters<'a> {
             .clusters
             .values()
             .any(|it| it.unavailable.is_some())
+    }
+
+    /// Whether a stage has a finished cluster that is not paused. Its paused ones then say nothing about the version.
+    pub fn has_unpaused_witness(&self, stage: &StageStatus) -> bool {
+        stage.clusters.iter().any(|it| {
+            stamp::is(&it.conditions, RunCondition::Succeeded)
+                && self.get(&it.cluster_name).paused.is_none()
+        })
     }
 
     /// Looks up whether a cluster takes part in the run.

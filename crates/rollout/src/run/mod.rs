@@ -17,6 +17,7 @@ mod clusters;
 mod gates;
 mod holder;
 mod init;
+mod paused;
 mod reconcile;
 mod regression;
 mod removal;
@@ -35,7 +36,11 @@ pub use back::has_nothing_to_go_back_to;
 pub use gates::{RunGates, Wait, available_since, first_change_available_at, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
+#[doc(hidden)]
+pub use paused::PausedCluster;
 pub use room::may_be_compressed;
+#[doc(hidden)]
+pub use stage::concurrency_limit;
 #[doc(hidden)]
 pub use stamp::ConditionStamp;
 pub use view::{

@@ -5,6 +5,7 @@
 //! | is available, or no longer has the run's version | goes on |
 //! | is unavailable, or its binding is being replaced | starts no other cluster, and doesn't succeed |
 //! | has been so for `unavailableAfter`, or a health rule reports a final failure | counts it as failed |
+//! | is paused | never counts it as failed, and waits only if its stage has no other finished cluster |
 
 use jiff::Timestamp;
 use windlass_api::run::{ClusterStatus, FailureKind, FailureThreshold, StageStatus};
@@ -32,7 +33,17 @@ pub(super) fn check_regressions(
     }
     let mut waits = Vec::new();
     for (stage, config) in stages.iter_mut().zip(reconcile.stages) {
+        let has_witness = reconcile.clusters.has_unpaused_witness(stage);
         for cluster in stage.clusters.iter_mut().filter(|it| walk::is_done(it)) {
+            if has_witness
+                && reconcile
+                    .clusters
+                    .get(&cluster.cluster_name)
+                    .paused
+                    .is_some()
+            {
+                continue;
+            }
             waits.extend(check_cluster_regression(
                 reconcile,
                 reconcile.threshold_of(config),
@@ -69,6 +80,9 @@ fn check_cluster_regression(
     };
     if own.is_absent || !is_bound_to(binding.spec, reconcile.assignment(cluster)) {
         return None;
+    }
+    if let Some(paused) = &own.paused {
+        return Some(paused.wait(name));
     }
     let (why, now) = (pending_message(binding), reconcile.stamp.now);
     let what = format!("for cluster {name} to be available again ({why})");

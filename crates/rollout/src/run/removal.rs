@@ -131,6 +131,11 @@ fn why_it_stays(reconcile: &RunReconcile<'_>, cluster: &str) -> Option<&'static 
             "The placement no longer selects the cluster, but protection keeps its resources",
         );
     }
+    if own.paused.is_some() && !reconcile.view.selected.contains(cluster) {
+        return Some(
+            "The cluster is paused, so it keeps the app until an update run after its resume",
+        );
+    }
     if own.lacks_replacement {
         return Some(
             "The cluster stays until the next update run, because it has the last serving copy, and its replacement is not available",

@@ -1,25 +1,70 @@
-//! Adds the cluster that replaces one of a run's clusters, in the same stage.
+//! Adds the cluster that replaces one of a run's clusters, in the same stage, and takes skipped clusters back.
 
 use std::collections::BTreeSet;
 
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
-use windlass_status::runs::clusters_in;
+use windlass_status::ready::Readiness;
+use windlass_status::runs::{clusters_in, is_skipped_for_pause};
 
 use super::clusters::RunParticipation;
 use super::reconcile::RunReconcile;
 use super::view::is_bound_to;
-use super::walk::{finished_at, is_done, is_started};
-use super::{back, stamp};
+use super::walk::{finished_at, is_done, is_started, is_unfinished};
+use super::{back, paused, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
 pub(super) fn add_to_unfinished_stages(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
+    reopen_stages_of_resumed_clusters(reconcile, status);
     let mut listed = clusters_in_run(reconcile, status);
     let stages = status.stages_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
         insert_replacements(reconcile, stage, &mut listed, &|_| true);
-        reopen_recovered_clusters(reconcile, stage);
+        reopen_recovered_clusters(reconcile, stage, true);
         reopen_reused_names(reconcile, stage);
+        skip_paused_finished_clusters(reconcile, stage);
+    }
+}
+
+/// A cluster under maintenance says nothing about the version, so neither a check nor a waiting time may rely on it.
+fn skip_paused_finished_clusters(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) {
+    for entry in stage.clusters.iter_mut().filter(|it| is_done(it)) {
+        if reconcile
+            .clusters
+            .get(&entry.cluster_name)
+            .is_passed_over(true)
+        {
+            paused::skip(reconcile.stamp, entry);
+        }
+    }
+}
+
+/// Whether a cluster was skipped because it was paused, and no longer needs that.
+fn is_resumed(reconcile: &RunReconcile<'_>, entry: &ClusterStatus, is_forward: bool) -> bool {
+    let own = reconcile.clusters.get(&entry.cluster_name);
+    is_skipped_for_pause(entry) && !own.is_passed_over(is_forward)
+}
+
+/// Returns to the stages that have succeeded without a cluster that is now resumed, because the run may wait for days.
+/// While a cluster is in progress, two stages would add up their limits. One that doesn't answer would hold the others.
+fn reopen_stages_of_resumed_clusters(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
+    if !reconcile.may_begin || clusters_in(status).any(|it| is_started(it) && is_unfinished(it)) {
+        return;
+    }
+    let can_catch_up = |entry: &ClusterStatus| {
+        is_resumed(reconcile, entry, true)
+            && matches!(
+                reconcile.clusters.participation(&entry.cluster_name),
+                RunParticipation::Bound(it) if it.readiness != Readiness::Unreachable
+            )
+    };
+    for stage in status.stages_status.iter_mut().flatten() {
+        if stamp::is(&stage.conditions, RunCondition::Succeeded)
+            && stage.clusters.iter().any(can_catch_up)
+        {
+            stamp::remove_condition(&mut stage.conditions, RunCondition::Succeeded);
+            stage.end_time = None;
+        }
     }
 }
 
@@ -48,17 +93,24 @@ fn restart_timeout(reconcile: &RunReconcile<'_>, entry: &mut ClusterStatus) {
         .set(list, RunCondition::InReach, Status::False, reason, "");
 }
 
-/// Takes back the clusters that were skipped after a failover, and can do their work again.
-fn reopen_recovered_clusters(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) {
+/// Takes back the clusters that were skipped after a failover or during a pause, and can do their work again.
+fn reopen_recovered_clusters(
+    reconcile: &RunReconcile<'_>,
+    stage: &mut StageStatus,
+    is_forward: bool,
+) {
     for entry in &mut stage.clusters {
         let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
-        if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
-            && !reconcile.clusters.get(&entry.cluster_name).is_absent
-            && matches!(
-                reconcile.clusters.participation(&entry.cluster_name),
-                RunParticipation::Bound(_)
-            )
-        {
+        let has_recovered = skipped
+            .is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
+            && !reconcile.clusters.get(&entry.cluster_name).is_absent;
+        let is_back = match reconcile.clusters.participation(&entry.cluster_name) {
+            RunParticipation::Bound(_) if has_recovered => true,
+            // A paused cluster may also leave. It is then skipped for that reason, and its stage no longer waits.
+            RunParticipation::Out(..) => is_skipped_for_pause(entry),
+            _ => is_resumed(reconcile, entry, is_forward),
+        };
+        if is_back {
             stamp::remove_condition(&mut entry.conditions, RunCondition::Skipped);
             if is_started(entry) {
                 restart_timeout(reconcile, entry);
@@ -71,7 +123,7 @@ fn reopen_recovered_clusters(reconcile: &RunReconcile<'_>, stage: &mut StageStat
 pub(super) fn add_to_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     let stages = status.rollback_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
-        reopen_recovered_clusters(reconcile, stage);
+        reopen_recovered_clusters(reconcile, stage, false);
     }
     let mut listed = clusters_in_run(reconcile, status);
     for stage in status.stages_status.iter_mut().flatten() {

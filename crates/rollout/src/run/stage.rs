@@ -5,7 +5,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::is_changed_by_run;
+use windlass_status::runs::{is_changed_by_run, is_skipped_for_pause};
 
 use super::clusters::RunParticipation;
 use super::gates::Wait;
@@ -14,7 +14,7 @@ use super::stamp::{self, ConditionStamp};
 use super::threshold::{action_if_exceeded, resolve_int_or_percent};
 use super::view::{RunBinding, RunPlan, Stability, has_no_version, is_bound_to, version_of};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection, finished_at};
-use super::{room, tasks};
+use super::{paused, room, tasks};
 
 /// The forward direction of an update run, as opposed to a rollback.
 struct ForwardDirection<'a> {
@@ -95,9 +95,9 @@ pub(super) fn skip_needless_tasks(reconcile: &RunReconcile<'_>, stages: &mut [St
         return;
     }
     let stays = |cluster: &ClusterStatus| {
+        let is_open = walk::is_unfinished(cluster) || is_skipped_for_pause(cluster);
         !is_changed_by_run(cluster)
-            && (!walk::is_unfinished(cluster)
-                || reconcile.clusters.get(&cluster.cluster_name).is_unchanged)
+            && (!is_open || reconcile.clusters.get(&cluster.cluster_name).is_unchanged)
     };
     // None for the last stage, whose tasks guard the removals.
     let mut is_rest_idle = None;
@@ -153,6 +153,16 @@ pub(super) fn advance_stage(
     };
     if found.unfinished > 0 {
         return advance_unfinished_stage(reconcile, stage, found, "Clusters are being updated");
+    }
+    // A rollback to proven content needs no trial, and the next stage must not keep the bad version.
+    let clusters = &reconcile.clusters;
+    if clusters.input.has_new_content
+        && let Some(wait) = paused::stage_wait(stage, |it| clusters.get(it).paused.as_ref())
+    {
+        return match reconcile.may_begin {
+            true => mark_waiting(reconcile.stamp, stage, Vec::new(), vec![wait]),
+            false => mark_stopped(reconcile.stamp, stage),
+        };
     }
     if let Some(why) = gates.why_unmeasurable(stage) {
         fail_stage(reconcile.stamp, stage, &why);
@@ -313,7 +323,9 @@ fn least_stable_cluster(
 }
 
 /// How many clusters of a stage can be in progress; none if the value is neither a number nor a percentage.
-pub(super) fn concurrency_limit(config: &StageConfig, total: usize) -> Option<usize> {
+#[doc(hidden)]
+#[must_use]
+pub fn concurrency_limit(config: &StageConfig, total: usize) -> Option<usize> {
     match &config.max_concurrency {
         None => Some(1),
         Some(field) => resolve_int_or_percent(field, total).map(|limit| limit.max(1)),

@@ -12,6 +12,7 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
 
 use super::gates::{RunGates, Wait};
+use super::paused::PausedCluster;
 
 /// A run at one moment, and everything that it depends on.
 #[derive(Clone, Copy)]
@@ -119,6 +120,8 @@ pub struct RunCluster {
     pub lacks_replacement: bool,
     /// It is no longer selected, but protection keeps its resources.
     pub is_protected: bool,
+    /// Set if a user has paused it.
+    pub paused: Option<PausedCluster>,
 }
 
 impl RunCluster {
@@ -145,7 +148,14 @@ impl RunCluster {
         is_draining: false,
         lacks_replacement: false,
         is_protected: false,
+        paused: None,
     };
+
+    /// Whether a run passes over it because it is paused.
+    pub(super) fn is_passed_over(&self, is_forward: bool) -> bool {
+        let paused = self.paused.as_ref();
+        paused.is_some_and(|it| !(is_forward && it.is_up_to_date))
+    }
 }
 
 /// The longest time for which a cluster must be available without interruption before others follow. Even a

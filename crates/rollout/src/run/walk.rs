@@ -12,6 +12,7 @@ use windlass_status::ready::Readiness;
 
 use super::clusters::{RunClusters, RunParticipation};
 use super::gates::Wait;
+use super::paused;
 use super::stamp::{self, ConditionStamp};
 use super::threshold::{
     ClusterUpdateState, apply_object_grace_period, assess_cluster_update, pending_message,
@@ -59,6 +60,16 @@ impl<'a> StageReconcile<'a> {
             }
             other => other,
         }
+    }
+
+    /// Skips a cluster if it is paused. Returns whether it is.
+    fn skip_if_paused(&self, cluster: &mut ClusterStatus) -> bool {
+        let own = self.clusters.get(&cluster.cluster_name);
+        let is_paused = own.is_passed_over(self.is_forward);
+        if is_paused {
+            paused::skip(self.stamp, cluster);
+        }
+        is_paused
     }
 
     const fn time_until_stuck(&self, cluster: &RunCluster) -> SignedDuration {
@@ -221,6 +232,7 @@ fn check_cluster_progress(
             set_in_reach_condition(walk, cluster, Some(RunReason::BindingMissing));
             return report_stuck_or_requeue(walk.stamp, cluster, "it has no binding", plan, found);
         }
+        RunParticipation::Bound(_) if walk.skip_if_paused(cluster) => return,
         RunParticipation::Bound(binding) => binding,
     };
     if lacks_version(walk, way, cluster, binding) {
@@ -345,6 +357,7 @@ fn start_cluster(
             found.coming.push(cluster.cluster_name.clone());
             return;
         }
+        RunParticipation::Bound(_) if walk.skip_if_paused(cluster) => return,
         RunParticipation::Bound(binding) => binding,
     };
     let has = is_bound_to(binding.spec, way.version(cluster)) && !walk.has_label_change(cluster);

@@ -83,7 +83,8 @@ impl<'a> Admission<'a> {
     /// | `Update` | none | all gates |
     ///
     /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run. A cluster on
-    /// which a copy was found gets none of the shortcuts of an empty one.
+    /// which a copy was found gets none of the shortcuts of an empty one. A paused cluster gets only what changes no
+    /// object there.
     ///
     /// # Errors
     /// What the cluster waits for.
@@ -114,12 +115,17 @@ impl<'a> Admission<'a> {
             None => RolloutChange::Update,
         };
         // A run has its own order, so only gates hold the clusters that it has started.
-        let applies = |hold: &RolloutHold| {
-            self.run.is_none()
-                || hold.scope() != HoldScope::Run
+        let applies = |hold: &RolloutHold| match hold {
+            RolloutHold::ClusterPaused(_) => {
+                !self.is_proven(cluster, &version, RolloutChange::Settings)
+            }
+            _ if self.run.is_none() => true,
+            _ => {
+                hold.scope() != HoldScope::Run
                     && hold
                         .to_run_wait(self.context.gates, &cluster.name)
                         .is_some()
+            }
         };
         let holds = cluster
             .holds
@@ -291,8 +297,10 @@ pub(in crate::planner) fn unproven_clusters<'r>(
         .collect();
     let is_unproven = |entry: &&ClusterStatus| {
         let stored = bindings.get(&*entry.cluster_name);
-        let Some(stored) = stored.filter(|_| !runs::is(&entry.conditions, RunCondition::Skipped))
-        else {
+        // A paused cluster gets the version later, so the gates of its stage must apply now.
+        let is_out = runs::is(&entry.conditions, RunCondition::Skipped)
+            && !runs::is_skipped_for_pause(entry);
+        let Some(stored) = stored.filter(|_| !is_out) else {
             return false;
         };
         context

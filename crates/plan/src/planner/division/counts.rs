@@ -14,6 +14,8 @@ pub enum DivisionRole {
     Active,
     /// It is unhealthy, so it keeps its count. The others rely on that count, up to its share.
     Ill,
+    /// A user has paused it, so it keeps its count. The others rely on all of it that can run.
+    Paused,
     /// It keeps its count, but the others don't rely on it.
     FailedOver,
     /// Its count goes to zero. `is_ill` clusters go first, because their replicas may not exist.
@@ -83,7 +85,10 @@ impl ClusterAllocation<'_> {
             DivisionRole::Active | DivisionRole::Outgoing { .. } => {
                 self.total_replicas().saturating_sub(self.target)
             }
-            DivisionRole::Ill | DivisionRole::FailedOver | DivisionRole::Reserved => 0,
+            DivisionRole::Ill
+            | DivisionRole::Paused
+            | DivisionRole::FailedOver
+            | DivisionRole::Reserved => 0,
         }
     }
 
@@ -127,7 +132,7 @@ impl ClusterAllocation<'_> {
     fn reliable_replicas(&self) -> u32 {
         match self.role {
             DivisionRole::Active | DivisionRole::Outgoing { .. } => self.non_pending_replicas(),
-            DivisionRole::Ill => self.target,
+            DivisionRole::Ill | DivisionRole::Paused => self.target,
             DivisionRole::FailedOver | DivisionRole::Reserved => 0,
         }
     }
@@ -211,6 +216,7 @@ fn set_target_counts(
             division.unplaced
         };
     seats.iter_mut().for_each(|seat| seat.target = 0);
+    let total = subtract_paused_counts(seats, total);
     let mut no_room = among(
         seats,
         &quotas,
@@ -243,6 +249,18 @@ fn set_target_counts(
         missing = among(seats, &quotas, &healthy, rest);
     }
     UnassignedReplicas { no_room, missing }
+}
+
+/// Sets the targets of paused clusters. Returns what the others divide.
+fn subtract_paused_counts(seats: &mut [ClusterAllocation<'_>], total: u32) -> u32 {
+    let paused = seats
+        .iter_mut()
+        .filter(|it| it.role == DivisionRole::Paused);
+    paused.fold(total, |rest, seat| {
+        let settled = seat.count.map_or(0, |it| it.settled);
+        seat.target = settled.min(seat.supply.room.unwrap_or(u32::MAX)).min(rest);
+        rest - seat.target
+    })
 }
 
 /// Limits the quotas of the clusters that can't reach their targets. Returns whether any has changed.
@@ -329,7 +347,10 @@ fn scale_up_clusters(seats: &mut [ClusterAllocation<'_>], is_move: bool) {
             }
             // Its replicas must prove that they are available before the others give them back.
             DivisionRole::FailedOver => seat.count.get_or_insert(nothing).settled = 0,
-            DivisionRole::Ill | DivisionRole::Outgoing { .. } | DivisionRole::Reserved => {}
+            DivisionRole::Ill
+            | DivisionRole::Paused
+            | DivisionRole::Outgoing { .. }
+            | DivisionRole::Reserved => {}
         }
     }
 }

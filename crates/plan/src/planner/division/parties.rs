@@ -253,7 +253,11 @@ fn division_role(plan: &ClusterPlan<'_>, is_ill: bool) -> DivisionRole {
     // An eviction counts once it is stored, because only then does a PickN placement get its replacement.
     let is_evicting =
         record.evicting.is_some() && plan.stored.is_some_and(|it| it.record.evicting.is_some());
-    if plan.state() == BindingState::Unscheduled || record.moves_to.is_some() || is_evicting {
+    let is_evicted = is_evicting || record.evicted.is_some();
+    if plan.pause().is_some() && !is_evicted && record.failed_over.is_none() {
+        DivisionRole::Paused
+    } else if plan.state() == BindingState::Unscheduled || record.moves_to.is_some() || is_evicting
+    {
         DivisionRole::Outgoing { is_ill }
     } else if record.failed_over.is_some() {
         DivisionRole::FailedOver

@@ -155,6 +155,17 @@ impl WorkloadDivisionStatus {
                 Reason::Divided,
                 "may not be running, so other clusters take over",
             ),
+            (
+                ReplicaTally::of(seats, |it| {
+                    if is_paused(it) {
+                        it.total_replicas()
+                    } else {
+                        0
+                    }
+                }),
+                Reason::Divided,
+                "will stay there during the pause",
+            ),
             (reserved, Reason::Divided, "will start with the rollout"),
             (
                 ReplicaTally::of(seats, ClusterAllocation::shortfall),
@@ -189,6 +200,7 @@ impl WorkloadDivisionStatus {
         if no_room > 0 {
             let (reason, advice) = capacity_advice(
                 &ReplicaTally::of(seats, |it| is_down(it).into()),
+                &ReplicaTally::of(seats, |it| is_paused(it).into()),
                 &facts.newcomers,
             );
             self.add(
@@ -254,8 +266,16 @@ const fn is_down(seat: &ClusterAllocation<'_>) -> bool {
     matches!(seat.role, DivisionRole::Ill | DivisionRole::FailedOver)
 }
 
+fn is_paused(seat: &ClusterAllocation<'_>) -> bool {
+    seat.role == DivisionRole::Paused
+}
+
 /// How replicas without room get some.
-fn capacity_advice(down: &ReplicaTally<'_>, newcomers: &[&str]) -> (Reason, String) {
+fn capacity_advice(
+    down: &ReplicaTally<'_>,
+    paused: &ReplicaTally<'_>,
+    newcomers: &[&str],
+) -> (Reason, String) {
     let advice = "select more clusters, raise max or add a rule in the class, or scale down";
     if !newcomers.is_empty() {
         let names = text::some_of(newcomers, NAMED);
@@ -263,6 +283,9 @@ fn capacity_advice(down: &ReplicaTally<'_>, newcomers: &[&str]) -> (Reason, Stri
         (Reason::WaitingForClusters, message)
     } else if down.replicas > 0 {
         let message = format!("wait for {} to recover, or {advice}", down.cluster_names());
+        (Reason::WaitingForClusters, message)
+    } else if paused.replicas > 0 {
+        let message = format!("resume {}, or {advice}", paused.cluster_names());
         (Reason::WaitingForClusters, message)
     } else {
         (Reason::NoRoom, advice.to_owned())

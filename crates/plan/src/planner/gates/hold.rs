@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::decisions::SkippableGate;
+use windlass_api::decisions::{Pause, SkippableGate};
 use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
 use windlass_rollout::run::Wait;
@@ -49,6 +49,8 @@ pub enum RolloutHold {
     DependencyProblem,
     /// A user has paused the placement.
     Paused,
+    /// A user has paused the cluster. No gate is stricter: it also stops rollbacks and removals.
+    ClusterPaused(Pause),
     /// The cluster's windows are closed.
     Window(Closed),
     /// A window needs the cluster's time zone. The text completes a sentence that ends with "waits for".
@@ -105,16 +107,13 @@ impl DependencyUpgrade {
 impl RolloutHold {
     pub const fn blocks_change(&self, change: RolloutChange) -> bool {
         use RolloutChange::{
-            CatchUp, Follow, NewTarget, Removal, Replacement, Rollback, Settings, Update,
+            Adopt, CatchUp, Follow, NewCopy, NewTarget, Removal, Replacement, Rollback, Settings,
+            Undo, Update,
         };
-        if matches!(
-            change,
-            RolloutChange::Undo | RolloutChange::NewCopy | RolloutChange::Adopt
-        ) {
-            return false;
-        }
         let is_forward = matches!(change, Update | CatchUp | Follow);
         match self {
+            Self::ClusterPaused(_) => !matches!(change, NewTarget | Adopt | Settings),
+            _ if matches!(change, Undo | NewCopy | Adopt) => false,
             Self::ClassProblem => !matches!(change, NewTarget | Rollback | Settings),
             Self::DependencyProblem => is_forward || matches!(change, Replacement | Removal),
             Self::Paused => matches!(change, NewTarget | Update),
@@ -140,6 +139,7 @@ impl RolloutHold {
             }
             Self::ClassProblem
             | Self::Paused
+            | Self::ClusterPaused(_)
             | Self::Overrides
             | Self::Move
             | Self::FirstTry
@@ -163,7 +163,8 @@ impl RolloutHold {
             Self::ClassProblem | Self::DependencyProblem | Self::Paused => HoldScope::Placement,
             // The run must not pass the new copy over, because the next cluster may be the last one that serves.
             Self::FirstTry => HoldScope::Run,
-            Self::Window(_)
+            Self::ClusterPaused(_)
+            | Self::Window(_)
             | Self::TimeZone(_)
             | Self::Dependency(_)
             | Self::Upgrade(_)
@@ -197,6 +198,8 @@ impl RolloutHold {
             Self::FirstTry => Wait::expected(format!(
                 "for the new copy on cluster {cluster} to become available"
             )),
+            // The run passes over the cluster.
+            Self::ClusterPaused(_) => return None,
             // A move waits for the end of a run before it removes a copy that has served.
             Self::Move => return None,
             // These arise only in a rolling update, or after the run's step.
@@ -212,6 +215,8 @@ impl RolloutHold {
 pub struct BlockingGates {
     pub by_problem: bool,
     pub by_pause: bool,
+    /// The paused clusters that the rollout would change.
+    pub by_cluster_pause: BTreeMap<String, Pause>,
     /// The closed windows that open first.
     pub by_window: Option<Closed>,
     /// What the first cluster without a time zone waits for, as a sentence.
@@ -227,6 +232,10 @@ impl BlockingGates {
         match hold {
             RolloutHold::ClassProblem | RolloutHold::DependencyProblem => self.by_problem = true,
             RolloutHold::Paused => self.by_pause = true,
+            RolloutHold::ClusterPaused(pause) => {
+                self.by_cluster_pause
+                    .insert(cluster.to_owned(), pause.clone());
+            }
             RolloutHold::Window(closed) => {
                 let all = self.by_window.into_iter().chain([*closed]);
                 self.by_window = all.min_by_key(|it| it.opens_at.unwrap_or(Timestamp::MAX));
@@ -260,6 +269,7 @@ impl BlockingGates {
 
     pub fn is_empty(&self) -> bool {
         !(self.by_problem || self.by_pause)
+            && self.by_cluster_pause.is_empty()
             && self.by_window.is_none()
             && self.by_time_zone.is_none()
             && self.by_dependency.is_empty()

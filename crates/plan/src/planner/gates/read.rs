@@ -10,7 +10,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
 use windlass_api::collections::CollectMap;
 use windlass_api::moves::REBALANCE;
-use windlass_api::scoped::{Binding, Placement, UpdateStrategy};
+use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
 use windlass_render::data::is_only_retaining_data;
@@ -29,7 +29,9 @@ use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::scheduled_copies;
-use crate::record::{EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PREVIOUS_VERSION, REPLACES};
+use crate::record::{
+    EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PAUSED_SINCE, PREVIOUS_VERSION, REPLACES,
+};
 use crate::removal::selected;
 
 impl Gates {
@@ -51,13 +53,19 @@ impl Gates {
         let has_failover = usable.is_some_and(|it| it.failover().is_some());
         let mut open = observed.runs.iter();
         let goes_back = open.any(|it| is_rollback(&it.run, &observed.bindings));
+        let was_paused = observed.bindings.iter().any(|it| PAUSED_SINCE.is_set(it));
         let needs_runs = observed.is_external()
             && (has_dependents
+                || was_paused
                 || goes_back
                 || has_rolled_back(observed, source)
                 || auto_run.is_some()
                 || has_failover
                 || is_moving(observed));
+        let runs = match needs_runs {
+            true => source.runs(&key),
+            false => Vec::new(),
+        };
         let record = auto_run
             .filter(|_| observed.is_external())
             .map(|_| AutoRunRecord::of(placement));
@@ -73,6 +81,9 @@ impl Gates {
         if record.is_some() || usable.is_some_and(|it| !it.windows().is_empty()) {
             earlier.extend(replacement_override_keys(observed));
         }
+        if was_paused {
+            earlier.extend(missed_override_keys(&runs));
+        }
         let mut earlier_overrides = existing_override_snapshots(earlier, source);
         earlier_overrides.extend(succeeded_overrides.clone());
         let checked = observed.runs.iter().filter(|_| class.is_some());
@@ -87,11 +98,6 @@ impl Gates {
             checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
             strategy: auto_run.and_then(|it| find_update_strategy(it, &key, source)),
             dependents: dependents_by_cluster(observed, source),
-            runs: if needs_runs {
-                source.runs(&key)
-            } else {
-                Vec::new()
-            },
             extensions: source.binding_extensions(),
             previous_extension: source.placement_extension(),
             image_sets: source.image_sets(),
@@ -103,6 +109,7 @@ impl Gates {
             confirmed: source.confirmed_failovers(),
             omits_evictions: observed.evictions.all.is_empty() && !evictions.is_empty(),
             evicting: evicting.collect(),
+            runs,
             class,
             last_valid,
             decided,
@@ -191,6 +198,18 @@ fn rollback_override_keys(
     let preceding = record.iter().flat_map(|it| it.preceding.iter());
     keys.extend(preceding.flat_map(RecordedVersion::override_keys));
     keys
+}
+
+/// The override snapshots that runs would have given paused clusters.
+fn missed_override_keys(runs: &[Arc<UpdateRun>]) -> BTreeSet<ObjectKey> {
+    let statuses = runs.iter().flat_map(|run| &run.status);
+    let stages =
+        statuses.flat_map(|it| it.stages_status.iter().chain(&it.rollback_status).flatten());
+    let entries = stages.flat_map(|it| &it.clusters);
+    let missed = entries.filter(|it| windlass_status::runs::is_skipped_for_pause(it));
+    missed
+        .flat_map(|it| OverrideSnapshots::from(it).keys())
+        .collect()
 }
 
 /// The override snapshots of the earlier versions that a replacement may get.

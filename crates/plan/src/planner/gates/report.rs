@@ -4,8 +4,9 @@ pub(crate) mod target;
 
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
-use windlass_api::decisions::by_user_suffix;
+use windlass_api::decisions::{by_user_suffix, resume_cluster_advice};
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
@@ -98,6 +99,8 @@ pub struct Report {
     pub(crate) is_write_failing: bool,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
+    /// Resumed clusters get the version of a run that has ended.
+    pub is_catching_up: bool,
     /// What progress counts towards, unless that is the version on the hub.
     pub(crate) target: Option<CurrentTarget>,
     window: Option<GateNote>,
@@ -281,6 +284,24 @@ impl Report {
         }
         is_set
     }
+}
+
+/// Names the paused clusters that the rollout would change, with the first one's pause.
+pub fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
+    let mut all = Vec::from_iter(&held.by_cluster_pause);
+    all.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
+    let ((first, pause), others) = all.split_first()?;
+    let others = match others.len() {
+        0 => String::new(),
+        count => format!(
+            ", and {} {} paused, too",
+            text::some_of(others.iter().map(|it| it.0), NAMED),
+            text::agree(count, "is", "are")
+        ),
+    };
+    let advice = resume_cluster_advice(first);
+    let message = format!("Cluster {first} is {pause}{others}; {advice}");
+    Some(GateNote::new(GateReason::ClusterPaused, &message))
 }
 
 fn dependencies_note(observed: &ObservedState, held: &BlockingGates) -> GateNote {

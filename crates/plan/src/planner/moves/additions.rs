@@ -81,6 +81,8 @@ impl<'a> NewCopyRequirements<'a> {
             .is_none()
         {
             return Some("it is not healthy".to_owned());
+        } else if let Some(pause) = self.context.cluster_pause(cluster) {
+            return Some(format!("it is {pause}"));
         } else if self.context.member(cluster).is_some_and(are_nodes_down) {
             return Some("none of its nodes is ready".to_owned());
         } else if self.replica_capacity(cluster) == 0 {

@@ -11,6 +11,7 @@
 //! This only marks the other bindings. `removal` deletes them in a later plan, when that is safe.
 
 use windlass_api::class::OnReturn;
+use windlass_api::decisions::resume_cluster_advice;
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
 use windlass_gates::Failover;
@@ -279,6 +280,9 @@ impl CopyPair<'_, '_, '_> {
                 format!("{replaces}, which is healthy again, {what}"),
             ))
         };
+        if let Some(pause) = self.other.pause() {
+            return waits(&format!("but {pause}; {}", resume_cluster_advice(other)));
+        }
         if let Some(run) = active_run_name(self.context) {
             return waits(&format!("until update run {run} ends"));
         }
@@ -372,6 +376,19 @@ impl CopyPair<'_, '_, '_> {
                 "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
             );
             return Some((MoveState::RemovalBlocked, sentence));
+        }
+        // The app must not move to a paused cluster either, unless that only cancels a move.
+        let keeper_pause = self
+            .keeper
+            .pause()
+            .filter(|_| !self.other.is_pending_replacement());
+        let paused = self.other.pause().map(|it| (other, it));
+        if let Some((name, pause)) = paused.or(keeper_pause.map(|it| (keeper, it))) {
+            let sentence = format!(
+                "{stay}, because {name} is {pause}; {}",
+                resume_cluster_advice(name)
+            );
+            return Some((MoveState::Waiting, sentence));
         }
         if let Some(dependent) = context.gates.dependents.get(other) {
             let sentence = format!(

@@ -55,7 +55,7 @@ pub(super) fn propose_moves(
         scheduled_copy
             .copies
             .iter()
-            .all(|it| !chosen.contains(it.name))
+            .all(|it| !chosen.contains(it.name) && !context.is_cluster_paused(it.name))
     });
     let from = misplaced.filter_map(|scheduled_copy| {
         scheduled_copy

@@ -4,7 +4,8 @@
 //! | situation | status | reason |
 //! |---|---|---|
 //! | its run has failed, its target is lost, or a cluster has timed out on it | False | RollbackFailed |
-//! | its run has succeeded without a cluster that answers | False | RollbackFailed |
+//! | its run has succeeded without a cluster that answers, and was not paused | False | RollbackFailed |
+//! | a paused cluster has not gone back | False | RollingBack |
 //! | a cluster that answers lacks the target, or doesn't have it available | False | RollingBack |
 //! | a cluster is unreachable | False | ReadyWhereReachable |
 //! | its run has not ended | False | RollingBack |
@@ -13,9 +14,13 @@
 //!
 //! A cluster that lacks the app has nothing to take back, so nothing waits for it.
 
+use std::collections::HashSet;
+
+use kube_core::ResourceExt;
 use windlass_aggregator::reachable;
 use windlass_aggregator::summary::{READY_WHERE_REACHABLE, Summary};
 use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::decisions::{Pause, resume_cluster_advice};
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::RollbackStatus;
 use windlass_api::placement::PlacementStatus;
@@ -30,6 +35,7 @@ use crate::planner::gates::report::target::{
 };
 use crate::planner::observed_state::ObservedState;
 use crate::planner::summary::summarize_towards;
+use crate::record::PAUSED_SINCE;
 use crate::snapshots::LatestSnapshot;
 
 /// Maximum number of clusters that the message names.
@@ -59,7 +65,23 @@ pub(super) fn report_rollback(
     let mut lacking = Vec::from_iter(target.outdated.iter().map(String::as_str));
     lacking.retain(|it| !unreachable.contains_key(it));
     lacking.sort_unstable();
-    let mut new = condition(rollback, &summary, &lacking);
+    let catching_up = observed
+        .bindings
+        .iter()
+        .filter(|it| PAUSED_SINCE.is_set(it));
+    let catching_up = HashSet::<&str>::from_iter(catching_up.map(|it| &*it.spec.target_cluster));
+    let is_left_out = lacking.iter().any(|it| !catching_up.contains(it));
+    let mut new = condition(rollback, &summary, &lacking, is_left_out);
+    let mut paused = observed
+        .clusters
+        .iter()
+        .filter(|it| target.outdated.contains(&it.name_any()));
+    if let Some((name, pause)) = paused.find_map(|it| Some((it.name_any(), Pause::of(&**it)?))) {
+        new.message += &format!(
+            " Cluster {name} is {pause}; {}",
+            resume_cluster_advice(&name)
+        );
+    }
     new.observed_generation = observed.placement.metadata.generation;
     set(list, new, observed.now);
     windlass_aggregator::order(Scope::of(&*observed.placement), list);
@@ -74,16 +96,18 @@ pub(super) fn report_rollback(
     });
 }
 
-/// `lacking` names the clusters that answer, and have not been given the target.
+/// `lacking` names the clusters that answer, and have not been given the target. `is_left_out`: one of them
+/// will not catch up with a run that has ended.
 fn condition(
     rollback: &RollbackInForce,
     summary: &Summary,
     lacking: &[&str],
+    is_left_out: bool,
 ) -> NewCondition<'static> {
     let counts = summary.counts();
     let failure = match &rollback.driver {
         RollbackDriver::Failed(why) => Some(why.clone()),
-        RollbackDriver::SucceededRun(run) if !lacking.is_empty() => Some(format!(
+        RollbackDriver::SucceededRun(run) if is_left_out => Some(format!(
             "Update run {run} has left out {}",
             text::some_of(lacking, NAMED)
         )),
@@ -172,7 +196,12 @@ mod tests {
                 undoes: None,
                 is_latest_everywhere: false,
             };
-            let found = condition(&rollback, &summary, &["b"][..usize::from(lacks_target)]);
+            let found = condition(
+                &rollback,
+                &summary,
+                &["b"][..usize::from(lacks_target)],
+                lacks_target,
+            );
             assert_eq!(
                 (found.reason, found.status == Status::True),
                 (expected, expected == "RolledBack"),

@@ -40,7 +40,7 @@ fn approve_command(placement: &Placement, status: &UpdateRunStatus) -> Option<St
     Some(format!("windlass run approve {app} {}", stage.stage_name))
 }
 
-fn waiting_stage(status: &UpdateRunStatus) -> Option<&StageStatus> {
+pub(super) fn waiting_stage(status: &UpdateRunStatus) -> Option<&StageStatus> {
     let is_waiting = |stage: &&StageStatus| {
         find(&stage.conditions, RunCondition::Progressing)
             .is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())

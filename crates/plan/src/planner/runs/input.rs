@@ -7,18 +7,18 @@ use kube_core::ResourceExt;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{RunCondition, Stage, Status};
-use windlass_api::decisions::by_user_suffix;
+use windlass_api::decisions::{Pause, by_user_suffix};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
-    ClusterUnavailability, MAX_BAKE_TIME, RunAbortReason, RunBinding, RunCluster, RunInput,
-    RunView, Stability, Wait,
+    ClusterUnavailability, MAX_BAKE_TIME, PausedCluster, RunAbortReason, RunBinding, RunCluster,
+    RunInput, RunView, Stability, Wait,
 };
 use windlass_status::conditions::is_true;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Readiness, only_drifted};
-use windlass_status::runs::{clusters, find};
+use windlass_status::runs::{clusters, find, is_changed_by_run};
 
 use super::gates::GatedRun;
 use super::replacements;
@@ -60,7 +60,8 @@ pub(super) fn build_run_input<'a>(
         ..RunInput::default()
     };
     let compares_content = input.is_rollback || context.gates.class().is_some();
-    let entries = clusters(run).filter(|it| compares_content || it.previous.is_some());
+    let needs_all = compares_content || plans.iter().any(|it| it.pause().is_some());
+    let entries = clusters(run).filter(|it| needs_all || it.previous.is_some());
     let reader = RunClusterReader {
         context,
         run,
@@ -172,6 +173,39 @@ impl RunClusterReader<'_> {
                     .wait_for_cluster(plan, RolloutChange::Removal)
                     .or(cluster.removal_wait.take());
             }
+        }
+        if let Some(pause) = plan.pause().filter(|_| plan.has_binding_after_plan()) {
+            self.add_pause(pause, stored, binding, cluster);
+        }
+    }
+
+    fn add_pause(
+        &self,
+        pause: &Pause,
+        stored: &StoredBinding<'_>,
+        binding: &RunBinding<'_>,
+        cluster: &mut RunCluster,
+    ) {
+        let entry = self.entries.get(stored.cluster);
+        let given = entry.and_then(|it| {
+            self.context
+                .pinned_version_from_run(self.run, it, &self.labels)
+        });
+        let both = stored.version.as_ref().zip(given);
+        let has_content = both.is_some_and(|(has, given)| has.has_content_of(&given));
+        let paused = PausedCluster {
+            pause: pause.clone(),
+            is_up_to_date: has_content
+                && binding.is_ready()
+                && !entry.is_some_and(|it| is_changed_by_run(it)),
+        };
+        cluster.is_unchanged |= has_content;
+        // The run may end in the step that skips the cluster, and only this record lets the cluster catch up then.
+        if stored.record.paused_since.is_some() {
+            cluster.paused = Some(paused);
+        } else {
+            let wait = paused.wait(stored.cluster);
+            (cluster.update_wait, cluster.removal_wait) = (Some(wait.clone()), Some(wait));
         }
     }
 

@@ -10,6 +10,7 @@ mod failback;
 mod failover;
 mod holds;
 mod last_copy;
+mod paused_clusters;
 mod properties;
 mod readiness;
 mod rebalance;

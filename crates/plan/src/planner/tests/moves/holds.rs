@@ -83,6 +83,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
         RolloutHold::ClassProblem,
         RolloutHold::DependencyProblem,
         RolloutHold::Paused,
+        RolloutHold::ClusterPaused(Default::default()),
         window.unwrap(),
         RolloutHold::TimeZone("a zone".to_owned()),
         RolloutHold::Dependency("for db".to_owned()),
@@ -101,7 +102,8 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
             | RolloutHold::DependencyProblem
             | RolloutHold::Paused
             | RolloutHold::FirstTry => "",
-            RolloutHold::Window(_)
+            RolloutHold::ClusterPaused(_)
+            | RolloutHold::Window(_)
             | RolloutHold::TimeZone(_)
             | RolloutHold::Dependency(_)
             | RolloutHold::Upgrade(_) => "e",
