@@ -1,5 +1,8 @@
 //! Writes what a user decides about a rollout, with the user's name (docs/reference/decisions.md).
 
+#[doc(hidden)]
+pub mod cluster;
+
 use std::time::Duration;
 
 use k8s_openapi::api::authorization::v1::{

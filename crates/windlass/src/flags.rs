@@ -7,6 +7,7 @@ pub mod hub_flags;
 pub mod join;
 pub mod members;
 pub mod namespace;
+pub mod pausable;
 pub mod placement;
 pub mod providers;
 pub mod reference;

@@ -5,6 +5,7 @@ mod auto_runs;
 mod decisions;
 mod dependencies;
 mod new_clusters;
+mod paused_clusters;
 mod previews;
 mod restarts;
 mod wanted;
@@ -74,6 +75,15 @@ pub(crate) fn tests() -> Vec<Group> {
         admission::rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label,
         admission::rolling_update_goes_back_at_once_only_where_the_version_was_available,
     };
+    let paused = scenarios! { || set_up(fleets::in_virtual_time::joined("classes", &MEMBERS));
+        paused_clusters::commands_say_what_they_find,
+        paused_clusters::paused_cluster_keeps_its_version_and_its_repairs_and_everything_names_the_pause,
+        paused_clusters::rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume,
+        paused_clusters::resumed_cluster_needs_no_second_approval,
+        paused_clusters::automatic_run_waits_for_a_paused_canary,
+        paused_clusters::rollback_run_passes_a_paused_canary_and_reaches_it_later,
+        paused_clusters::deletion_of_the_placement_finishes_on_a_paused_cluster,
+    };
     // A hub process can crash at a write, and has threads for several runs at once.
     let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));
         restarts::each_version_gets_one_run_wherever_the_hub_dies,
@@ -91,7 +101,12 @@ pub(crate) fn tests() -> Vec<Group> {
         dependencies::app_reaches_each_cluster_after_its_dependency,
         decisions::rollback_of_a_rolling_update_restores_its_overrides,
     ]);
-    vec![timers.build(), admission.build(), processes.build()]
+    vec![
+        timers.build(),
+        admission.build(),
+        paused.build(),
+        processes.build(),
+    ]
 }
 
 fn set_up(fleet: Fleet) -> Fleet {

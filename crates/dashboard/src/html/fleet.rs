@@ -86,6 +86,7 @@ fn row(cluster: &Cluster) -> Markup {
             td {
                 (cluster.health)
                 @if !cluster.taints.is_empty() { " tainted" }
+                @if cluster.pause.is_some() { " paused" }
                 @if let Some(problem) = &cluster.problem {
                     " " (relative_time(cluster.since)) small { (truncate_brief(problem)) }
                 }
@@ -136,6 +137,12 @@ pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
         h1 { (cluster.name) " " span role="status" { (cluster.health) } }
         @if let Some(problem) = &cluster.problem {
             p.notice.warning { (truncate_long(problem)) " (" (relative_time(cluster.since)) ")" }
+        }
+        @if let Some(pause) = &cluster.pause {
+            p.notice {
+                "The cluster is " (pause.to_string()) ", so it gets no new versions. To continue: "
+                code { "windlass resume cluster/" (cluster.name) }
+            }
         }
         dl.facts {
             div { dt { "Kubernetes" } dd { (or_dash(cluster.version.as_deref().map(truncate_brief))) } }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::collections::StableSort;
+use windlass_api::decisions::Pause;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::member::MemberCluster;
 use windlass_api::quantity::Quantity;
@@ -48,6 +49,7 @@ pub struct Cluster {
     pub delivery: &'static str,
     pub labels: Vec<String>,
     pub taints: Vec<String>,
+    pub pause: Option<Pause>,
     /// The cluster's placements. `None` if the viewer can't read placements.
     pub placements: Option<ClusterPlacementSummary>,
 }
@@ -213,6 +215,7 @@ fn row(
         memory: capacity("memory", 1 << 30),
         delivery: if is_push(cluster) { "push" } else { "pull" },
         labels: own.map(|(key, value)| format!("{key}={value}")).collect(),
+        pause: Pause::of(cluster),
         taints: taints
             .map(|taint| {
                 let value = taint.value.as_deref().unwrap_or_default();

@@ -1,33 +1,43 @@
 //! `windlass resume`: ends a pause.
 
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
+use windlass_api::decisions::Pause;
+use windlass_api::member::MemberCluster;
 use windlass_client::stdio::print_line;
-use windlass_client::{Failure, decisions};
+use windlass_client::{Failure, decisions, suggest};
+use windlass_cluster::Writer;
 use windlass_status::decisions::paused_condition;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::table::line;
 
+use crate::flags::pausable::{self, Pausable};
 use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 #[derive(clap::Args)]
+#[command(mut_arg("placement", |it| it.help(pausable::HELP).value_name("APP|cluster/NAME")))]
 pub struct ResumeArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
-    /// Why the placement is resumed. Its log shows this.
+    /// Why it is resumed. An app's log shows this.
     #[arg(long)]
     reason: Option<String>,
 }
 
 pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
-    let (hub, placement) = args.of.read("windlass-resume").await?;
+    let reason = args.reason.unwrap_or_default();
+    let (hub, placement) = match Pausable::read(&mut args.of, "windlass-resume").await? {
+        (hub, Pausable::App(placement)) => (hub, *placement),
+        (hub, Pausable::Cluster(cluster)) => return resume_cluster(&hub, &cluster, &reason).await,
+    };
     let key = ObjectKey::of(&placement);
     // If a tool has just replaced the placement, only its status shows the pause.
     if !decisions::is_paused(&placement) && paused_condition(&placement).is_none() {
         print_line(&format!("placement {key} is not paused"));
         return Ok(());
     }
-    decisions::resume_because(&hub, &placement, args.reason.as_deref().unwrap_or_default()).await?;
+    decisions::resume_because(&hub, &placement, &reason).await?;
     let confirmed = decisions::confirm_pause(&hub, &key, false).await;
     print_line(&format!("placement {key} is resumed"));
     print_line(&match confirmed
@@ -42,5 +52,23 @@ pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
             args.of.at.suggested_flags()
         ),
     });
+    Ok(())
+}
+
+async fn resume_cluster(
+    hub: &Writer,
+    cluster: &MemberCluster,
+    reason: &str,
+) -> Result<(), Failure> {
+    let name = cluster.name_any();
+    if Pause::of(cluster).is_none() {
+        print_line(&format!("cluster {name} is not paused"));
+        return Ok(());
+    }
+    decisions::cluster::resume(hub, &name, reason).await?;
+    print_line(&format!(
+        "cluster {name} is resumed, and catches up with its apps\nTo see them: windlass status cluster/{name}{}",
+        suggest::flags()
+    ));
     Ok(())
 }
