@@ -389,6 +389,8 @@ pub enum Incident {
     /// `windlass drain`, which the user follows only for a moment.
     Drain,
     Uncordon,
+    Pause,
+    Resume,
     Leave,
     Join,
     Migrate {

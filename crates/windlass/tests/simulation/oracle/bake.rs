@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use windlass_cluster::clock::{self, Instant};
 
+use super::health::Trouble;
 use super::history::{Cluster, RACE};
 use super::rules::BAKE_TIME;
 use super::verdicts::{Rule, Situation, Verdicts};
@@ -96,7 +97,7 @@ impl Bake {
                 binding_uid: binding.uid().to_owned(),
                 at: scene.sent,
             });
-        // If the first cluster is lost, or has not got the image, another one takes its part.
+        // If the first cluster is lost or paused, or has not got the image, another one takes its part.
         let has_image = |it: &Bound| {
             it.uid() == first.binding_uid && !it.is_unbuilt() && image_of(scene, it) == Some(image)
         };
@@ -104,6 +105,9 @@ impl Bake {
             || !self.had.contains(&(first.cluster, image))
             || !scene.bindings.iter().any(has_image)
             || scene.health.may_be_unhealthy(first.cluster, scene.sent)
+            || scene
+                .health
+                .has_had(first.cluster, Trouble::Pause, first.at)
         {
             return;
         }

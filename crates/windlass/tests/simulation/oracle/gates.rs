@@ -7,6 +7,7 @@ mod back;
 mod checks;
 mod failures;
 mod intent;
+mod paused;
 mod runs;
 mod shortcuts;
 mod stages;
@@ -62,6 +63,7 @@ impl Case<'_> {
             {
                 self.assigned(assigned);
             }
+            Event::Unbound(cluster) => self.paused_cluster_keeps_app(cluster),
             Event::Run(run) => self.run(run),
             Event::Renumbered { cluster, run } => self.renumbered(cluster, run),
             Event::Deployed {
@@ -111,6 +113,10 @@ impl Case<'_> {
     }
 
     fn assigned(&mut self, assigned: &Assigned) {
+        self.leaves_paused_cluster_alone(assigned);
+        if let Some(run) = self.missed_run(assigned) {
+            return self.catches_up_after_pause(assigned, &run);
+        }
         let (is_open, is_staged) = (self.is_open(), self.wish.app.is_staged());
         let goes_back = if is_staged {
             self.is_rollback(assigned)

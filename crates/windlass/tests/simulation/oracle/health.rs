@@ -34,6 +34,7 @@ pub enum Trouble {
     /// A user has declared the cluster lost.
     Lost,
     Cordon,
+    Pause,
 }
 
 impl Trouble {
@@ -42,7 +43,7 @@ impl Trouble {
         match self {
             Self::Failure(how) => how.is_silent(),
             Self::Fault | Self::Rejection | Self::Absence | Self::Migration => true,
-            Self::Lost | Self::Cordon => false,
+            Self::Lost | Self::Cordon | Self::Pause => false,
         }
     }
 
@@ -159,6 +160,7 @@ impl Health {
             let is_lost = cluster["metadata"]["annotations"]["windlass.dev/lost"] == "true";
             self.set(member, Trouble::Lost, is_lost);
             self.set(member, Trouble::Cordon, view::is_cordoned(&cluster));
+            self.set(member, Trouble::Pause, view::is_paused(&cluster));
         }
     }
 

@@ -47,6 +47,8 @@ pub enum Event {
     Skipped(String),
     /// A user has paused the placement, or may have resumed it.
     Paused(bool),
+    /// A user has paused or resumed this cluster.
+    ClusterPaused(Cluster, bool),
     /// A user has asked for a rollback, or that command has failed without a trace.
     RollbackAsked(bool),
     /// A rollback may skip its waiting times and approvals.

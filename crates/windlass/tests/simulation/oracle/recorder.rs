@@ -72,6 +72,7 @@ pub struct Recorder {
     /// The clusters that a run has a cause to pass over.
     absent: Terms<Cluster>,
     are_hooks_excluded: bool,
+    paused: BTreeMap<Cluster, bool>,
 }
 
 impl Recorder {
@@ -88,6 +89,12 @@ impl Recorder {
         let is_change =
             std::mem::replace(&mut self.are_hooks_excluded, are_excluded) != are_excluded;
         let mut events = Vec::from_iter(is_change.then_some(Event::HooksExcluded(are_excluded)));
+        for cluster in scene.wish.members.keys().copied() {
+            let is_paused = scene.health.has(cluster, Trouble::Pause);
+            if self.paused.insert(cluster, is_paused) != Some(is_paused) {
+                events.push(Event::ClusterPaused(cluster, is_paused));
+            }
+        }
         events.extend(self.runs(scene, moves));
         events.extend(self.bindings(scene));
         events
@@ -240,6 +247,7 @@ impl Recorder {
             let binding = scene.binding(cluster);
             binding.is_none_or(|it| it.is_failed_over() || it.is_leaving())
                 || scene.health.has(cluster, Trouble::Absence)
+                || scene.health.has(cluster, Trouble::Pause)
                 // `departures` judges this.
                 || asked.is_edited() && scene.health.has(cluster, Trouble::Cordon)
                 || asked.reason(cluster, scene.clear - RACE) > Some(Reason::Moved)

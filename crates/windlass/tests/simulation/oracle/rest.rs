@@ -184,8 +184,14 @@ impl Rest<'_> {
             let sum: u64 = copies.map(|it| it.replicas).sum();
             let situation =
                 (wish.class == ClassState::Detached).then_some(Situation::ClassDetached);
+            // A paused cluster keeps its count, even if users scale below it.
+            let paused = scene
+                .copies
+                .iter()
+                .filter(|(it, _)| scene.health.has(it, Trouble::Pause));
+            let most = wish.total.max(paused.map(|(_, it)| it.replicas).sum());
             self.verdicts
-                .require_in(situation, Rule::TooManyReplicas, sum <= wish.total, || {
+                .require_in(situation, Rule::TooManyReplicas, sum <= most, || {
                     format!("it is Ready with {sum} replicas instead of {}", wish.total)
                 });
         }
@@ -442,6 +448,7 @@ impl Rest<'_> {
         let has_room = |it: &Bound| {
             scene.failure(it.cluster).is_none()
                 && !scene.health.has(it.cluster, Trouble::Lost)
+                && !scene.health.has(it.cluster, Trouble::Pause)
                 && !it.is_leaving()
                 && wish.members[it.cluster].max.is_none()
         };
@@ -483,7 +490,7 @@ impl Rest<'_> {
             );
             view::all_bindings(scene.fleet, wish.name).all(|it| it.cluster != *cluster)
                 && !scene.is_silent(cluster)
-                && ![Trouble::Lost, Trouble::Cordon]
+                && ![Trouble::Lost, Trouble::Cordon, Trouble::Pause]
                     .iter()
                     .any(|it| scene.health.has(cluster, *it))
                 && has_base

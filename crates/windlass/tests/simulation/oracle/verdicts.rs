@@ -23,7 +23,7 @@ rules! {
     NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured
     MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
     FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
-    WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause BakeSkipped
+    WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause BakeSkipped PausedClusterChanged
     // Going back undoes the change.
     RollbackGoesForward FixWaits
     // Nothing is removed unless a user has asked for it.
@@ -62,6 +62,7 @@ situations! {
     rare:
         ServiceCutOff RestartDue
         // Gates and runs.
+        WentOnWithoutPausedCluster CaughtUpAfterRun WentBackAfterPause
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart

@@ -79,6 +79,10 @@ pub fn member_cluster(hub: &Server, member: &str) -> Option<Arc<Value>> {
     all.into_iter().find(|it| name_of(it) == member)
 }
 
+pub fn is_paused(cluster: &Value) -> bool {
+    cluster["metadata"]["annotations"]["windlass.dev/pause"] == "true"
+}
+
 pub fn is_cordoned(cluster: &Value) -> bool {
     items(&cluster["spec"]["taints"]).next().is_some()
 }

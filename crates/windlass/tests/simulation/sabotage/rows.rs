@@ -112,6 +112,10 @@ fn gates() -> Vec<Row> {
         row(WaitSkipped, 1, "auto-runs soak", [Steps("web await member=2, fleet wait seconds=9"), plain(), publish()]),
         row(WrongStage, 1, "auto-runs", [Strategy(stages(["second", "first"])), publish()]),
         row(PauseIgnored, 1, "", [Steps("web pause, fleet wait seconds=9"), Placement(marks(&json!({ "windlass.dev/pause": "false" }))), publish()]),
+        row(Rule::PausedClusterChanged, 1, "", [
+            Steps("member-2 pause, web publish quality=good, fleet rest"), Stop,
+            Binding(2, json!({ "spec": { "resourceSnapshotName": "web-1-snapshot" } })),
+        ]),
         row(Rule::FixWaits, 1, "auto-runs soak", [
             Steps("web await member=2, fleet wait seconds=9"), publish(),
             Steps("member-1 fail how=pods seconds=2000, web abort, fleet wait seconds=60"), Stop, publish(), Steps("fleet rest"),

@@ -4,7 +4,7 @@
 //!
 //! | users have | they |
 //! |---|---|
-//! | broken or limited the class, cordoned a cluster or declared it lost, or kept a dependency from a cluster | take that back |
+//! | broken or limited the class, cordoned or paused a cluster or declared it lost, or kept a dependency from a cluster | take that back |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
 //! | written a query that also measures clusters with an earlier, bad version | correct the query |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |

@@ -44,6 +44,14 @@ impl World {
             // The hub continues after the timeout.
             Incident::Drain => drop(self.windlass(&format!("drain {member} --timeout=3s")).await),
             Incident::Uncordon => self.windlass(&format!("uncordon {member}")).await.ok()?,
+            Incident::Pause => self
+                .windlass(&format!("pause cluster/{member}"))
+                .await
+                .ok()?,
+            Incident::Resume => self
+                .windlass(&format!("resume cluster/{member}"))
+                .await
+                .ok()?,
             Incident::Leave if !self.migrating.contains(member) => {
                 self.windlass(&format!("leave {member} --timeout=60s"))
                     .await
@@ -89,6 +97,9 @@ impl World {
                     LOST,
                     &json!(null),
                 );
+            }
+            if view::is_paused(&cluster) {
+                drop(self.windlass(&format!("resume cluster/{member}")).await);
             }
             // The model of shared objects drains clusters, and ends that itself.
             if view::is_cordoned(&cluster) && self.sharing.is_none() {

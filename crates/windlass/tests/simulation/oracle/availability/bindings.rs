@@ -346,9 +346,15 @@ impl Availability {
         // A cluster that the policy gives up before the app has reached it has no copy.
         let is_dropped =
             |it| asked.has(it, Reason::Deselected, scene.sent) && !scene.copies.contains_key(it);
+        // Its replacement must not wait for the end of a maintenance.
+        let is_kept_by_pause = |it| {
+            asked.has(it, Reason::Deselected, scene.sent)
+                && scene.health.has_had(it, Trouble::Pause, scene.clear - RACE)
+        };
         let has_app = |it: &&Bound| {
             !it.snapshot().is_empty()
                 && !is_dropped(it.cluster)
+                && !is_kept_by_pause(it.cluster)
                 && !self.twins.contains_key(it.cluster)
                 && (!it.is_failed_over() || self.twins.values().any(|home| *home == it.cluster))
         };

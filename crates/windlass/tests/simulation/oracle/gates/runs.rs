@@ -164,7 +164,7 @@ impl Case<'_> {
         }
     }
 
-    /// Whether the hub may have seen a cluster deselected, replaced, or without the binding that it had in a run.
+    /// Whether the hub may have seen a cluster deselected, replaced, paused, or without the binding that it had in a run.
     pub(super) fn is_lost(&self, run: &Run, cluster: Cluster) -> bool {
         let since = self.entry.since;
         let is_replaced = self.past.values_since(since, |event| match event {
@@ -191,6 +191,7 @@ impl Case<'_> {
         [is_replaced, is_deselected, is_unbound]
             .concat()
             .contains(&true)
+            || self.was_paused_during(run, cluster)
     }
 
     /// Whether the placement may have lost its record of a run.

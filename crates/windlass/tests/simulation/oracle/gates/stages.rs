@@ -88,7 +88,11 @@ impl Case<'_> {
                     .get(it.cluster)
                     .is_some_and(|turn| turn.version == it.version)
         });
+        // A canary that catches up after its pause doesn't repeat the time that another one has waited.
+        let is_late = |it: &Assigned| self.was_paused_during(run, it.cluster);
+        let first = self.past.changes_by(run).next().map(|(at, _)| at);
         let changes = self.past.changes_by(run).chain(moved);
+        let changes = changes.filter(|(at, it)| Some(*at) == first || !is_late(it));
         let ends = changes
             .filter(|(_, it)| self.was_canary(run, it.cluster))
             .map(|(at, it)| {

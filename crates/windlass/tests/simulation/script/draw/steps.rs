@@ -205,10 +205,11 @@ impl Draw {
         use Failure::{Cut, Down, Full, Hangs, LockedOut, Nodes, Pods};
         use MetricFault::{Empty, NotANumber, Refuses, Spike, Unavailable};
         let (member, forgets) = (self.member(), self.may_forget());
-        let incident = match self.random.below(14) {
+        let incident = match self.random.below(15) {
             0 if forgets => Incident::Leave,
             11 if forgets && self.once_in(2) => Incident::Replace,
             12 if forgets => self.one_of(&[Incident::Cordon, Incident::Drain, Incident::Drain]),
+            14 if forgets => Incident::Pause,
             13 => return self.most_fail(),
             1 | 2 => Incident::Migrate {
                 to: self.one_of(&[Delivery::Push, Delivery::Agent]),
@@ -236,6 +237,7 @@ impl Draw {
         let sequel = match incident {
             Incident::Leave => Incident::Join,
             Incident::Cordon | Incident::Drain if self.once_in(3) => Incident::Uncordon,
+            Incident::Pause if self.once_in(3) => Incident::Resume,
             Incident::Fail { .. } if self.once_in(8) => Incident::DeclareLost,
             Incident::Fail { seconds, .. } if self.once_in(2) => {
                 return self.fleet(Happening::Wait {
