@@ -75,6 +75,7 @@ mod tool_marks;
 mod tool_objects;
 mod version_names;
 mod versions;
+mod waits;
 mod webhooks;
 
 fn main() -> std::process::ExitCode {
@@ -148,6 +149,7 @@ fn main() -> std::process::ExitCode {
         tool_objects::tests(),
         version_names::tests(),
         versions::tests(),
+        waits::tests(),
         webhooks::tests(),
     ])
 }

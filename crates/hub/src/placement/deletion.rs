@@ -21,7 +21,7 @@ use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
 use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::reasons;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::{ApiError, clock};
@@ -252,7 +252,8 @@ impl Actor {
         // Availability and readiness are not updated during deletion, so the old conditions would mislead.
         let available = Stage::Available.placement_type(Scope::of(placement));
         let was = list.len();
-        list.retain(|condition| condition.type_ != available && !is_summary(condition));
+        let outdated = [available, condition_types::CHANGE_REQUIRED];
+        list.retain(|it| !outdated.contains(&it.type_.as_str()) && !is_summary(it));
         let drops = drops_clusters || list.len() < was;
         let retained = retention::message(bindings);
         let differs = retention::report(placement, retained, list, clock::now());

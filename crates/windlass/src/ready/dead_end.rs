@@ -6,7 +6,7 @@ use std::time::Duration;
 use kube::{Api, Client};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::condition_types::CHANGE_REQUIRED;
+use windlass_api::registry::condition_types::{CHANGE_REQUIRED, RECONCILING};
 use windlass_api::scoped::Placement;
 use windlass_client::objects;
 use windlass_cluster::clock::{self, Instant};
@@ -21,8 +21,12 @@ const GRACE: Duration = Duration::from_secs(5);
 /// Whether a status says that the placement's current generation needs a change.
 pub(super) fn is_in(status: Option<&PlacementStatus>, placement: &Placement) -> bool {
     let conditions = status.and_then(|it| it.conditions.as_deref());
-    find(conditions.unwrap_or_default(), CHANGE_REQUIRED)
-        .is_some_and(|it| it.observed_generation >= placement.metadata.generation)
+    let [marked, reconciling] =
+        [CHANGE_REQUIRED, RECONCILING].map(|it| find(conditions.unwrap_or_default(), it));
+    // A hub of an earlier release leaves the condition as it is.
+    marked.zip(reconciling).is_some_and(|(it, reconciling)| {
+        it.observed_generation >= placement.metadata.generation && it.reason == reconciling.reason
+    })
 }
 
 /// Since when the wait is in a dead end, and its reason.

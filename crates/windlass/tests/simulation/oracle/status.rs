@@ -219,7 +219,8 @@ impl Statuses {
         }
     }
 
-    /// No condition observes a future generation, and a transition time changes only with the status.
+    /// No condition observes a future generation, and a transition time changes only with the status. A
+    /// placement needs a change only while it waits, and for the same reason.
     fn conditions_are_sound(&mut self, placement: &Value, verdicts: &mut Verdicts) {
         let known = std::mem::take(&mut self.conditions);
         let generation = placement["metadata"]["generation"].as_i64();
@@ -240,6 +241,12 @@ impl Statuses {
             });
             self.conditions.insert(about, now);
         }
+        let [dead_end, waits] =
+            ["ChangeRequired", "Reconciling"].map(|it| view::find(&placement["status"], it));
+        let is_explained = dead_end.is_null() || dead_end["reason"] == waits["reason"];
+        verdicts.require(Rule::UnsoundCondition, is_explained, || {
+            format!("{dead_end} stands beside {waits}")
+        });
     }
 
     pub(super) fn are_exact(
