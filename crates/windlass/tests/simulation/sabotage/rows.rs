@@ -82,6 +82,7 @@ fn statuses() -> Vec<Row> {
         row(Leftover, 1, "", [Stop, Patch(1, WORKLOAD, tuned), Steps("fleet rest")]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "lastTransitionTime": TIME }))]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "observedGeneration": 9 }))]),
+        row(UnsoundCondition, 1, "", [Stop, Condition("Ready", json!({ "type": "ChangeRequired" }))]),
         // For a moment, for an old version, for a dead cluster, for too few clusters, and for the wrong one.
         row(FalseReady, 1, "", [held(), Stop, ready()]),
         row(FalseReady, 1, "", [Stop, Steps("web publish quality=good, fleet wait seconds=25")]),
