@@ -11,6 +11,8 @@ pub mod addon;
 #[doc(hidden)]
 pub mod app_summary;
 #[doc(hidden)]
+pub mod fleet;
+#[doc(hidden)]
 pub mod groups;
 #[doc(hidden)]
 pub mod history;

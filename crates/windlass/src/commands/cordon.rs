@@ -19,9 +19,10 @@ pub async fn run(args: CordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-cordon").await?;
     cordon(&hub, &args.name, "cordoned").await?;
     print_line(&format!(
-        "Existing placements stay, and are still updated. To allow new ones again: windlass uncordon {}{}",
-        args.name,
-        suggest::flags()
+        "Existing placements stay, and are still updated. To stop updates, too: windlass pause cluster/{name}{flags}\n\
+         To allow new placements again: windlass uncordon {name}{flags}",
+        name = args.name,
+        flags = suggest::flags()
     ));
     Ok(())
 }

@@ -2,6 +2,7 @@
 //! since when, and when that times out.
 
 mod app;
+mod fleet;
 mod idle;
 mod image;
 mod missing;
@@ -47,9 +48,10 @@ use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
 pub struct StatusArgs {
-    /// What to show: an app (`web`, `team/app`, `crp/web`, `rp/app`, `addon/web`), all Addons (`addons`), or an
-    /// object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
-    #[arg(value_name = "NAME | KIND.GROUP/NAME")]
+    /// What to show: an app (`web`, `team/app`, `crp/web`, `rp/app`, `addon/web`), a cluster with its apps
+    /// (`cluster/east`), all clusters (`clusters`), all Addons (`addons`), or an object of any kind
+    /// (`runtimes.workloads.windlass.dev/web`). Default: all placements.
+    #[arg(value_name = "NAME | cluster/NAME | KIND.GROUP/NAME")]
     what: Option<String>,
     /// Name of the object, if the first argument is only its kind.
     #[arg(value_name = "NAME", hide = true)]
@@ -65,6 +67,10 @@ pub struct StatusArgs {
         hide_default_value = true
     )]
     namespace: String,
+    /// List only the apps and clusters that are unhealthy, each with its cause. A rollout that progresses is healthy,
+    /// and so is one that waits for an approval, a window or the end of a pause.
+    #[arg(long)]
+    unhealthy: bool,
     /// List all namespaces, even if one is set.
     #[arg(long, short = 'A')]
     all_namespaces: bool,
@@ -74,7 +80,7 @@ pub struct StatusArgs {
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
     /// Follow the placement until its latest version is available on every cluster. On a terminal, the table is updated
-    /// in place. Otherwise, each change is a line with the time in UTC. For lists and other kinds, print each change
+    /// in place. Otherwise, each change is a line with the time in UTC. For lists, clusters and other kinds, print each change
     /// until you press Ctrl-C.
     #[arg(long, short, env = "WINDLASS_WATCH")]
     watch: bool,
@@ -83,7 +89,7 @@ pub struct StatusArgs {
     timeout: Option<Duration>,
     /// Instead, list the clusters on which this image runs: `nginx` for any tag and registry, `nginx:1.27`, or
     /// `sha256:DIGEST`.
-    #[arg(long, value_name = "IMAGE", conflicts_with_all = ["what", "watch"])]
+    #[arg(long, value_name = "IMAGE", conflicts_with_all = ["what", "watch", "unhealthy"])]
     image: Option<ImageQuery>,
     /// For the list of what is left out.
     #[command(
@@ -97,7 +103,8 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     let target = StatusTarget::parse(args.what.as_deref(), args.name.as_deref())
         .map_err(|why| ExitError::usage(&why))?;
     if args.all_namespaces {
-        if args.what.is_some() && target != StatusTarget::Addons {
+        if args.what.is_some() && target != StatusTarget::Addons && !fleet::has_cluster_word(&args)
+        {
             return Err(ExitError::usage(
                 "--all-namespaces works only for lists; use -n NAMESPACE",
             )
@@ -107,7 +114,14 @@ pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     }
     let kubeconfig = args.connection.files();
     let client = &args.connection.client().await?;
+    if let Some(subject) = fleet::of_cluster_words(client, &target, &args).await {
+        return Box::pin(fleet::show(client, subject, &args)).await;
+    }
     let target = disambiguate(client, target, &args).await?;
+    if args.unhealthy {
+        let subject = fleet::of_unhealthy(client, target, &args).await?;
+        return Box::pin(fleet::show(client, subject, &args)).await;
+    }
     // Objects of other kinds may be on any cluster, and a tenant may not list cluster-scoped kinds.
     if args.namespace.is_empty()
         && matches!(
@@ -241,6 +255,7 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
             &missing::find_missing_placements(client, &args.namespace, &found).await?,
         );
         notes += &idle::report_unused_overrides(client, list, among).await?;
+        notes += &fleet::held_clusters_note(client).await;
         stopped = lease::warning(client, now()).await;
     }
     // Without a hub, every row may be outdated.

@@ -1,0 +1,228 @@
+//! The apps on one cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde::{Serialize, Serializer};
+use windlass_api::ObjectKey;
+use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::collections::StableSort;
+use windlass_api::decisions::Pause;
+use windlass_api::extension::Extended;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::text::natural;
+use windlass_api::version::VersionName;
+use windlass_plan::owner::placement_of;
+use windlass_plan::planner::retention;
+use windlass_plan::planner::waiting::wait_reason;
+use windlass_render::data::is_only_retaining_data;
+use windlass_status::conditions::find;
+
+use super::FleetObjects;
+use super::apps::{self, AppIdentity};
+use crate::overview::{ClusterContext, ClusterCopyView, CopyState, Overview};
+use crate::placement::{cluster_summary_condition, entries};
+use crate::running::{self, ClusterRunning};
+
+/// An app on a cluster.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct AppCopy {
+    #[serde(flatten)]
+    pub app: AppIdentity,
+    /// The Addons that it delivers, unless it is one itself.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub addons: Vec<String>,
+    #[serde(serialize_with = "serialize_state")]
+    pub state: CopyState,
+    /// The version that the cluster has applied.
+    pub version: Option<u64>,
+    #[serde(flatten)]
+    pub version_name: VersionName,
+    /// The version that it should have, if that is known.
+    target_version: Option<u64>,
+    /// Why it fails or lags.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// Its images, and the earlier versions whose Pods may still run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running: Option<ClusterRunning>,
+}
+
+fn serialize_state<S: Serializer>(state: &CopyState, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(state.badge().1)
+}
+
+impl AppCopy {
+    pub const fn is_unhealthy(&self) -> bool {
+        matches!(self.state, CopyState::Failed | CopyState::Unreachable)
+    }
+
+    /// The copy of which only its binding tells.
+    fn unlisted(app: AppIdentity, binding: &Binding, why: &str) -> Self {
+        let retained = retention::message(&[Arc::new(binding.clone())]);
+        let (state, message) = match retained.filter(|_| is_only_retaining_data(binding)) {
+            Some(retained) => (CopyState::Leaving, retained),
+            None => (CopyState::Unknown, why.to_owned()),
+        };
+        Self {
+            app,
+            addons: Vec::new(),
+            state,
+            version: None,
+            version_name: VersionName::default(),
+            target_version: None,
+            message,
+            running: None,
+        }
+    }
+}
+
+/// The cluster that is looked at.
+struct ViewedCluster<'a> {
+    name: &'a str,
+    pause: Option<Pause>,
+    objects: &'a FleetObjects,
+    context: &'a ClusterContext,
+}
+
+/// The apps on a cluster, problems first.
+pub(super) fn on_cluster(
+    name: &str,
+    objects: &FleetObjects,
+    context: &ClusterContext,
+) -> Vec<AppCopy> {
+    let member = objects.clusters.iter().find(|it| it.name_any() == name);
+    let cluster = ViewedCluster {
+        name,
+        pause: member.and_then(|it| Pause::of(&**it)),
+        objects,
+        context,
+    };
+    let mut bindings: BTreeMap<ObjectKey, Vec<Extended<Binding>>> = BTreeMap::new();
+    let all = objects.bindings.iter().map(Arc::as_ref);
+    for binding in all.filter(|it| it.released.spec.target_cluster == name) {
+        if let Some(key) = placement_of(&binding.released) {
+            bindings.entry(key).or_default().push(binding.clone());
+        }
+    }
+    let mut all = Vec::from_iter(objects.placements.iter().filter_map(|placement| {
+        let own = bindings.remove(&ObjectKey::of(&placement.released));
+        cluster.copy_of(placement, &own.unwrap_or_default())
+    }));
+    all.extend(bindings.iter().filter_map(|(key, bindings)| {
+        let why = "Its placement doesn't exist, or can't be read";
+        let binding = &bindings.first()?.released;
+        Some(AppCopy::unlisted(AppIdentity::of_key(key), binding, why))
+    }));
+    all.stable_sort_by_key(|it| {
+        (
+            it.state,
+            it.message.is_empty(),
+            natural(&it.app.to_string()),
+        )
+    });
+    all
+}
+
+impl ViewedCluster<'_> {
+    fn copy_of(
+        &self,
+        placement: &Extended<Placement>,
+        bindings: &[Extended<Binding>],
+    ) -> Option<AppCopy> {
+        let mut listed = entries(&placement.released).iter();
+        if bindings.is_empty() && !listed.any(|it| it.cluster_name.as_deref() == Some(self.name)) {
+            return None;
+        }
+        let app = AppIdentity::of(&placement.released);
+        let released = Vec::from_iter(bindings.iter().map(|it| Arc::new(it.released.clone())));
+        let placed = apps::join(placement, &released, self.objects);
+        let overview = placed.overview(self.context);
+        let Some(here) = overview.clusters.iter().find(|it| it.name == self.name) else {
+            let why = "The hub has not reported its state yet";
+            return Some(AppCopy::unlisted(app, released.first()?, why));
+        };
+        let running = running::by_cluster(&placement.extension, bindings).remove(self.name);
+        let version = match &running {
+            Some(running) => Some(running.version.index),
+            None => here
+                .version
+                .filter(|_| bindings.is_empty() && here.state != CopyState::Compared),
+        };
+        let addons = apps::addons_of(&overview.key, self.objects);
+        let faults = addons.iter().filter_map(|addon| {
+            let why = &apps::addon_fault(addon)?.message;
+            Some(format!(
+                "Addon {} gets no new version: {why}",
+                addon.name_any()
+            ))
+        });
+        let own = self.cause(&overview, here, &released);
+        let messages = Vec::from_iter(own.into_iter().chain(faults));
+        let mut addons = Vec::from_iter(addons.iter().map(|it| it.name_any()));
+        addons.retain(|it| AppIdentity::of_addon(it.clone()) != app);
+        let named = version.and_then(|it| placement.extension.version(it));
+        Some(AppCopy {
+            app,
+            addons,
+            state: here.state,
+            version,
+            version_name: named.map(|it| it.name.clone()).unwrap_or_default(),
+            target_version: overview.target,
+            message: messages.join("; "),
+            running,
+        })
+    }
+
+    /// Why an app fails or lags here.
+    fn cause(
+        &self,
+        overview: &Overview<'_>,
+        here: &ClusterCopyView<'_>,
+        bindings: &[Arc<Binding>],
+    ) -> Option<String> {
+        let latest = overview.names.versions.last().map(|it| it.index);
+        let lag = |version: Option<u64>| {
+            let what = match version.filter(|it| Some(*it) != here.version) {
+                Some(version) => format!("version {version}"),
+                None => "a change".to_owned(),
+            };
+            let why = match &self.pause {
+                Some(pause) => Some(format!("the cluster is {pause}")),
+                None => overview.waits_for.clone().or_else(|| reported_cause(here)),
+            };
+            why.map(|why| format!("Waits for {what}: {why}"))
+        };
+        match here.state {
+            CopyState::Failed | CopyState::Updating | CopyState::Unknown => reported_cause(here),
+            CopyState::Unreachable => Some(match reported_cause(here) {
+                Some(last) => format!("Last report: {last}"),
+                None => "Nothing is known since its last report".to_owned(),
+            }),
+            CopyState::Waiting | CopyState::Behind => lag(overview.target.or(latest)),
+            CopyState::Leaving => {
+                let waits = bindings.iter().find_map(|it| wait_reason(it));
+                waits
+                    .map(str::to_owned)
+                    .or_else(|| overview.waits_for.clone())
+            }
+            // A version that no run has begun to roll out is no target yet.
+            CopyState::Ready if overview.waits_for.is_some() && here.version < latest => {
+                let why = overview.waits_for.as_ref()?;
+                Some(format!("The hub has version {}: {why}", latest?))
+            }
+            CopyState::Ready | CopyState::Compared => None,
+        }
+    }
+}
+
+/// What a cluster says about an app that is not available there.
+pub(super) fn reported_cause(copy: &ClusterCopyView<'_>) -> Option<String> {
+    let entry = copy.view.entry;
+    let failing = find(entry.conditions.as_deref()?, WORKLOAD_FAILING);
+    let open = cluster_summary_condition(entry).filter(|it| it.status != "True");
+    let cause = open.or(failing).filter(|it| !it.message.is_empty());
+    cause.map(|it| it.message.clone())
+}
