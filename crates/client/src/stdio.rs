@@ -1,7 +1,9 @@
 //! The process's name and standard streams.
 
 use std::cell::RefCell;
-use std::io::{ErrorKind, IsTerminal, Write};
+use std::io::{BufRead, BufReader, ErrorKind, IsTerminal, Write};
+
+use windlass_cluster::clock;
 
 use crate::Failure;
 
@@ -42,6 +44,30 @@ pub async fn capture_lines<T>(work: impl Future<Output = T>) -> (T, Vec<String>)
 /// Like [`print_line`], for a command whose standard output is a file's content.
 pub fn print_line_to_stderr(line: &str) {
     drop(writeln!(std::io::stderr(), "{line}"));
+}
+
+/// What a user says to a warning.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Consent {
+    Given,
+    Refused,
+    NoTerminal,
+}
+
+/// Asks on the terminal whether to continue. That need not be the standard input, which may have manifests.
+pub async fn ask_to_continue(warning: &str) -> Result<Consent, Failure> {
+    let terminal = std::fs::File::open("/dev/tty").ok();
+    let Some(terminal) = terminal.filter(|_| std::io::stderr().is_terminal()) else {
+        return Ok(Consent::NoTerminal);
+    };
+    print_line_to_stderr(&format!("warning: {warning}\nContinue? (yes/no)"));
+    let read = clock::spawn_blocking("question", || {
+        BufReader::new(terminal).lines().next().transpose()
+    });
+    Ok(match read.await??.unwrap_or_default().trim() {
+        "y" | "yes" => Consent::Given,
+        _ => Consent::Refused,
+    })
 }
 
 /// Prints a command's result. A closed pipe, as with `| head`, is not an error.

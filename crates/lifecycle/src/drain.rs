@@ -1,6 +1,8 @@
 //! Cordons a cluster and evicts its placements within their disruption budgets. The hub does the work; this module
 //! creates the evictions, and reports their progress and the placements that remain.
 
+mod effects;
+mod preview;
 mod rights;
 mod survey;
 
@@ -14,10 +16,11 @@ use windlass_api::conditions::EvictionCondition;
 use windlass_api::eviction::{
     ClusterResourcePlacementEviction as Eviction, EvictionRetry, EvictionSpec,
 };
+use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey, backoff, names, text};
 use windlass_client::kubernetes::{ApiErrorContext, connect, wait};
-use windlass_client::stdio::print_line;
+use windlass_client::stdio::{self, Consent, print_line};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::kubeconfig::Files;
@@ -30,10 +33,14 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_views::table::line;
 
-use self::survey::{DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason};
-use crate::taint::{cordon, cordon_taint};
+use self::survey::{
+    BudgetEffect, DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason, is_only_sharing,
+};
+use crate::fleet::get_cluster;
+use crate::taint::cordon;
 
 const FIELD_MANAGER: &str = "windlass-drain";
+const INSPECTING: &str = "listing what is placed on the cluster";
 /// The poll interval at the start and after each change.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The poll interval backs off to this value while nothing changes.
@@ -44,6 +51,10 @@ const TRIES: u32 = 20;
 /// How a cluster is drained.
 pub struct DrainOptions {
     pub name: String,
+    /// Only say what the drain would do.
+    pub dry_run: bool,
+    /// Ask on a terminal before data is deleted.
+    pub asks: bool,
     /// Succeed even if PickFixed placements stay.
     pub ignore_fixed: bool,
     /// Succeed even if ResourcePlacements stay.
@@ -53,6 +64,17 @@ pub struct DrainOptions {
 
 pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
     let hub = connect::hub(hub, FIELD_MANAGER).await?;
+    let name = &options.name;
+    let member = get_cluster(&hub, name).await?;
+    let member = member.ok_or_else(|| format!("{name} is not in the fleet"))?;
+    if member.metadata.deletion_timestamp.is_some() {
+        return Err(format!("{name} is leaving the fleet, so it can't be drained").into());
+    }
+    if options.dry_run {
+        let plan = read_plan(&hub, &member).await.context(INSPECTING)?;
+        print_line(&preview::dry_run(&plan, &member, &options));
+        return Ok(());
+    }
     let until = clock::monotonic() + options.timeout;
     let missing = rights::missing(&hub).await;
     if !missing.is_empty() {
@@ -64,19 +86,25 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
         .into());
     }
     let evictions = watch_evictions(&hub, until).await?;
-    let drain = Drain {
+    let mut drain = Drain {
         hub,
         evictions,
         cluster: options.name.clone(),
+        member,
+        announced: BTreeSet::new(),
         until,
         options,
     };
-    let result = match cordon(&drain.hub, &drain.cluster, "drained").await {
-        Ok(()) => drain.run().await,
-        refused => refused,
-    };
+    let result = drain.run().await;
     drain.evictions.stop();
     result
+}
+
+async fn read_plan(hub: &Writer, member: &MemberCluster) -> Result<DrainPlan, ApiError> {
+    let mut plan = survey::inspect_placements(hub.client(), member).await?;
+    Box::pin(effects::add_effects(hub.client(), member, &mut plan)).await?;
+    plan.sort();
+    Ok(plan)
 }
 
 async fn watch_evictions(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
@@ -99,13 +127,15 @@ enum DrainProgress {
     /// The binding was already being removed, so it needs no eviction.
     Removing(Option<String>),
     Gone,
+    /// Only a Namespace or CRD is left, which a placement that stays needs.
+    Shared,
     /// The eviction failed, for this reason.
     Failed(String),
 }
 
 impl DrainProgress {
     const fn is_final(&self) -> bool {
-        matches!(self, Self::Gone | Self::Failed(_))
+        matches!(self, Self::Gone | Self::Shared | Self::Failed(_))
     }
 }
 
@@ -113,25 +143,39 @@ struct Drain {
     hub: Writer,
     evictions: Cache<Eviction>,
     cluster: String,
+    member: MemberCluster,
+    /// The placements whose data the user has been told about.
+    announced: BTreeSet<String>,
     until: Instant,
     options: DrainOptions,
 }
 
 impl Drain {
-    async fn run(&self) -> Result<(), Failure> {
+    async fn run(&mut self) -> Result<(), Failure> {
+        let first = self.inspect_placements().await?;
+        if self.announce(&first).await? == Consent::Refused {
+            return Err("nothing was changed".into());
+        }
+        cordon(&self.hub, &self.cluster, "drained").await?;
         let mut evicted = BTreeSet::new();
         let mut remaining: Vec<RemainingPlacement>;
         loop {
+            // A placement may have arrived before the cordon.
             let survey = self.inspect_placements().await?;
+            if self.announce(&survey).await? == Consent::Refused {
+                return Err(
+                    format!("the drain has stopped, and {} stays cordoned", self.cluster).into(),
+                );
+            }
             remaining = survey.remaining;
             let (returned, new): (Vec<_>, Vec<_>) = survey
                 .items
                 .into_iter()
                 .partition(|item| evicted.contains(&item.placement));
-            let has_returned = |item: &PlacementToDrain| {
-                RemainingPlacement::of(&item.placement, RemainingReason::Returned)
+            let has_returned = |item: PlacementToDrain| {
+                RemainingPlacement::bound(item.bound, RemainingReason::Returned)
             };
-            remaining.extend(returned.iter().map(has_returned));
+            remaining.extend(returned.into_iter().map(has_returned));
             if new.is_empty() {
                 break;
             }
@@ -145,10 +189,29 @@ impl Drain {
         self.print_summary(evicted.len(), &remaining)
     }
 
+    /// Says what the evictions that are new in a plan delete, and asks if that is data. The time for the answer doesn't
+    /// count towards the timeout.
+    async fn announce(&mut self, plan: &DrainPlan) -> Result<Consent, Failure> {
+        let evicted = plan.items.iter().filter(|it| it.evict);
+        let new = Vec::from_iter(evicted.filter(|it| self.announced.insert(it.placement.clone())));
+        if new.is_empty() {
+            return Ok(Consent::Given);
+        }
+        preview::announcement(plan, &new, &self.options)
+            .lines()
+            .for_each(print_line);
+        if !self.options.asks || !preview::may_lose_data(&new) {
+            return Ok(Consent::Given);
+        }
+        let asked = clock::monotonic();
+        let warning = format!("this drain deletes data on {}", self.cluster);
+        let consent = stdio::ask_to_continue(&warning).await;
+        self.until += clock::monotonic() - asked;
+        consent
+    }
+
     async fn inspect_placements(&self) -> Result<DrainPlan, Failure> {
-        let taint = cordon_taint();
-        let inspect = || survey::inspect_placements(&self.hub, &self.cluster, &taint);
-        self.retry("listing what is placed on the cluster", inspect)
+        self.retry(INSPECTING, || read_plan(&self.hub, &self.member))
             .await
     }
 
@@ -220,8 +283,8 @@ impl Drain {
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
         let failed = |item: &PlacementToDrain| match reported.get(item.placement.as_str()) {
-            Some(DrainProgress::Failed(why)) => Some(RemainingPlacement::of(
-                &item.placement,
+            Some(DrainProgress::Failed(why)) => Some(RemainingPlacement::bound(
+                item.bound.clone(),
                 RemainingReason::Failed(why.clone()),
             )),
             _ => None,
@@ -271,11 +334,21 @@ impl Drain {
             .last();
         let is_over = !item.evict || eviction.as_deref().is_none_or(is_over);
         if let Some(eviction) = eviction.as_deref().filter(|_| !is_over) {
-            return Ok(pending_eviction_progress(eviction));
+            return Ok(match pending_eviction_progress(eviction) {
+                DrainProgress::Blocked(why) if item.budget == BudgetEffect::Unusable => {
+                    DrainProgress::Failed(format!(
+                        "{why}; the eviction runs once you correct the budget"
+                    ))
+                }
+                progress => progress,
+            });
         }
         let Some(live) = self.read_live_binding(item).await? else {
             return Ok(DrainProgress::Gone);
         };
+        if item.shared.is_some() && is_only_sharing(&live) {
+            return Ok(DrainProgress::Shared);
+        }
         let waits = wait_reason(&live).map(str::to_owned);
         match eviction.as_deref() {
             _ if !item.evict => Ok(DrainProgress::Removing(waits)),
@@ -290,7 +363,7 @@ impl Drain {
         &self,
         item: &PlacementToDrain,
     ) -> Result<Option<Binding>, ApiError> {
-        let ObjectKey { namespace, name } = &item.binding;
+        let ObjectKey { namespace, name } = &ObjectKey::of(&*item.bound.binding);
         let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
         // The rights of a drain include only `list` for ResourceBindings.
         let params = ListParams::default().fields(&format!("metadata.name={name}"));
@@ -343,11 +416,11 @@ impl Drain {
         for remaining in remaining {
             text.push_str(&format!("\n  {}", remaining.describe(cluster)));
         }
-        text.push_str(&format!(
-            "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims and \
-             their data."
-        ));
         if remaining.iter().any(|one| !one.is_ignored(&self.options)) {
+            text.push_str(&format!(
+                "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims \
+                 and their data."
+            ));
             return Err(text.into());
         }
         print_line(&text);
@@ -405,6 +478,7 @@ fn describe(step: &DrainProgress) -> String {
         DrainProgress::Removing(None) => "is being removed".to_owned(),
         DrainProgress::Removing(Some(problem)) => format!("is being removed; {problem}"),
         DrainProgress::Gone => "gone".to_owned(),
+        DrainProgress::Shared => "gone, except for what another placement needs".to_owned(),
         DrainProgress::Failed(why) => format!("not evicted: {why}"),
     })
 }
@@ -453,12 +527,10 @@ mod tests {
 
     #[test]
     fn eviction_names_are_stable_and_unique_per_binding() {
-        let item = |uid: &str| PlacementToDrain {
-            placement: "web".to_owned(),
-            binding: ObjectKey::cluster("b"),
-            uid: uid.to_owned(),
-            evict: true,
-            tolerates: false,
+        let item = |uid: &str| {
+            let mut binding = Binding::new("web", Default::default());
+            binding.metadata.uid = Some(uid.to_owned());
+            PlacementToDrain::new(survey::BoundPlacement::of(binding))
         };
         let names = |uid: &str| eviction_names(&item(uid), "east").collect::<Vec<_>>();
         assert_eq!(names("u"), names("u"));

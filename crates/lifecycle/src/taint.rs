@@ -38,11 +38,7 @@ pub async fn cordon(hub: &Writer, name: &str, action: &str) -> Result<(), Failur
     if cluster.metadata.deletion_timestamp.is_some() {
         return Err(format!("{name} is leaving the fleet, so it can't be {action}").into());
     }
-    print_line(&format!(
-        "{name} is cordoned: nothing new is placed there (taint {}={}:NoSchedule)",
-        labels::CORDON_KEY,
-        labels::CORDON_VALUE
-    ));
+    print_line(&format!("{name} is cordoned: nothing new is placed there"));
     Ok(())
 }
 

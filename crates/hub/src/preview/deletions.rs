@@ -7,6 +7,8 @@
 #[doc(hidden)]
 pub mod changes;
 mod dropped;
+#[doc(hidden)]
+pub mod eviction;
 mod read;
 mod retention;
 #[cfg(test)]

@@ -13,6 +13,7 @@ use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::render::{self, Origin};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
 
 use super::listed::list_snapshots;
@@ -92,7 +93,17 @@ pub(super) async fn read_snapshot_content(
     index: u64,
     group: &Group,
 ) -> Result<Content, ApiError> {
-    let key = live.picture.key();
+    read_group_content(client, &live.picture.key(), &live.filter, index, group).await
+}
+
+/// As [`read_snapshot_content`], without the rest of the hub's state.
+pub(super) async fn read_group_content(
+    client: &Client,
+    key: &ObjectKey,
+    filter: &ApiFilter,
+    index: u64,
+    group: &Group,
+) -> Result<Content, ApiError> {
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
     let (mut objects, mut origins) = (Vec::new(), Vec::new());
     let names: Vec<String> = group.objects().map(|part| part.name_any()).collect();
@@ -104,8 +115,8 @@ pub(super) async fn read_snapshot_content(
         objects.extend(selected.map(|raw| raw.0));
     }
     let hashes = hashes_of(&objects);
-    let opened = render::open_stored(group, objects, &origins, &live.filter);
-    Ok(opened.into_content(key, (index, group), hashes))
+    let opened = render::open_stored(group, objects, &origins, filter);
+    Ok(opened.into_content(key.clone(), (index, group), hashes))
 }
 
 /// The selected objects of a placement's latest version; none if it has no version.

@@ -5,21 +5,31 @@ use std::sync::Arc;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
-use windlass_api::member::Taint;
+use windlass_api::decisions::Pause;
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget, DisruptionBudgetSpec,
+};
+use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::{
-    ClusterResourcePlacement, PlacementPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
+    ClusterResourcePlacement, PlacementPolicy, PlacementType, ResourceIdentifier, RolloutStrategy,
+    RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
-use windlass_cluster::{ApiError, Unreadable, Writer};
+use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_cluster::{ApiError, Unreadable};
 use windlass_plan::planner::retention;
-use windlass_render::data::is_only_retaining_data;
+use windlass_render::data::{DataRecord, RemainingObjectsState, is_only_retaining_data};
+use windlass_render::manifest::ManifestId;
+use windlass_rollout::resolve;
 use windlass_scheduler::tolerates;
-use windlass_status::defaults::placement_type;
+use windlass_status::defaults::{Amount, placement_type};
+use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
 use super::DrainOptions;
+use crate::taint::cordon_taint;
 
 #[derive(Debug, Default)]
 pub struct DrainPlan {
@@ -29,64 +39,155 @@ pub struct DrainPlan {
 }
 
 impl DrainPlan {
+    /// Whether something stays that the options don't accept.
+    pub fn would_fail(&self, options: &DrainOptions) -> bool {
+        self.remaining.iter().any(|it| !it.is_ignored(options))
+    }
+
+    pub fn sort(&mut self) {
+        self.items
+            .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
+        self.remaining
+            .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
+    }
+
     /// The app has left the cluster, so the drain only names what its binding retains.
     fn add_retaining_binding(&mut self, binding: Binding) {
-        let placement = placement_of(&binding);
-        let what = match binding.namespace() {
-            Some(namespace) => format!("ResourcePlacement {namespace}/{placement}"),
-            None => format!("ClusterResourcePlacement {placement}"),
-        };
-        let why = retention::message(&[Arc::new(binding)]).map(RemainingReason::Retains);
+        let bound = BoundPlacement::of(binding);
+        let why = retention::message(&[Arc::clone(&bound.binding)]).map(RemainingReason::Retains);
         self.remaining
-            .extend(why.map(|why| RemainingPlacement { what, why }));
+            .extend(why.map(|why| RemainingPlacement::bound(bound, why)));
     }
 
     /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.
-    fn add_namespaced_binding(&mut self, binding: &Binding) {
-        let namespace = binding.namespace().unwrap_or_default();
-        let placement = format!("{namespace}/{}", placement_of(binding));
-        match binding.metadata.deletion_timestamp {
-            Some(_) => self.items.push(PlacementToDrain::new(placement, binding)),
-            None => self.remaining.push(RemainingPlacement {
-                what: format!("ResourcePlacement {placement}"),
-                why: RemainingReason::Namespaced,
-            }),
+    fn add_namespaced_binding(&mut self, binding: Binding) {
+        let bound = BoundPlacement::of(binding);
+        match bound.binding.metadata.deletion_timestamp {
+            Some(_) => self.items.push(PlacementToDrain::new(bound)),
+            None => self.remaining.push(RemainingPlacement::bound(
+                bound,
+                RemainingReason::Namespaced,
+            )),
+        }
+    }
+}
+
+/// A placement with its binding to the cluster.
+#[derive(Clone, Debug)]
+pub struct BoundPlacement {
+    pub key: ObjectKey,
+    pub binding: Arc<Binding>,
+    /// The objects that its status names.
+    pub selected: Vec<ResourceIdentifier>,
+}
+
+impl BoundPlacement {
+    pub fn of(binding: Binding) -> Self {
+        let label = binding.labels().get(labels::PARENT_PLACEMENT);
+        let name = label.cloned().unwrap_or_else(|| binding.name_any());
+        Self {
+            key: ObjectKey::namespaced(binding.namespace().unwrap_or_default(), name),
+            binding: Arc::new(binding),
+            selected: Vec::new(),
         }
     }
 }
 
 /// A placement that will leave the cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct PlacementToDrain {
     /// The placement; `NAMESPACE/NAME` for a ResourcePlacement.
     pub placement: String,
-    pub binding: ObjectKey,
+    pub bound: BoundPlacement,
     /// The UID of the binding.
     pub uid: String,
     /// Whether to create an eviction. False if the binding is already being removed.
     pub evict: bool,
     /// Whether the placement tolerates the cordon taint, and so may return.
     pub tolerates: bool,
+    pub budget: BudgetEffect,
+    /// Who keeps one of its containers on the cluster after the rest is gone.
+    pub shared: Option<SharedWith>,
+    /// The objects with data that its eviction deletes.
+    pub lost_data: Vec<String>,
+    /// Whether that list is complete.
+    pub is_data_known: bool,
 }
 
 impl PlacementToDrain {
     /// Creates an entry for a placement that needs no eviction.
-    fn new(placement: String, binding: &Binding) -> Self {
+    pub fn new(bound: BoundPlacement) -> Self {
         Self {
-            placement,
-            binding: ObjectKey::of(binding),
-            uid: binding.uid().unwrap_or_default(),
+            placement: bound.key.to_string(),
+            uid: bound.binding.uid().unwrap_or_default(),
+            bound,
             evict: false,
             tolerates: false,
+            budget: BudgetEffect::None,
+            shared: None,
+            lost_data: Vec::new(),
+            is_data_known: true,
         }
     }
 }
 
-/// A placement that stays, and why.
+/// What a disruption budget does to an eviction, whatever the state of the clusters. A placement that has failed on the
+/// cluster is evicted even so.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum BudgetEffect {
+    None,
+    Limits,
+    /// Somebody has forbidden evictions, and may allow them while the drain waits.
+    AllowsNone,
+    /// The budget has no limit, or one that the policy doesn't support.
+    Unusable,
+}
+
+impl BudgetEffect {
+    fn of(budget: &DisruptionBudgetSpec, policy: Option<&PlacementPolicy>) -> Self {
+        let picks_all = placement_type(policy) == PlacementType::PickAll;
+        let wanted = policy.and_then(|it| usize::try_from(it.number_of_clusters?).ok());
+        let wanted = wanted.unwrap_or_default();
+        let is_share = |value| matches!(Amount::read(value), Some(Amount::Percent(_)));
+        match (&budget.max_unavailable, &budget.min_available) {
+            (None, None) => Self::Unusable,
+            (Some(_), _) if picks_all => Self::Unusable,
+            (None, Some(fewest)) if picks_all && is_share(fewest) => Self::Unusable,
+            (Some(most), _) if resolve(Some(most), wanted) == 0 => Self::AllowsNone,
+            // A replacement can satisfy a minimum of one.
+            (None, Some(fewest))
+                if !picks_all && resolve(Some(fewest), wanted) >= wanted.max(2) =>
+            {
+                Self::AllowsNone
+            }
+            _ => Self::Limits,
+        }
+    }
+}
+
+/// A placement that stays, and has objects in another one's Namespace or CRD.
 #[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SharedWith {
+    /// None if the user may not read the objects.
+    pub container: Option<ManifestId>,
+    pub user: ObjectKey,
+    /// Why that placement stays.
+    pub why: Box<RemainingReason>,
+}
+
+/// Whether a removal has ended, except for a Namespace or CRD in which another placement has objects.
+pub fn is_only_sharing(binding: &Binding) -> bool {
+    binding.metadata.deletion_timestamp.is_some()
+        && DataRecord::of(binding).remains == Some(RemainingObjectsState::Shared)
+}
+
+/// A placement that stays, and why.
+#[derive(Clone, Debug)]
 pub struct RemainingPlacement {
     what: String,
-    why: RemainingReason,
+    pub why: RemainingReason,
+    /// None if its objects are unknown.
+    pub bound: Option<BoundPlacement>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,7 +200,9 @@ pub enum RemainingReason {
     ToleratesEverywhere,
     /// The placement was evicted, but has returned.
     Returned,
-    /// The placement is scheduled, but no update run has deployed it yet.
+    /// Another placement that stays needs its Namespace or CRD.
+    Shared(SharedWith),
+    /// The placement is scheduled, but waits for an update run or for the end of a pause.
     NotDeployed,
     /// The placement has left, except for the retained objects that this message names.
     Retains(String),
@@ -108,32 +211,44 @@ pub enum RemainingReason {
     Unreadable(String),
 }
 
+impl RemainingReason {
+    pub const fn has_objects(&self) -> bool {
+        !matches!(self, Self::NotDeployed | Self::Retains(_))
+    }
+
+    /// Whether the drain succeeds although a placement stays for this reason.
+    fn is_ignored(&self, options: &DrainOptions) -> bool {
+        match self {
+            Self::Fixed => options.ignore_fixed,
+            Self::Namespaced => options.ignore_namespaced,
+            Self::Shared(shared) => shared.why.is_ignored(options),
+            Self::NotDeployed | Self::Retains(_) => true,
+            Self::ToleratesEverywhere | Self::Returned | Self::Failed(_) | Self::Unreadable(_) => {
+                false
+            }
+        }
+    }
+}
+
 impl RemainingPlacement {
     fn unreadable(object: &Unreadable) -> Self {
         Self {
             what: format!("{} {}", object.resource, object.key),
             why: RemainingReason::Unreadable(object.error.clone()),
+            bound: None,
         }
     }
 
-    pub fn of(placement: &str, why: RemainingReason) -> Self {
+    pub fn bound(bound: BoundPlacement, why: RemainingReason) -> Self {
         Self {
-            what: format!("ClusterResourcePlacement {placement}"),
+            what: placement_text(&bound.key),
             why,
+            bound: Some(bound),
         }
     }
 
-    /// Whether the drain succeeds although this placement remains.
     pub fn is_ignored(&self, options: &DrainOptions) -> bool {
-        match self.why {
-            RemainingReason::Fixed => options.ignore_fixed,
-            RemainingReason::Namespaced => options.ignore_namespaced,
-            RemainingReason::NotDeployed | RemainingReason::Retains(_) => true,
-            RemainingReason::ToleratesEverywhere
-            | RemainingReason::Returned
-            | RemainingReason::Failed(_)
-            | RemainingReason::Unreadable(_) => false,
-        }
+        self.why.is_ignored(options)
     }
 
     /// The reason and the remedy, as a message for the user.
@@ -144,9 +259,20 @@ impl RemainingPlacement {
                  --ignore-fixed"
             ),
             RemainingReason::Namespaced => format!(
-                "can't be evicted, because evictions work only for ClusterResourcePlacements; exclude {cluster} in \
-                 its spec.policy, or use --ignore-namespaced"
+                "can't be evicted, because evictions work only for ClusterResourcePlacements; to leave it \
+                 there, use --ignore-namespaced; to move it, its owners exclude {cluster} in its spec.policy"
             ),
+            RemainingReason::Shared(SharedWith {
+                container, user, ..
+            }) => match container {
+                Some(container) => {
+                    format!("its {container} stays as long as {user} has objects in it")
+                }
+                None => {
+                    "a Namespace or CRD of it stays as long as another placement has objects in it"
+                        .to_owned()
+                }
+            },
             RemainingReason::ToleratesEverywhere => format!(
                 "runs on every cluster and tolerates the taint, so it would return immediately; exclude {cluster} in \
                  its spec.policy.affinity"
@@ -156,8 +282,8 @@ impl RemainingPlacement {
                  spec.policy.affinity"
             ),
             RemainingReason::NotDeployed => format!(
-                "is scheduled to {cluster}, but not deployed there: an update run would deploy it; to prevent that, \
-                 exclude {cluster} in its spec.policy"
+                "is scheduled to {cluster}, but not deployed there: an update run, or the end of a pause, would \
+                 deploy it; to prevent that, exclude {cluster} in its spec.policy"
             ),
             RemainingReason::Failed(why) | RemainingReason::Retains(why) => line(why),
             RemainingReason::Unreadable(why) => format!(
@@ -171,16 +297,18 @@ impl RemainingPlacement {
 
 /// Inspects all placements that are bound to a cluster.
 pub async fn inspect_placements(
-    hub: &Writer,
-    cluster: &str,
-    taint: &Taint,
+    client: &Client,
+    cluster: &MemberCluster,
 ) -> Result<DrainPlan, ApiError> {
-    let mut survey = DrainPlan::default();
-    let placements: Api<ClusterResourcePlacement> = Api::all(hub.client().clone());
-    for binding in list_cluster_bindings(hub.client(), Scope::Cluster, cluster, &mut survey).await?
-    {
-        let name = placement_of(&binding);
-        let mut found = once::get(&placements, &name).await?;
+    let (mut survey, name) = (DrainPlan::default(), cluster.name_any());
+    let placements: Api<ClusterResourcePlacement> = Api::all(client.clone());
+    let budgets = once::list::<Budget>(&Api::all(client.clone()), None).await;
+    let budgets = none_if_refused_or_missing(budgets)?
+        .unwrap_or_default()
+        .objects;
+    for binding in list_cluster_bindings(client, Scope::Cluster, &name, &mut survey).await? {
+        let mut bound = BoundPlacement::of(binding);
+        let mut found = once::get(&placements, &bound.key.name).await?;
         if let Some(placement) = found.unreadable.first() {
             survey
                 .remaining
@@ -188,52 +316,55 @@ pub async fn inspect_placements(
             continue;
         }
         let placement = found.objects.pop();
-        let placement =
-            placement.filter(|placement| placement.metadata.deletion_timestamp.is_none());
-        let strategy = placement.as_ref().and_then(|p| p.spec.strategy.as_ref());
-        if waits_for_a_run(&binding, strategy) {
-            survey
-                .remaining
-                .push(RemainingPlacement::of(&name, RemainingReason::NotDeployed));
-            continue;
-        }
-        let policy = placement.map(|placement| placement.spec.policy);
-        match classify(&binding, policy.as_ref().map(Option::as_ref), taint) {
-            Ok(item) => survey.items.push(item),
-            Err(why) => survey.remaining.push(RemainingPlacement::of(&name, why)),
+        let status = placement.as_ref().and_then(|it| it.status.as_ref());
+        bound.selected = status
+            .and_then(|it| it.selected_resources.clone())
+            .unwrap_or_default();
+        let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
+        let is_held = placement.as_ref().is_some_and(|it| {
+            is_external(it.spec.strategy.as_ref()) || Pause::of(it).or(Pause::of(cluster)).is_some()
+        });
+        let policy = placement.as_ref().map(|it| it.spec.policy.as_ref());
+        let verdict = match is_held && is_undeployed(&bound.binding) {
+            true => Err(RemainingReason::NotDeployed),
+            false => classify(bound.clone(), policy, &cordon_taint()),
+        };
+        let budget = budgets.iter().find(|it| it.name_any() == bound.key.name);
+        match verdict {
+            Ok(item) => survey.items.push(PlacementToDrain {
+                budget: budget.map_or(BudgetEffect::None, |it| {
+                    BudgetEffect::of(&it.spec, policy.flatten())
+                }),
+                ..item
+            }),
+            Err(why) => survey.remaining.push(RemainingPlacement::bound(bound, why)),
         }
     }
-    let namespaced =
-        list_cluster_bindings(hub.client(), Scope::Namespaced, cluster, &mut survey).await?;
-    for binding in &namespaced {
+    for binding in list_cluster_bindings(client, Scope::Namespaced, &name, &mut survey).await? {
         survey.add_namespaced_binding(binding);
     }
-    survey
-        .items
-        .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
-    survey
-        .remaining
-        .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
     Ok(survey)
 }
 
-/// Whether the binding waits for its first update run. An eviction would block until that run.
-fn waits_for_a_run(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
-    let external = Some(RolloutStrategyType::External);
+fn is_external(strategy: Option<&RolloutStrategy>) -> bool {
+    strategy.is_some_and(|it| it.type_ == Some(RolloutStrategyType::External))
+}
+
+/// Whether the binding waits for its first version. An eviction would wait with it.
+fn is_undeployed(binding: &Binding) -> bool {
     binding.spec.state == BindingState::Scheduled
         && binding.spec.resource_snapshot_name.is_empty()
         && binding.metadata.deletion_timestamp.is_none()
-        && strategy.is_some_and(|strategy| strategy.type_ == external)
 }
 
 /// Decides whether to evict a binding. `policy` is `None` if its placement is missing or being deleted.
 fn classify(
-    binding: &Binding,
+    bound: BoundPlacement,
     policy: Option<Option<&PlacementPolicy>>,
     taint: &Taint,
 ) -> Result<PlacementToDrain, RemainingReason> {
-    let mut item = PlacementToDrain::new(placement_of(binding), binding);
-    let (Some(policy), None) = (policy, &binding.metadata.deletion_timestamp) else {
+    let mut item = PlacementToDrain::new(bound);
+    let (Some(policy), None) = (policy, &item.bound.binding.metadata.deletion_timestamp) else {
         return Ok(item);
     };
     let tolerations = policy.and_then(|policy| policy.tolerations.as_deref());
@@ -247,11 +378,6 @@ fn classify(
         PlacementType::PickAll if item.tolerates => Err(RemainingReason::ToleratesEverywhere),
         PlacementType::PickAll | PlacementType::PickN => Ok(item),
     }
-}
-
-fn placement_of(binding: &Binding) -> String {
-    let label = binding.labels().get(labels::PARENT_PLACEMENT);
-    label.cloned().unwrap_or_else(|| binding.name_any())
 }
 
 /// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown. So are
@@ -283,9 +409,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::taint::cordon_taint;
 
-    fn binding(deleting: bool) -> Binding {
+    fn bound(deleting: bool) -> BoundPlacement {
         let mut binding: Binding = serde_json::from_value(json!({
             "metadata": { "name": "web-east-1", "uid": "u", "labels": { labels::PARENT_PLACEMENT: "web" } },
             "spec": { "state": "Bound", "resourceSnapshotName": "", "schedulingPolicySnapshotName": "",
@@ -297,7 +422,7 @@ mod tests {
             binding.metadata.deletion_timestamp =
                 serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
         }
-        binding
+        BoundPlacement::of(binding)
     }
 
     fn policy(type_: &str, tolerations: &serde_json::Value) -> PlacementPolicy {
@@ -325,34 +450,53 @@ mod tests {
                 Err(RemainingReason::Fixed),
             ),
         ] {
-            let sorted = classify(&binding(false), Some(policy.as_ref()), &cordon_taint());
+            let sorted = classify(bound(false), Some(policy.as_ref()), &cordon_taint());
             let sorted = sorted.map(|item| (item.evict, item.tolerates));
             assert_eq!(sorted, expected, "{policy:?}");
             // A binding that is being deleted needs no eviction, whatever its policy.
-            let deleting =
-                classify(&binding(true), Some(policy.as_ref()), &cordon_taint()).unwrap();
+            let deleting = classify(bound(true), Some(policy.as_ref()), &cordon_taint()).unwrap();
             assert!(!deleting.evict);
         }
-        let gone = classify(&binding(false), None, &cordon_taint()).unwrap();
+        let gone = classify(bound(false), None, &cordon_taint()).unwrap();
         assert_eq!((gone.placement.as_str(), gone.evict), ("web", false));
     }
 
     #[test]
-    fn undeployed_external_binding_waits_for_a_run() {
-        for (state, snapshot, strategy, expected) in [
-            ("Scheduled", "", "External", true),
-            ("Scheduled", "", "RollingUpdate", false),
-            ("Bound", "web-0-snapshot", "External", false),
-            ("Scheduled", "web-0-snapshot", "External", false),
+    fn a_binding_is_undeployed_until_its_first_version() {
+        for (state, snapshot, expected) in [
+            ("Scheduled", "", true),
+            ("Bound", "web-0-snapshot", false),
+            ("Scheduled", "web-0-snapshot", false),
         ] {
-            let mut binding = binding(false);
+            let mut binding = Arc::unwrap_or_clone(bound(false).binding);
             binding.spec.state = serde_json::from_value(json!(state)).unwrap();
             binding.spec.resource_snapshot_name = snapshot.to_owned();
-            let strategy = serde_json::from_value(json!({ "type": strategy })).unwrap();
+            assert_eq!(is_undeployed(&binding), expected, "{state} {snapshot}");
+        }
+    }
+
+    #[test]
+    fn a_budget_that_blocks_every_eviction_is_known_in_advance() {
+        use BudgetEffect::{AllowsNone, Limits, Unusable};
+        for (clusters, budget, expected) in [
+            (None, json!({ "minAvailable": 2 }), Limits),
+            (None, json!({ "minAvailable": "50%" }), Unusable),
+            (None, json!({ "maxUnavailable": 1 }), Unusable),
+            (Some(3), json!({}), Unusable),
+            (Some(3), json!({ "maxUnavailable": 0 }), AllowsNone),
+            (Some(3), json!({ "maxUnavailable": "10%" }), Limits),
+            (Some(3), json!({ "minAvailable": "100%" }), AllowsNone),
+            (Some(1), json!({ "minAvailable": 1 }), Limits),
+        ] {
+            let policy = clusters.map(|it: i32| PlacementPolicy {
+                number_of_clusters: Some(it),
+                ..policy("PickN", &json!([]))
+            });
+            let spec = serde_json::from_value(budget.clone()).unwrap();
             assert_eq!(
-                waits_for_a_run(&binding, Some(&strategy)),
+                BudgetEffect::of(&spec, policy.as_ref()),
                 expected,
-                "{state} {snapshot}"
+                "{budget}"
             );
         }
     }
@@ -366,7 +510,7 @@ mod tests {
             RemainingReason::Returned,
             RemainingReason::NotDeployed,
         ] {
-            let text = RemainingPlacement::of("web", why).describe("east");
+            let text = RemainingPlacement::bound(bound(false), why).describe("east");
             assert!(text.contains("web") && text.contains("east"), "{text}");
         }
     }

@@ -14,10 +14,16 @@ pub struct DrainArgs {
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,
+    /// Change nothing. Show the data that would be deleted, what would be evicted, and what would stay.
+    #[arg(long)]
+    dry_run: bool,
+    /// Don't ask on a terminal before data is deleted. Without a terminal, the drain never asks.
+    #[arg(long)]
+    prune: bool,
     /// Succeed even if placements that name their clusters (PickFixed) stay.
     #[arg(long)]
     ignore_fixed: bool,
-    /// Succeed even if ResourcePlacements stay: they can't be evicted.
+    /// Succeed even if ResourcePlacements stay: they can't be evicted. Their namespaces stay with them.
     #[arg(long)]
     ignore_namespaced: bool,
     /// How long to wait: 120, 120s or 2m. After that, the hub continues the drain; run the command again to follow
@@ -29,6 +35,8 @@ pub struct DrainArgs {
 pub async fn run(args: DrainArgs) -> Result<(), Failure> {
     let options = DrainOptions {
         name: args.name,
+        dry_run: args.dry_run,
+        asks: !args.prune,
         ignore_fixed: args.ignore_fixed,
         ignore_namespaced: args.ignore_namespaced,
         timeout: args.timeout,

@@ -326,7 +326,7 @@ fn drops_on_cluster(
 }
 
 /// Builds a placeholder manifest for a leftover object, because the status has only its identifier.
-fn placeholder_manifest(id: &ManifestId) -> Arc<Manifest> {
+pub(super) fn placeholder_manifest(id: &ManifestId) -> Arc<Manifest> {
     let object = json!({"apiVersion": id.api_version(), "kind": id.kind,
         "metadata": {"name": id.name, "namespace": id.namespace}});
     Arc::new(Manifest::of_snapshot(object))

@@ -1,7 +1,6 @@
 //! Finds the workloads and the data that a new version would drop, and asks before it does.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, BufReader, IsTerminal};
 
 use kube::Client;
 use serde_json::{Value, json};
@@ -9,8 +8,8 @@ use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 use windlass_client::plan::View;
-use windlass_client::{Failure, api_failure, stdio};
-use windlass_cluster::clock;
+use windlass_client::stdio::{self, Consent};
+use windlass_client::{Failure, api_failure};
 use windlass_hub::preview::{Fate, latest_objects};
 use windlass_plan::identifier::{id_of, identifier_in};
 use windlass_plan::selection::listed::{AppEnvelopeList, app_of, digest};
@@ -113,26 +112,18 @@ pub fn describe_dropped_clusters(plan: &View) -> Option<String> {
     (!names.is_empty()).then(|| format!("removes the app from {}", text::some_of(names, NAMED)))
 }
 
-/// Asks on the terminal, which need not be the standard input: that may have the manifests.
+/// Asks on the terminal. Without one, a loss is an error.
 pub async fn confirm(losses: &[String]) -> Result<(), Failure> {
     if losses.is_empty() {
         return Ok(());
     }
     let what = line(&format!("this version {}", losses.join(", and ")));
-    let terminal = std::fs::File::open("/dev/tty")
-        .ok()
-        .filter(|_| std::io::stderr().is_terminal());
-    let Some(terminal) = terminal else {
-        return Err(
-            format!("{what}. Nothing was changed; if that is what you want, add --prune").into(),
-        );
-    };
-    stdio::print_line_to_stderr(&format!("warning: {what}\nContinue? (yes/no)"));
-    let read = clock::spawn_blocking("question", || {
-        BufReader::new(terminal).lines().next().transpose()
-    });
-    match read.await??.unwrap_or_default().trim() {
-        "y" | "yes" => Ok(()),
-        _ => Err("nothing was changed".into()),
+    match stdio::ask_to_continue(&what).await? {
+        Consent::Given => Ok(()),
+        Consent::Refused => Err("nothing was changed".into()),
+        Consent::NoTerminal => Err(format!(
+            "{what}. Nothing was changed; if that is what you want, add --prune"
+        )
+        .into()),
     }
 }

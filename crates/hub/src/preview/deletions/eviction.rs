@@ -1,0 +1,325 @@
+//! What happens on a cluster if several placements are evicted from it at once. Unlike [`super::read`], this needs
+//! only their bindings and stored versions, and no rights on what they select.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::{Api, Client};
+use windlass_api::collections::CollectMap;
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::ResourceIdentifier;
+use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, labels, values};
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
+use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_plan::identifier::id_of;
+use windlass_plan::loaded::LoadedAssignment;
+use windlass_plan::overrides::copies::copy_of;
+use windlass_plan::overrides::missing::Missing;
+use windlass_plan::overrides::version::Version;
+use windlass_plan::selection::rules::ApiFilter;
+use windlass_plan::snapshots::Groups;
+use windlass_plan::works::agent::DeliveryKind;
+use windlass_plan::works::retain::{contains, expected_contents};
+use windlass_render::app_overrides::without_overrides;
+use windlass_render::data::{AffectedVolumes, DataRecord, DataRetention, is_only_retaining_data};
+use windlass_render::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_render::deletion::{
+    Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, holds_data,
+    is_container, is_crd, is_kept, is_workload,
+};
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::volumes::is_volume;
+use windlass_status::assignment::Assignment;
+
+use super::super::listed::list_snapshots;
+use super::super::stored::read_group_content;
+use super::dropped::{has_delivered, placeholder_manifest, snapshots_on_cluster};
+
+type ObjectsById = BTreeMap<ManifestId, Arc<Manifest>>;
+
+/// The objects that a placement has on a cluster.
+#[derive(Debug)]
+pub struct PlacedObjects {
+    pub placement: ObjectKey,
+    /// If not, its version can't be read, and the objects are only those that statuses name.
+    pub is_complete: bool,
+    objects: ObjectsById,
+    record: DataRecord,
+    has_version: bool,
+}
+
+/// A Namespace or CRD that is not deleted, because a placement that stays has objects in it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SharedContainer {
+    pub container: ManifestId,
+    pub user: ObjectKey,
+}
+
+impl PlacedObjects {
+    /// `selected` stands in for the version if the user may not read that.
+    ///
+    /// # Errors
+    /// The hub did not answer.
+    pub async fn read(
+        client: &Client,
+        cluster: &MemberCluster,
+        placement: ObjectKey,
+        binding: &Binding,
+        selected: &[ResourceIdentifier],
+    ) -> Result<Self, ApiError> {
+        let has_version = has_delivered(binding) && !is_only_retaining_data(binding);
+        let stored = match has_version {
+            true => none_if_refused_or_missing(
+                read_versions(client, cluster, &placement, binding).await,
+            )?,
+            false => Some(ObjectsById::new()),
+        };
+        let (is_complete, record) = (stored.is_some(), DataRecord::of(binding));
+        let leftovers = binding.status.iter().flat_map(|it| &it.leftover_placements);
+        let leftovers = leftovers.flatten().map(|it| &it.identifier);
+        let listed = leftovers.chain(selected.iter().filter(|_| !is_complete));
+        let holders = record.holders.iter().map(|it| &it.id);
+        let reported = holders.filter(|_| !is_only_retaining_data(binding));
+        let reported = reported.chain(record.retained.iter().map(|it| &it.id));
+        let mut objects = stored.unwrap_or_default();
+        for id in listed.map(id_of).chain(reported.cloned()) {
+            let entry = objects.entry(id.any_version());
+            entry.or_insert_with(|| placeholder_manifest(&id));
+        }
+        Ok(Self {
+            placement,
+            is_complete,
+            objects,
+            record,
+            has_version,
+        })
+    }
+
+    #[must_use]
+    pub fn has_workloads(&self) -> bool {
+        self.objects.keys().any(is_workload)
+    }
+
+    fn manifests(&self) -> impl Iterator<Item = &Manifest> {
+        self.objects.values().map(Arc::as_ref)
+    }
+
+    fn is_inside(&self, container: &Manifest) -> bool {
+        let is_own_namespace =
+            !is_crd(&container.id) && container.id.name == self.placement.namespace;
+        self.has_version && is_own_namespace
+            || self.objects.keys().any(|it| contains(container, it))
+    }
+
+    fn volumes_of(&self, id: &ManifestId) -> AffectedVolumes {
+        let mut retained = self.record.retained.iter();
+        match retained.any(|it| it.id.any_version() == id.any_version()) {
+            true => AffectedVolumes::Bound,
+            false => self.record.volumes_of(id),
+        }
+    }
+}
+
+/// The objects of the versions that a cluster has. A keep mark counts as soon as the latest version has it.
+async fn read_versions(
+    client: &Client,
+    cluster: &MemberCluster,
+    placement: &ObjectKey,
+    binding: &Binding,
+) -> Result<ObjectsById, ApiError> {
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let groups = Groups::of(&list_snapshots(client, placement, &label).await?);
+    let (filter, values) = (ApiFilter::default(), values::labels_and_values(cluster));
+    let overrides = read_overrides(client, binding).await?;
+    let find = |key: ObjectKey| {
+        overrides
+            .get(&key)
+            .cloned()
+            .ok_or(Missing { key, why: None })
+    };
+    let mut objects = ObjectsById::new();
+    for name in snapshots_on_cluster(binding) {
+        let found = groups.by_name(name).filter(|(_, it)| it.is_complete());
+        let (index, group) = found.ok_or_else(|| ApiError::NotFound(name.clone()))?;
+        let content = read_group_content(client, placement, &filter, index, group).await?;
+        let rendered = LoadedAssignment::of(binding, &content, &values, &find)
+            .manifests(filter.confinement())
+            .unwrap_or_else(|_| without_overrides(&content.manifests));
+        for manifest in rendered.iter() {
+            let entry = objects.entry(manifest.id.any_version());
+            entry.or_insert_with(|| Arc::clone(manifest));
+        }
+    }
+    let is_newer = |name: String| name != binding.spec.resource_snapshot_name;
+    let latest = groups.latest();
+    if let Some((index, group)) = latest.filter(|(_, it)| it.name().is_some_and(is_newer)) {
+        let content = read_group_content(client, placement, &filter, index, group).await?;
+        for kept in content.manifests.iter().filter(|it| is_kept(&it.object)) {
+            let entry = objects.entry(kept.id.any_version());
+            entry.and_modify(|it| *it = Arc::clone(kept));
+        }
+    }
+    Ok(objects)
+}
+
+/// The override snapshots of a binding, as far as the user may read them.
+async fn read_overrides(
+    client: &Client,
+    binding: &Binding,
+) -> Result<BTreeMap<ObjectKey, Version>, ApiError> {
+    let mut found = Vec::new();
+    for key in Vec::from_iter(Assignment::of(&binding.spec).overrides.keys()) {
+        let stored = if key.namespace.is_empty() {
+            let read = once::get(&Api::all(client.clone()), &key.name).await;
+            read.map(|mut it| it.objects.pop().map(Arc::new).map(Version::Cluster))
+        } else {
+            let api = Api::namespaced(client.clone(), &key.namespace);
+            let read = once::get(&api, &key.name).await;
+            read.map(|mut it| it.objects.pop().map(Arc::new).map(Version::Namespaced))
+        };
+        let version = none_if_refused_or_missing(stored)?.flatten();
+        found.extend(
+            version
+                .or_else(|| copy_of(binding, &key))
+                .map(|it| (key, it)),
+        );
+    }
+    Ok(found.into_iter().collect_map())
+}
+
+/// The placements of a cluster, of which some are about to leave.
+pub struct JointEviction<'a> {
+    pub leaving: Vec<&'a PlacedObjects>,
+    pub staying: Vec<&'a PlacedObjects>,
+    pub delivery: DeliveryKind,
+    pub now: Timestamp,
+}
+
+impl JointEviction<'_> {
+    /// The container for which a placement's removal would wait as long as the others stay. A CRD comes first, because
+    /// it also keeps the operator.
+    #[must_use]
+    pub fn shared_container(&self, placed: &PlacedObjects) -> Option<SharedContainer> {
+        let containers = placed.manifests().filter(|it| is_container(&it.id));
+        let held = containers.filter_map(|container| {
+            let is_held = matches!(
+                self.verdict(placed, container),
+                Verdict::Hold(Hold::Placed(_))
+            );
+            Some(SharedContainer {
+                container: container.id.clone(),
+                user: self
+                    .user_of(container)
+                    .filter(|_| is_held)?
+                    .placement
+                    .clone(),
+            })
+        });
+        held.min_by_key(|it| !is_crd(&it.container))
+    }
+
+    /// The objects of a placement that hold data and are deleted, each with what it takes with it.
+    #[must_use]
+    pub fn lost_data(&self, placed: &PlacedObjects) -> Vec<String> {
+        let lost = placed.manifests().filter_map(|manifest| {
+            let is_with_namespace = || {
+                let namespace = manifest
+                    .id
+                    .namespace
+                    .as_deref()
+                    .map(ManifestId::of_namespace);
+                namespace.is_some_and(|it| self.deletes(&it))
+            };
+            let claims = claim_patterns(manifest)
+                .filter(|_| holds_data(&manifest.id, &manifest.object) || is_with_namespace());
+            let has_volumes = placed.volumes_of(&manifest.id) != AffectedVolumes::None;
+            let id = &manifest.id;
+            let text = match claims {
+                Some(claims) => format!("{id}, with its claims {claims}"),
+                None if is_crd(id) => format!("{id}, with all its resources"),
+                None if has_volumes && !is_container(id) && !is_volume(id) => {
+                    format!("{id}, with its claims")
+                }
+                None if holds_data(id, &manifest.object) => id.to_string(),
+                None => return None,
+            };
+            matches!(self.verdict(placed, manifest), Verdict::Delete(_)).then_some(text)
+        });
+        lost.collect()
+    }
+
+    fn deletes(&self, id: &ManifestId) -> bool {
+        self.leaving.iter().any(|placed| {
+            let manifest = placed.objects.get(&id.any_version());
+            manifest.is_some_and(|it| matches!(self.verdict(placed, it), Verdict::Delete(_)))
+        })
+    }
+
+    fn user_of(&self, container: &Manifest) -> Option<&PlacedObjects> {
+        let mut staying = self.staying.iter().copied();
+        staying.find(|it| it.has_version && it.is_inside(container))
+    }
+
+    fn contents(&self, container: &Manifest) -> Contents {
+        let dropped = || self.leaving.iter().flat_map(|it| it.manifests());
+        let kept = dropped().filter(|it| is_kept(&it.object));
+        let expected = expected_contents(container, kept, dropped(), self.delivery);
+        let mut staying = self.staying.iter();
+        match (expected, self.user_of(container)) {
+            (Contents::Nothing, Some(user)) => Contents::Placed(user.placement.to_string()),
+            (Contents::Nothing, None) => match staying.find(|it| it.is_inside(container)) {
+                Some(retaining) => Contents::Retained(retaining.placement.to_string()),
+                None => Contents::Nothing,
+            },
+            (known, _) => known,
+        }
+    }
+
+    fn verdict(&self, placed: &PlacedObjects, manifest: &Manifest) -> Verdict {
+        let (id, versionless) = (&manifest.id, manifest.id.any_version());
+        let wanting = self.staying.iter();
+        let wanting = wanting.filter(|it| it.has_version && it.objects.contains_key(&versionless));
+        let contents = match is_container(id) {
+            true => self.contents(manifest),
+            false => Contents::Unknown,
+        };
+        decide_deletion(&DeletionFacts {
+            object: ObjectFacts::of(id, &manifest.object),
+            placement: &placed.placement,
+            // No protection holds an eviction.
+            protection: Protection::Off,
+            serves_retained: false,
+            hub: HubFacts {
+                cause: Cause::Evicted,
+                wants: wanting
+                    .map(|it| Want::Wanted(it.placement.clone()))
+                    .collect(),
+                is_kept: is_kept(&manifest.object),
+                keeps_inherited: false,
+                retention: DataRetention::Off,
+                is_deleted_on_hub: false,
+            },
+            owners: OwnerFacts::ASSUMED,
+            survey: SurveyFacts::without_survey(placed.volumes_of(id), contents),
+            rollout: Rollout::Available,
+            may_go_first: false,
+            has_dependents: false,
+            now: self.now,
+        })
+    }
+}
+
+/// The names of the claims that a StatefulSet creates, such as `data-db-*`.
+fn claim_patterns(manifest: &Manifest) -> Option<String> {
+    let templates = manifest.object["spec"]["volumeClaimTemplates"].as_array()?;
+    let names = templates
+        .iter()
+        .filter_map(|it| it["metadata"]["name"].as_str());
+    let patterns = Vec::from_iter(names.map(|it| format!("{it}-{}-*", manifest.id.name)));
+    (manifest.id.kind == "StatefulSet" && !patterns.is_empty()).then(|| patterns.join(", "))
+}
