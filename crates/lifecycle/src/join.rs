@@ -4,6 +4,7 @@
 mod account;
 pub(crate) mod address;
 mod endpoint;
+mod first_apps;
 pub(crate) mod grant;
 pub(crate) mod identity;
 mod marks;
@@ -79,7 +80,18 @@ pub async fn join_with_kubeconfigs(
     member: Option<&Files>,
 ) -> Result<(), Failure> {
     let hub = &connect::hub(hub_files.clone(), FIELD_MANAGER).await?;
-    join_with_hub_writer(options, hub, hub_files, member.map(MemberConnector::Files)).await
+    let known = fleet::get_cluster(hub, &options.name).await?;
+    join_with_hub_writer(options, hub, hub_files, member.map(MemberConnector::Files)).await?;
+    if known.is_none()
+        && let Ok(Some(joined)) = fleet::get_cluster(hub, &options.name).await
+    {
+        // The cluster has joined, also if its administrator may not read apps.
+        let warnings = first_apps::warnings(hub.client(), &joined).await;
+        for warning in warnings.unwrap_or_default() {
+            options.agent.printer()(&warning);
+        }
+    }
+    Ok(())
 }
 
 async fn join_with_hub_writer(
