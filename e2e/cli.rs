@@ -177,7 +177,7 @@ fn list_commands_support_watch(fleet: &Fleet) {
         "status configmaps/settings -n web -w -o name",
     ]
     .map(watch);
-    shows("2/2 Available");
+    shows("2/2 Ready");
     shows("configmap/settings");
     shows("web-1 web");
     expect(

@@ -156,7 +156,7 @@ fn is_legible(bed: &Bed) {
     );
     let plan = bed
         .fleet
-        .windlass(&["plan", "addon-demo", "--kubeconfig", &hub]);
+        .windlass(&["plan", "addon-demo", "-owide", "--kubeconfig", &hub]);
     let plan = plan.unwrap();
     assert!(
         !plan.contains("not allowed") && !plan.contains("role.rbac"),

@@ -54,7 +54,7 @@ pub(super) fn commands_work_with_rights_in_one_namespace(fleet: &mut Fleet) {
         ("status -n tenant", 0, "tenant/app"),
         ("status", 1, "add -n NAMESPACE"),
         ("plan app", 1, "add -n NAMESPACE"),
-        ("plan app -n tenant", 0, "Resources: 1, unchanged"),
+        ("plan app -n tenant", 0, "is unchanged, with 1 object"),
         (
             "plan tenant/app",
             0,

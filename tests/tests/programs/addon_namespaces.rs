@@ -230,7 +230,10 @@ fn plan_shows_the_objects_of_another_namespace(bed: &Bed) {
         let fields = json!({"values": {"own": ["planned-own"]}});
         files.write(&[&addon.manifest("1.0.0", &fields).to_string()]);
         let helm = Helm::binary();
-        let command = format!("windlass plan -f $NS.yaml --helm-binary {}", helm.display());
+        let command = format!(
+            "windlass plan -o wide -f $NS.yaml --helm-binary {}",
+            helm.display()
+        );
         files.run(&command).unwrap()
     };
     let added = ["Namespace planned-own", "Role planned-own/reader"];

@@ -216,7 +216,7 @@ fn plan_predicts_the_clusters_and_status_of_a_new_placement(fleet: &Fleet) {
         }
     }
     let words = [
-        "does not score high enough",
+        "the policy prefers other clusters",
         "",
         "nothing changes on any cluster",
         "1. add member-1",
@@ -289,7 +289,7 @@ fn plan_reports_the_same_errors_as_the_hub(fleet: &Fleet) {
         .replace("name: web}\n", "name: odd}\n")
         .replace("kind: Namespace, name: web", "kind: Gadget, name: web");
     let path = file(fleet, "odd.yaml", &odd);
-    let answer = plan(fleet, &["-f", path.to_str().unwrap()]).unwrap_err();
+    let answer = plan(fleet, &["-owide", "-f", path.to_str().unwrap()]).unwrap_err();
     fleet.apply("hub", &odd);
     let condition = |field: &str| {
         let path = format!(

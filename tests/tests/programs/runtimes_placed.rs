@@ -107,7 +107,13 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
     assert!(!is_available(&fleet, "chat"));
     assert_eq!(failed(&fleet, "member-1"), "");
     let hub = fleet.kubeconfig("hub");
-    let status = ["status", "chat", "--kubeconfig", hub.to_str().unwrap()];
+    let status = [
+        "status",
+        "chat",
+        "-owide",
+        "--kubeconfig",
+        hub.to_str().unwrap(),
+    ];
     let shown = fleet.windlass(&status).unwrap();
     let line = shown
         .lines()

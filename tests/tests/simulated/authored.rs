@@ -117,7 +117,10 @@ fn omitted_objects_and_fields_are_listed_with_reasons(fleet: &Fleet) {
         message.contains("left out: metadata.finalizers of ConfigMap shop/c (")
             && !message.contains("sh.helm")
     });
-    for args in [&["plan", "shop"][..], &["status", "shop", "-o", "wide"]] {
+    for args in [
+        &["plan", "shop", "-o", "wide"],
+        &["status", "shop", "-o", "wide"],
+    ] {
         let output = command(fleet, args);
         let (_, list) = output.split_once("LEFT OUT").expect(&output);
         for (object, why) in [

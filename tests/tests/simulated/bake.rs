@@ -145,7 +145,7 @@ fn crash_after_start_stays_on_the_first_cluster_and_its_fix_bakes_there(fleet: &
     );
     has_all(
         &app.run("windlass status shop").unwrap(),
-        &["(Baking)", &message],
+        &["shop: Progressing", &message],
     );
     has_all(
         &app.run("windlass wait shop --timeout 1s").unwrap_err(),
@@ -168,7 +168,7 @@ fn place_and_its_preview_name_the_wait(fleet: &Fleet) {
     let preview = place(&[NAMESPACE, &web("app:1"), &unused], "--dry-run").unwrap();
     assert!(!preview.contains("stay available"), "{preview}");
     let preview = place(&[NAMESPACE, &web("app:2")], "--dry-run").unwrap();
-    has_all(&preview, &["4. ", "must stay available for 60 s"]);
+    has_all(&preview, &["3-4. ", "must stay available for 60 s"]);
     place(&[NAMESPACE, &web("app:2")], "--no-wait").unwrap();
     app.says("Baking");
     let error = place(&[NAMESPACE, &web("app:2")], "--timeout 2s").unwrap_err();

@@ -121,7 +121,7 @@ fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut
 
 fn the_brake_stops_failovers_except_from_a_lost_cluster(Bed { fleet, receiver }: &mut Bed) {
     assert_has(
-        &cli(fleet, "plan --without member-2"),
+        &cli(fleet, "plan --without member-2 -o wide"),
         &[
             "3 of 5 clusters are unhealthy: the brake engages",
             "web FleetUnhealthy - none",

@@ -95,7 +95,7 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
             fleet,
             &format!("status {form}"),
             0,
-            &[&format!("{key}: version")],
+            &[&format!("{key}: Ready")],
         );
         expect(
             fleet,

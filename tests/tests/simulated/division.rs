@@ -49,7 +49,7 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
     }
     assert_eq!(app.versions(), 1);
 
-    let status = app.windlass("status scaled");
+    let status = app.windlass("status scaled -o wide");
     let sum = "Deployment scaled/web: 12 replicas on 2 clusters";
     for expected in [sum, "REPLICAS", "  ReplicasDivided ("] {
         assert!(status.contains(expected), "{status}");

@@ -290,7 +290,7 @@ fn closed_gates_are_shown_with_the_hubs_times(fixture: &Fixture) {
         let name = &app.name;
         app.place("windlass.dev/depends-on: absent");
         let status = app.until(
-            &format!("status {name}"),
+            &format!("status {name} -o wide"),
             "ClassReady=False (ClassNotFound)",
         );
         contains(
@@ -308,7 +308,10 @@ fn closed_gates_are_shown_with_the_hubs_times(fixture: &Fixture) {
     for app in &apps {
         let name = &app.name;
         let opens = "2998-12-31T15:00:00Z";
-        let status = app.until(&format!("status {name}"), "WindowOpen=False (WindowClosed)");
+        let status = app.until(
+            &format!("status {name} -o wide"),
+            "WindowOpen=False (WindowClosed)",
+        );
         contains(&status, &[opens]);
         let shown = app.until(&format!("run show {}", app.run(0)), opens);
         assert!(

@@ -284,7 +284,7 @@ fn resource_placement_places_objects_of_its_namespace(fleet: &Fleet) {
         .windlass(&["status", "x", "-n", "web", "--kubeconfig", &hub])
         .unwrap();
     assert!(
-        one.starts_with("web/x: version 0, available on 2/2, Available "),
+        one.starts_with("web/x: Ready for ") && one.contains("version 0, available on 2/2"),
         "{one}"
     );
     let all = fleet.windlass(&["status", "--kubeconfig", &hub]).unwrap();

@@ -167,7 +167,7 @@ fn plan_without_a_cluster_covers_every_placement_on_it(fleet: &Fleet) {
     ] {
         place(fleet, name, class, policy, &objects);
     }
-    let text = cli(fleet, "plan --without member-1");
+    let text = cli(fleet, "plan --without member-1 -o wide");
     assert_has(
         &text,
         &[
@@ -204,13 +204,16 @@ fn plan_without_a_cluster_covers_every_placement_on_it(fleet: &Fleet) {
 
 fn plan_shows_the_replicas_after_a_change(fleet: &Fleet) {
     assert_has(
-        &cli(fleet, "plan api"),
+        &cli(fleet, "plan api -o wide"),
         &["nothing changes on any cluster", "sum 12 12"],
     );
     let spec = "replicas: {clusters: [{labelSelector: {matchLabels: {first: 'yes'}}, weight: 4}, {labelSelector: {}}]}";
     let text = cli(
         fleet,
-        &format!("plan api -f {}", file(fleet, &class("shared", spec))),
+        &format!(
+            "plan api -o wide -f {}",
+            file(fleet, &class("shared", spec))
+        ),
     );
     assert!(!text.contains("changed by overrides"), "{text}");
     assert_has(

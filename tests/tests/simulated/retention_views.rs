@@ -116,7 +116,7 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
         database("shop")
     );
     place(fleet, "shop", "", FIRST, &envelope);
-    let command = "plan shop --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
+    let command = "plan shop -o wide --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
     assert_has(&cli(fleet, command), &["This deletes no claim"]);
 
     create_claim(fleet, "member-1", "shop");
@@ -133,7 +133,7 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     let left = until.duration_since(windlass_tests::time::now());
     assert!(left.as_mins().abs_diff(24 * 60) <= 5, "{left:#}");
     let parts = ["delete Database shop/main holds data", "can't restore"];
-    assert_has(&cli(fleet, "plan shop --delete"), &parts);
+    assert_has(&cli(fleet, "plan shop --delete -o wide"), &parts);
 }
 
 /// Places a database on both members with an update run.
@@ -171,7 +171,7 @@ fn plan_does_not_retain_what_a_person_has_deleted(fleet: &Fleet) {
     assert_eq!(planned(fleet, command)["action"], "retain");
     fleet.kubectl("hub", "delete databases.example.com main -n old");
     assert_has(
-        &cli(fleet, "plan old"),
+        &cli(fleet, "plan old -o wide"),
         &["delete Database old/main holds data member-1, member-2"],
     );
 }

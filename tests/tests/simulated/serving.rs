@@ -246,7 +246,7 @@ fn autoscaler_and_budget_are_reported_at_once_and_hold_back_no_image(fleet: &Fle
 fn dependency_stays_under_its_app_and_the_preview_moves_both(fleet: &Fleet) {
     let base = running(fleet, "base", &MEMBERS, "");
     let shop = running(fleet, "shop", &MEMBERS, "base");
-    let preview = windlass(fleet, "plan --without member-3").unwrap();
+    let preview = windlass(fleet, "plan --without member-3 -o wide").unwrap();
     assert_eq!(
         preview.matches("member-3 to member-2").count(),
         2,

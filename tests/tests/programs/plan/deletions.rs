@@ -101,6 +101,16 @@ fn plan_shows_handovers_when_a_placement_is_split(fleet: &Fleet) {
     let old = placement("shop", "shop", "NamespaceOnly", BOTH);
     let path = file(fleet, "narrow.yaml", &old);
     let text = plan(fleet, &["-f", path.to_str().unwrap()]).unwrap();
+    let expected = "warning: This deletes objects that hold data.";
+    assert!(text.starts_with(expected), "{text}");
+    let expected = "
+DELETIONS
+on member-1, member-2: it was deleted on the hub, or is no longer selected
+  delete   PersistentVolumeClaim shop/data   holds data
+  delete   ConfigMap shop/c
+";
+    assert!(text.contains(expected), "{text}");
+    let text = plan(fleet, &["-owide", "-f", path.to_str().unwrap()]).unwrap();
     let expected = "
 DELETIONS
 ACTION   OBJECT                            DATA         CLUSTERS             WHY

@@ -100,7 +100,7 @@ fn plan_predicts_the_run_of_a_new_placement(fleet: &Fleet) {
     let all = external(fleet, "shop");
     let path = manifests(fleet, &[&all]);
     let text = plan(fleet, &["-f", &path]).unwrap();
-    let shown = &text[text.find("CHANGES").unwrap()..text.find("\nSTATUS AT THE END").unwrap()];
+    let shown = &text[text.find("ROLLOUT").unwrap()..text.find("\nTo see the rest").unwrap()];
     let page = std::fs::read_to_string(root().join("docs/reference/plan.md")).unwrap();
     assert!(
         page.replace("\n    ", "\n").contains(shown),
@@ -138,7 +138,7 @@ fn rolling_update_waits_for_the_class_in_the_file_or_on_the_hub(fleet: &Fleet) {
     fleet.apply("hub", &[class("frozen", FROZEN), app].join("\n---\n"));
     ready(fleet, "crp rolling", "WindowClosed");
     let text = plan(fleet, &["rolling"]).unwrap();
-    let expected = "CHANGES\nNothing changes now: the rollout waits for its gates.\n  waiting: member-1, member-2, member-3\n";
+    let expected = "\nNothing changes now: the rollout waits for its gates.\n  waiting: member-1, member-2, member-3\n";
     assert!(
         text.contains(expected) && text.contains("opens at 2099-01-01T00:00:00Z"),
         "{text}"

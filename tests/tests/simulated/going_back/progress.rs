@@ -86,7 +86,11 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     }
     has_all(
         &app.run("windlass status $NS").unwrap(),
-        &["counted: version 0, available on 2/2, RolledBack", ALL_BACK],
+        &[
+            "counted: Rolled back for ",
+            "version 0, available on 2/2",
+            ALL_BACK,
+        ],
     );
     expect(app, "windlass status | grep counted", 0, ALL_BACK);
     let json = app.run("windlass status $NS -o json").unwrap();

@@ -238,7 +238,7 @@ pub fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {
         &format!("echo '{other}' | windlass plan -f - || true"),
     );
     assert!(
-        plan.contains("HOOKS\non member-1:\n  pre-install: Job planned/init\n")
+        plan.contains("HOOKS\non member-1: pre-install: Job planned/init\n")
             && !plan.contains("pre-upgrade"),
         "{plan}"
     );

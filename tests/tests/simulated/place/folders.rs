@@ -105,7 +105,7 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
     );
 
     app.write(&[NAMESPACE, &object, &own, &tuned("4")]);
-    let plan = app.run("windlass plan -f $NS.yaml").unwrap();
+    let plan = app.run("windlass plan -f $NS.yaml -o wide").unwrap();
     has_all(
         &plan,
         &[

@@ -73,7 +73,7 @@ fn orphans(fleet: &Fleet, name: &str) -> Option<u64> {
 
 /// The line of a preview that says what happens to the claim.
 fn planned(fleet: &Fleet, args: &str) -> String {
-    let plan = command(fleet, &format!("plan {args}")).unwrap();
+    let plan = command(fleet, &format!("plan {args} -o wide")).unwrap();
     let mut deletions = plan.lines().skip_while(|it| *it != "DELETIONS");
     deletions
         .find(|it| it.contains("PersistentVolumeClaim"))

@@ -51,7 +51,7 @@ pub fn an_agent_that_never_answers_times_out(Fixture { agents, fleet }: &Fixture
     });
     let kubeconfig = format!("--kubeconfig={}", fleet.kubeconfig("hub").display());
     // The command fails because the placement is not ready.
-    let (Ok(shown) | Err(shown)) = fleet.windlass(&["status", "never", &kubeconfig]);
+    let (Ok(shown) | Err(shown)) = fleet.windlass(&["status", "never", "-owide", &kubeconfig]);
     let row = shown
         .lines()
         .find(|line| line.trim_start().starts_with("member-2"));
