@@ -199,7 +199,8 @@ fn shell_completion_suggests_commands_and_object_names(fleet: &Fleet) {
         ("wait -n web crp/w", "crp/web"),
         ("wait rp/", ""),
         ("leave m", "member-1 member-2"),
-        ("run approve w", "web-1"),
+        ("run approve w", "web web-1"),
+        ("pause cluster/m", "cluster/member-1 cluster/member-2"),
         ("status -n web w", ""),
         (
             "join a --kubeconfig all.kubeconfig --member-context h",

@@ -138,9 +138,9 @@ pub const OF_PLACEMENT: [&[&str]; 3] = [
 /// The version that a rolling update goes back to. Overrides that it doesn't name stay as the clusters have them.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 pub struct RollbackTarget {
-    /// Index of the resource snapshot.
+    /// Number of the version.
     pub index: u64,
-    /// The snapshot's hash, because an index can have other content after a restore.
+    /// The version's hash, because a number can have other content after a restore.
     pub hash: String,
     /// Keys of the override snapshots to restore.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

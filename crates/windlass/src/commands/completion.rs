@@ -1,5 +1,6 @@
 //! `windlass completion`. The script calls the program again for each Tab, so it can complete names from the hub.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
@@ -10,12 +11,13 @@ use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use kube::api::ApiResource;
+use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
 use windlass_client::kubernetes::dynamic_api;
 use windlass_client::{Failure, objects, stdio};
 use windlass_cluster::clock;
-use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
+use windlass_views::reference::{PLACEMENTS, RUNS, Reference, addon_name};
 
 use crate::flags::connection;
 
@@ -39,6 +41,8 @@ const BASH: &str = r#"_windlass() {
 complete -o default -F _windlass PROGRAM
 "#;
 
+/// How the name of a cluster starts where that of an app can stand, too.
+const CLUSTER: &str = "cluster/";
 /// How long one completion request may block the shell.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -103,11 +107,12 @@ pub fn complete_if_requested(command: fn() -> Command) {
 }
 
 /// The kind of name that an argument takes.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum NameKind {
-    Placements,
+    Apps,
+    AppsAndClusters,
+    AppsAndRuns,
     Clusters,
-    Runs,
     Strategies,
     Namespaces,
     Contexts,
@@ -126,10 +131,11 @@ fn add_name_completers(command: Command) -> Command {
     };
     let complete = |arg: Arg| {
         let names = match (name.as_str(), arg.get_id().as_str()) {
-            (_, "placement" | "what") => NameKind::Placements,
+            (_, "what") | ("pause" | "resume", "placement") => NameKind::AppsAndClusters,
+            (_, "placement") => NameKind::Apps,
             (_, "cluster" | "without")
             | ("cordon" | "drain" | "leave" | "migrate" | "uncordon", "name") => NameKind::Clusters,
-            (_, "run") => NameKind::Runs,
+            (_, "run") => NameKind::AppsAndRuns,
             (_, "strategy") => NameKind::Strategies,
             (_, "namespace") => NameKind::Namespaces,
             (_, "context" | "hub_context" | "member_context") => NameKind::Contexts,
@@ -151,27 +157,44 @@ fn add_name_completers(command: Command) -> Command {
 }
 
 impl NameKind {
-    /// Returns the typed part of a placement or run name up to its last slash, and the namespace to list. `chosen` is
-    /// the value of `-n`. Returns `None` if the word can't be completed.
-    fn prefix_and_namespace(
-        self,
-        words: &[String],
-        chosen: Option<String>,
-    ) -> Option<(String, Option<String>)> {
-        let kinds = match self {
-            Self::Placements => &PLACEMENTS,
-            Self::Runs => &RUNS,
-            _ => return Some((String::new(), chosen)),
+    /// The kinds and namespaces whose names can follow `prefix`, which is empty or ends with a slash. `chosen` is the
+    /// value of `-n`.
+    fn sources(self, prefix: &str, chosen: Option<&str>) -> Vec<(ApiResource, String)> {
+        let word = format!("{prefix}name");
+        // The scope and the namespace, if the word can name one of these kinds.
+        let locate = |kinds| {
+            let reference = Reference::parse(&word, kinds).ok()?;
+            let namespace = match reference.scope {
+                Some(Scope::Cluster) => None,
+                _ if prefix.is_empty() => chosen,
+                _ => Some(reference.namespace.as_deref().or(chosen)?),
+            };
+            Some((
+                Scope::of_namespace(namespace),
+                namespace.unwrap_or_default().to_owned(),
+            ))
         };
-        let Some((start, _)) = words.last()?.rsplit_once('/') else {
-            return Some((String::new(), chosen));
-        };
-        let reference = Reference::parse(&format!("{start}/name"), kinds).ok()?;
-        let namespace = match reference.scope {
-            Some(Scope::Cluster) => None,
-            _ => Some(reference.namespace.or(chosen)?),
-        };
-        Some((format!("{start}/"), namespace))
+        let only = |kind| vec![(kind, String::new())];
+        match self {
+            Self::AppsAndClusters if prefix == CLUSTER => Self::Clusters.sources("", None),
+            Self::Apps | Self::AppsAndClusters | Self::AppsAndRuns => {
+                let is_addon = addon_name(&word).is_some() || prefix.is_empty() && chosen.is_none();
+                let addons = is_addon.then(|| (ApiResource::erase::<Addon>(&()), String::new()));
+                let placements = locate(&PLACEMENTS)
+                    .map(|(scope, namespace)| (ApiResource::erase::<Placement>(&scope), namespace));
+                let runs = locate(&RUNS)
+                    .filter(|_| self == Self::AppsAndRuns)
+                    .map(|(scope, namespace)| (ApiResource::erase::<UpdateRun>(&scope), namespace));
+                [placements, addons, runs].into_iter().flatten().collect()
+            }
+            Self::Strategies => {
+                let kind = ApiResource::erase::<UpdateStrategy>(&Scope::of_namespace(chosen));
+                vec![(kind, chosen.unwrap_or_default().to_owned())]
+            }
+            Self::Clusters => only(ApiResource::erase::<MemberCluster>(&())),
+            Self::Namespaces => only(ApiResource::erase::<Namespace>(&())),
+            Self::Contexts => Vec::new(),
+        }
     }
 
     /// Reads the names from the hub that the command line has chosen so far.
@@ -194,36 +217,37 @@ impl NameKind {
         let files = connection::kubeconfig_files(path.as_deref(), None);
         let namespace = setting(&["--namespace", "-n"], &["WINDLASS_NAMESPACE"])
             .filter(|name| !name.is_empty());
-        let Some((prefix, namespace)) = self.prefix_and_namespace(&words, namespace) else {
-            return Ok(Vec::new());
-        };
-        let scope = Scope::of_namespace(namespace.as_deref());
-        let (kind, namespace) = match self {
-            Self::Contexts => {
-                return Ok(files
-                    .read()?
-                    .contexts
-                    .into_iter()
-                    .map(|context| context.name)
-                    .collect());
-            }
-            Self::Placements => (ApiResource::erase::<Placement>(&scope), namespace),
-            Self::Runs => (ApiResource::erase::<UpdateRun>(&scope), namespace),
-            Self::Strategies => (ApiResource::erase::<UpdateStrategy>(&scope), namespace),
-            Self::Clusters => (ApiResource::erase::<MemberCluster>(&()), None),
-            Self::Namespaces => (ApiResource::erase::<Namespace>(&()), None),
-        };
+        if self == Self::Contexts {
+            let contexts = files.read()?.contexts.into_iter();
+            return Ok(contexts.map(|context| context.name).collect());
+        }
+        let typed = words.last().and_then(|word| word.rsplit_once('/'));
+        let typed = typed
+            .filter(|_| matches!(self, Self::Apps | Self::AppsAndClusters | Self::AppsAndRuns));
+        let prefix = typed
+            .map(|(start, _)| format!("{start}/"))
+            .unwrap_or_default();
+        let sources = self.sources(&prefix, namespace.as_deref());
         let config = files
             .with_context(setting(&["--context", "--hub-context"], &[]).as_deref())
             .read()?;
         let list = async move {
             let client = windlass_client::connect(config).await?;
-            let api = dynamic_api(&client, &kind, &namespace.unwrap_or_default());
-            Ok(objects::list_metadata(&api)
-                .await?
-                .iter()
-                .map(|object| format!("{prefix}{}", object.name_any()))
-                .collect())
+            let mut names = BTreeSet::new();
+            if self == Self::AppsAndClusters && prefix.is_empty() {
+                names.insert(CLUSTER.to_owned());
+            }
+            for (kind, namespace) in sources {
+                // The user may have the rights for only some of the kinds.
+                let found = objects::list_metadata(&dynamic_api(&client, &kind, &namespace)).await;
+                names.extend(
+                    found
+                        .iter()
+                        .flatten()
+                        .map(|it| format!("{prefix}{}", it.name_any())),
+                );
+            }
+            Ok(Vec::from_iter(names))
         };
         // List the names in a separate task, because a credential plugin can block its thread.
         let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -259,6 +283,42 @@ fn flag_value(words: &[String], flags: &[&str]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use super::NameKind::{Apps, AppsAndClusters, AppsAndRuns};
+
+    #[test]
+    fn completion_offers_the_names_that_a_command_takes() {
+        for (names, prefix, chosen, expected) in [
+            (Apps, "", None, "ClusterResourcePlacement, Addon"),
+            (Apps, "", Some("team"), "ResourcePlacement team"),
+            (Apps, "crp/", Some("team"), "ClusterResourcePlacement"),
+            (Apps, "rp/", None, ""),
+            (Apps, "team/", None, "ResourcePlacement team"),
+            (Apps, "addon/", None, "ResourcePlacement addon, Addon"),
+            (AppsAndClusters, "cluster/", None, "MemberCluster"),
+            (
+                AppsAndRuns,
+                "",
+                None,
+                "ClusterResourcePlacement, Addon, ClusterStagedUpdateRun",
+            ),
+            (
+                AppsAndRuns,
+                "team/",
+                None,
+                "ResourcePlacement team, StagedUpdateRun team",
+            ),
+        ] {
+            let sources = names.sources(prefix, chosen).into_iter();
+            let found =
+                sources.map(|(it, namespace)| format!("{} {namespace}", it.kind).trim().to_owned());
+            assert_eq!(
+                Vec::from_iter(found).join(", "),
+                expected,
+                "{prefix} {chosen:?}"
+            );
+        }
+    }
+
     #[test]
     fn flag_value_follows_a_space_or_equals_sign() {
         for (line, expected) in [

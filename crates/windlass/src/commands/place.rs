@@ -8,6 +8,7 @@ mod dropped;
 mod prerequisites;
 mod print;
 mod store;
+mod target;
 
 use std::path::PathBuf;
 
@@ -60,7 +61,8 @@ Run it again to change the app. To remove the app, delete its placement: kubectl
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
 succeed without a change."))]
 pub struct PlaceArgs {
-    /// The name of the app and of its placement. Default: that of the placement among the files.
+    /// The app: NAME, NAMESPACE/NAME, crp/NAME or rp/NAME. Default: the name of the placement among the files.
+    #[arg(value_name = "APP")]
     placement: Option<String>,
     /// A file, or a folder with its subfolders; - reads standard input. Can be repeated. Beside the manifests, the files
     /// can have the app's overrides and its placement.
@@ -99,10 +101,12 @@ pub struct PlaceArgs {
 }
 
 pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
-    let asked = RequestedApp {
-        name: args.placement.as_deref(),
-        namespace: args.namespace.as_deref().filter(|it| !it.is_empty()),
-    };
+    let (name, chosen) = (args.placement.as_deref(), args.namespace.as_deref());
+    let qualified = target::parse_qualified(name, chosen.unwrap_or_default(), &args.connection)?;
+    let namespace = chosen.filter(|it| !it.is_empty());
+    let asked = qualified
+        .as_ref()
+        .map_or(RequestedApp { name, namespace }, RequestedApp::from);
     let filter = args.selection.filter()?;
     let app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
     let about_files = app.warnings.clone();
@@ -119,6 +123,7 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         let registry = Registry::new();
         let client = read_only_hub(&files, &registry, is_namespaced).await?;
         let existing = objects::existing(&client, key).await?;
+        target::refuse_addon(&client, key, existing.as_ref()).await?;
         let mut draft = PlacementDraft::new(&version, existing.as_ref(), &args.policy)?;
         draft.fit_to_class(&client).await?;
         draft.warn_without_writing();
@@ -199,6 +204,7 @@ async fn place(
     let (client, key) = (hub.client(), &version.key);
     let mut stored = StoredApp::read(hub, version).await?;
     let existing = stored.placement.clone();
+    target::refuse_addon(client, key, existing.as_ref()).await?;
     let mut draft = PlacementDraft::new(version, existing.as_ref(), &args.policy)?;
     draft.fit_to_class(client).await?;
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
