@@ -440,6 +440,7 @@ pub fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
         }
         readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
         _ if found.reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
+        _ if found.reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
         readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
         readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),
         readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use windlass_api::binding::BindingState;
 use windlass_api::placement::PlacementType;
 use windlass_rollout::{
-    Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
+    Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, resolve, target_count,
     touches_no_object,
 };
 use windlass_status::freshness::lag;
@@ -412,7 +412,7 @@ fn plan_within_budget(
     };
     let with_role = |role| count(&|turn| turn.cluster.role == role);
     let counted = turns.iter().filter(|it| !it.cluster.role.is_set_aside());
-    let bindings = Vec::from_iter(counted.map(UpdateCandidate::to_rollout_binding));
+    let mut bindings = Vec::from_iter(counted.clone().map(UpdateCandidate::to_rollout_binding));
     let policy = context.observed.policy();
     // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
     let absent = match policy.and_then(|it| it.placement_type) {
@@ -426,11 +426,39 @@ fn plan_within_budget(
     let wanted = target_count(policy, &bindings).max(with_role(RoleInPlacement::Selected));
     let strategy = context.observed.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
+    let target = (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted);
+    let max_unavailable = config.and_then(|config| config.max_unavailable.as_ref());
+    let paused = bindings
+        .iter_mut()
+        .zip(counted)
+        .filter(|(_, it)| it.cluster.pause().is_some());
+    leave_room_beside_paused(paused.map(|it| it.0), resolve(max_unavailable, target));
     let view = RollingView {
         bindings: &[&bindings[..], draining].concat(),
-        target: (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted),
-        max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
+        target,
+        max_unavailable,
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
     };
     plan_rolling(&view, context.observed.now)
+}
+
+/// Paused clusters that are unavailable use the budget, but never its last place: the rollout must go on without them.
+/// The others count like clusters that can't get their content.
+fn leave_room_beside_paused<'a, 'b: 'a>(
+    paused: impl Iterator<Item = &'a mut RolloutBinding<'b>>,
+    budget: usize,
+) {
+    let unavailable = paused.filter(|it| {
+        let is_serving = matches!(
+            it.readiness,
+            Readiness::Ready
+                | Readiness::ReadyAt(_)
+                | Readiness::DiffReported
+                | Readiness::Withheld
+        );
+        it.state == BindingState::Bound && !is_serving
+    });
+    for binding in unavailable.skip(budget.saturating_sub(1)) {
+        binding.readiness = Readiness::Refused;
+    }
 }

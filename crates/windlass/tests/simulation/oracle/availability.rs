@@ -344,9 +344,12 @@ impl Availability {
 
     /// `maxUnavailable` is 1, and a run updates one cluster at a time.
     fn judge_updates(&mut self, scene: &Scene<'_>, before: &Copies, verdicts: &mut Verdicts) {
-        // The hub doesn't wait for a cluster that keeps an unknown version, or whose work others do.
+        // The hub doesn't wait for a cluster that keeps an unknown version, that is paused, or whose work others do.
         let counts = |cluster: &Cluster| {
-            let binding = scene.binding(cluster);
+            let is_paused = scene
+                .health
+                .has_had(cluster, Trouble::Pause, scene.clear - RACE);
+            let binding = scene.binding(cluster).filter(|_| !is_paused);
             binding
                 .is_some_and(|it| !it.keeps_version() && !it.is_failed_over() && !it.is_leaving())
         };

@@ -79,6 +79,26 @@ fn a_rolling_update_goes_on_without_a_paused_cluster_and_is_not_ready_until_it_c
 }
 
 #[test]
+fn a_paused_cluster_that_is_down_uses_the_budget_except_for_its_last_place() {
+    for (budget, first_batch) in [
+        (1, "a0 b1 c0 d0 e0"),
+        (2, "a0 b1 c0 d0 e0"),
+        (3, "a0 b1 c1 d0 e0"),
+    ] {
+        let strategy = json!({"rollingUpdate": {"maxUnavailable": budget}});
+        let mut world = World::new(json!({"strategy": strategy}), json!({}));
+        world.converge();
+        world.set_paused("a", true);
+        world.set_health("a", false);
+        world.edit();
+        world.settle();
+        assert_eq!(world.copies(), first_batch);
+        world.converge();
+        world.is_at("a0 b1 c1 d1 e1", "False");
+    }
+}
+
+#[test]
 fn resumed_clusters_catch_up_within_the_budget() {
     let mut world = rolling();
     world.set_paused("a", true);
