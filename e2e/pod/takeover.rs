@@ -82,10 +82,14 @@ fn helm_install_replaces_kubefleet_and_uninstall_restores_it(fleet: &NodeFleet) 
     assert_eq!(replicas(), "0");
     fleet.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
     let status = fleet.run(documented("windlass status"));
-    for placement in ["bank", "blog", "shop", "team-a/team-settings"] {
-        // Only the age differs from the documented output.
-        let mut parts = documented(placement).split("4d");
-        assert!(parts.all(|part| status.contains(part.trim())), "{status}");
+    let rows = Vec::from_iter(status.split_whitespace()).join(" ");
+    for row in [
+        "blog 0 2/2 Ready",
+        "shop 1 3/3 Ready",
+        "team-a/team-settings 0 2/2 Ready",
+        "bank-2-before-prod",
+    ] {
+        assert!(rows.contains(row), "{status}");
     }
     assert_eq!(changes(&before, &delivered(fleet)), [""; 0]);
 

@@ -12,9 +12,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::State;
-use windlass_api::conditions::placement_scheduled;
 use windlass_api::registry::reasons;
-use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
+use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 
 pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
@@ -70,20 +69,13 @@ impl<'a> AppState<'a> {
             None if silence.is_some() => CopyState::Unreachable.badge(),
             None => badge,
         };
-        // Only this condition says why the policy lacks clusters.
-        let unscheduled = cause.filter(|it| {
-            it.status == "False" && it.type_ == placement_scheduled(Scope::of(placement))
-        });
-        let mut parts = Vec::from_iter(waits_for);
-        for condition in unscheduled.into_iter().chain(silence) {
-            if !parts.iter().any(|it| it.contains(&condition.message)) {
-                parts.push(condition.message.clone());
-            }
-        }
+        let parts = waits_for
+            .into_iter()
+            .chain(silence.map(|it| it.message.clone()));
         Self {
             badge,
             cause,
-            message: parts.join(" "),
+            message: Vec::from_iter(parts).join(". "),
         }
     }
 }

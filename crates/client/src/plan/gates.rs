@@ -55,6 +55,7 @@ impl Gates {
         let mut lines = Vec::from_iter(forecast.class.iter().map(|class| class.message.clone()));
         let window = forecast.closed_window.iter();
         lines.extend(window.map(|window| format!("Updates wait {}", window.waits)));
+        lines.extend(forecast.paused_clusters.iter().map(|it| it.message.clone()));
         for waiting in &forecast.dependencies {
             let verb = agree(waiting.clusters.len(), "waits", "wait");
             lines.push(format!(

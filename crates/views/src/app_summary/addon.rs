@@ -47,6 +47,7 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
         }
         reason if reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
         reason if reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
+        reason if reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
         _ if is_true(conditions(addon), condition_types::STALLED) => Badge(Tone::Bad, "Stalled"),
         reasons::PLACEMENT_FAILING => Badge(Tone::Bad, "Blocked"),
         _ => Badge(Tone::Busy, "Progressing"),

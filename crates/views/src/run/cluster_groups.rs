@@ -1,5 +1,6 @@
 //! The table of a run's clusters, with a row for each group. Problems come first.
 
+use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 
 use super::view::Stage;
@@ -25,7 +26,10 @@ fn groups_of(stages: &[Stage]) -> Vec<Group<StageNews<'_>>> {
             let message = if it.state.is_done() { "" } else { &it.message };
             let news = StageNews {
                 rank: it.state.rank(),
-                state: it.state.text(),
+                state: match it.reason == GateReason::ClusterPaused.as_str() {
+                    true => "Paused",
+                    false => it.state.text(),
+                },
                 stage: &stage.name,
                 message: Some(SharedText::of(&line(message), &it.name)),
             };

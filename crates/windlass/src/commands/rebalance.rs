@@ -20,6 +20,7 @@ use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Cache, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::{find, status};
+use windlass_views::groups::{WIDE_HINT, counted};
 use windlass_views::naming::{fleet_name, placement_text};
 use windlass_views::table::line;
 
@@ -29,6 +30,8 @@ use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, values};
 use crate::terminal::output::Output;
 
+/// How many moves get a line each, unless the output is wide.
+const LISTED_MOVES: usize = 10;
 const FIELD_MANAGER: &str = "windlass-rebalance";
 
 #[derive(clap::Args)]
@@ -222,10 +225,7 @@ impl RebalanceArgs {
                 "nothing needs to move: {} is on the clusters that its policy would choose now\n",
                 placement_text(&key)
             ),
-            moves => moves
-                .iter()
-                .map(|it| describe_move(it, self.dry_run))
-                .collect(),
+            moves => describe_moves(moves, self.dry_run, self.output),
         };
         let report = RebalanceReport {
             kind,
@@ -331,12 +331,57 @@ fn needs_user_action(condition: &Condition, request: &Rebalance) -> bool {
     }
 }
 
-fn describe_move(Move { route, state, .. }: &Move, is_dry_run: bool) -> String {
-    let (from, to) = (&route.from, &route.to);
-    match state {
-        State::Moved => format!("moved from {from} to {to}\n"),
-        State::Added => format!("added {to}, but {from} still has its copy\n"),
+/// A line for each move. If there are many, a line for each state, starting with the moves that have not happened.
+fn describe_moves(moves: &[Move], is_dry_run: bool, output: Output) -> String {
+    if output.is_wide() || moves.len() <= LISTED_MOVES {
+        return moves
+            .iter()
+            .map(|it| describe_alike(&[it], is_dry_run))
+            .collect();
+    }
+    let lines = [State::NotStarted, State::Added, State::Moved].map(|state| {
+        let alike = Vec::from_iter(moves.iter().filter(|it| it.state == state));
+        describe_alike(&alike, is_dry_run)
+    });
+    lines.concat() + WIDE_HINT
+}
+
+/// One line for moves with the same state; empty if there are none.
+fn describe_alike(moves: &[&Move], is_dry_run: bool) -> String {
+    let from = counted(&Vec::from_iter(
+        moves.iter().map(|it| it.route.from.clone()),
+    ));
+    let to = counted(&Vec::from_iter(moves.iter().map(|it| it.route.to.clone())));
+    let keeps = text::agree(moves.len(), "has its copy", "have their copies");
+    match moves.first().map(|it| it.state) {
+        None => String::new(),
+        Some(State::Moved) => format!("moved from {from} to {to}\n"),
+        Some(State::Added) => format!("added {to}, but {from} still {keeps}\n"),
         _ if is_dry_run => format!("would move from {from} to {to}\n"),
         _ => format!("not moved from {from} to {to}\n"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn many_moves_share_a_line_unless_the_output_is_wide() {
+        let route = |it| json!({"from": format!("a{it}"), "to": format!("b{it}")});
+        let route = |it| serde_json::from_value(route(it)).unwrap();
+        let moves = Vec::from_iter((1..=20).map(|it| Move::of(route(it), &[])));
+        assert_eq!(
+            describe_moves(&moves, true, Output::Table),
+            format!(
+                "would move from 20 clusters (a1, a2, a3 and 17 more) to 20 clusters (b1, b2, b3 and 17 more)\n{WIDE_HINT}"
+            )
+        );
+        assert_eq!(
+            describe_moves(&moves, true, Output::Wide).lines().count(),
+            20
+        );
     }
 }

@@ -85,7 +85,7 @@ fn step_lines(steps: &[Vec<Change>]) -> Vec<String> {
             "up to "
         };
         lines.push(format!(
-            "{}-{}. {changes}, {limit}{most} at a time",
+            "{}-{}. {changes}; {limit}{most} at a time",
             single + 1,
             steps.len()
         ));
@@ -127,7 +127,7 @@ fn stage_lines(number: usize, stage: &Stage) -> Vec<String> {
         1 => counted(&stage.clusters),
         _ => {
             let amount = gates::format_amount(&stage.max_concurrency);
-            format!("{}, {amount} at a time", counted(&stage.clusters))
+            format!("{}; {amount} at a time", counted(&stage.clusters))
         }
     };
     let gates = gates::stage_gates(stage, gates::check_with_bounds).join("; ");

@@ -131,7 +131,7 @@ kept     {size:<5}   prod-1, prod-2, prod-3 and {more} more
 ROLLOUT
 1. update prod-1
 2. update prod-2
-3-{size}. update {later} clusters (prod-3, prod-4, prod-5 and {} more), 1 at a time
+3-{size}. update {later} clusters (prod-3, prod-4, prod-5 and {} more); 1 at a time
 In the end, version 2 is on {size} clusters, if every step becomes ready.
 ",
             later - 3
