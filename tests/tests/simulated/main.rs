@@ -16,6 +16,7 @@ mod causes;
 mod checks;
 mod choice;
 mod classes;
+mod cluster_status;
 mod clusters;
 mod commands;
 mod config_changes;
@@ -23,6 +24,7 @@ mod credentials;
 mod deletions;
 mod discover;
 mod division;
+mod drain;
 mod empty_selection;
 mod evictions;
 mod failover;
@@ -90,6 +92,7 @@ fn main() -> std::process::ExitCode {
         checks::tests(),
         choice::tests(),
         classes::tests(),
+        cluster_status::tests(),
         clusters::tests(),
         commands::tests(),
         config_changes::tests(),
@@ -98,6 +101,7 @@ fn main() -> std::process::ExitCode {
         credentials::tests(),
         discover::tests(),
         division::tests(),
+        drain::tests(),
         empty_selection::tests(),
         evictions::tests(),
         failover::tests(),
