@@ -235,8 +235,8 @@ entries! {
             INTERNAL_MEMBER_CLUSTER_UNHEALTHY = "InternalMemberClusterUnhealthy", Reason;
         }
         on "`agentStatus`" by "our agent" {
-            /// The cluster is healthy, and our agent reports, so the hub sends it orders. An agent of an earlier
-            /// release is recognized by the message of `Joined`.
+            /// The cluster is healthy, and our agent reports, so the hub sends it orders. Without this
+            /// reason, the hub recognizes our agent by the message of `Joined`.
             WINDLASS_AGENT_HEALTHY = "WindlassAgentHealthy", Reason;
             /// Like `WindlassAgentHealthy`, but the cluster doesn't answer the agent.
             WINDLASS_AGENT_UNHEALTHY = "WindlassAgentUnhealthy", Reason;
