@@ -68,6 +68,7 @@ mod rollout;
 mod running_copies;
 mod runs;
 mod safety_settings;
+mod screens;
 mod services;
 mod serving;
 mod stuck;
@@ -144,6 +145,7 @@ fn main() -> std::process::ExitCode {
         running_copies::tests(),
         runs::tests(),
         safety_settings::tests(),
+        screens::tests(),
         services::tests(),
         serving::tests(),
         stuck::tests(),
