@@ -70,7 +70,7 @@ pub async fn run(args: DemoArgs) -> Result<(), Failure> {
             if args.once {
                 return Ok(());
             }
-            suggest_commands(&fleet, &run);
+            suggest_commands(&fleet);
             print_line(&format!(
                 "\nThe check's measurements are at {url}runs/{run}\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
             ));
@@ -133,26 +133,25 @@ async fn play_steps(fleet: &SimulatedFleet, client: &Client) -> Result<String, F
     Ok(end.run)
 }
 
-fn suggest_commands(fleet: &SimulatedFleet, run: &str) {
+fn suggest_commands(fleet: &SimulatedFleet) {
     let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
     let (windlass, hub) = (itself.display(), fleet.kubeconfig("hub"));
     print_line("\nTry these commands in another terminal:");
     for (command, note) in [
         (format!("export KUBECONFIG={}", hub.display()), ""),
-        ("kubectl get crp".to_owned(), ""),
-        ("kubectl get membercluster -L region,stage".to_owned(), ""),
-        (format!("{windlass} status web"), ""),
+        (format!("{windlass} status"), ""),
+        (format!("{windlass} status web"), "  # why it is blocked"),
+        (format!("{windlass} status cluster/member-1"), ""),
+        (format!("{windlass} rollback web"), ""),
         (
-            "kubectl --namespace web set image deployment/app web=example/web:4".to_owned(),
-            "  # every cluster can pull this one",
+            format!("{windlass} run show shop"),
+            "  # why it rolled back",
         ),
-        (format!("{windlass} status web --watch"), ""),
-        (format!("{windlass} run show {run}"), ""),
+        (format!("{windlass} history shop"), ""),
         (
-            "kubectl --namespace shop set image deployment/app shop=example/shop:3".to_owned(),
-            "  # this one passes the check",
+            format!("{windlass} place hello -f docs/examples/hello.yaml"),
+            "  # in the repository",
         ),
-        (format!("{windlass} status shop --watch"), ""),
         (
             format!(
                 "kubectl --kubeconfig {} --namespace web get all",

@@ -58,7 +58,7 @@ pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(flee
         &http.get("/placements/shop/rollback", &[]).1,
         "add --to to this command: windlass rollback shop",
     );
-    only_a_good_version_passes_the_canary(fleet, &text);
+    only_a_good_version_passes_the_canary(fleet);
     the_failing_app_is_rolled_back_on_its_page(fleet, &http);
 }
 
@@ -131,7 +131,7 @@ fn the_failing_app_is_rolled_back_on_its_page(fleet: &Fleet, http: &Http) {
     });
 }
 
-fn only_a_good_version_passes_the_canary(fleet: &Fleet, printed: &str) {
+fn only_a_good_version_passes_the_canary(fleet: &Fleet) {
     let on_clusters = |path: &str| {
         let get = |number| {
             fleet.get(
@@ -149,13 +149,12 @@ fn only_a_good_version_passes_the_canary(fleet: &Fleet, printed: &str) {
         ["3", "1", "1", "1", "1"]
     );
 
-    assert_contains(printed, "deployment/app shop=example/shop:3");
     let change = r#"[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":"example/shop:3"}]"#;
     fleet.kubectl(
         "demo/hub",
         &format!("patch deployment app -n shop --type=json -p {change}"),
     );
-    eventually("the suggested version reaches all clusters", || {
+    eventually("a good version reaches all clusters", || {
         on_clusters(image) == ["example/shop:3"; 5]
     });
 }
