@@ -25,6 +25,7 @@ use super::inherited_version::{inherited_version, without_held_overrides};
 use super::output::sooner;
 use super::paused::PausedRollout;
 use super::protection::is_kept_if_deselected;
+use super::stored::StoredBinding;
 use super::turn::{TurnCandidate, TurnWait};
 use super::version::ResolvedVersion;
 use crate::binding_status::found::copy_found_condition;
@@ -237,7 +238,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             readiness: readiness(self.cluster),
             is_due: self.permit.is_some() && self.gap == VersionDifference::Objects,
             waits_for: &self.cluster.waits_for,
-            conditions: stored.map(|it| it.conditions()).unwrap_or_default(),
+            conditions: stored.map(StoredBinding::conditions).unwrap_or_default(),
         }
     }
 
