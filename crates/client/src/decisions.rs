@@ -10,7 +10,7 @@ use k8s_openapi::api::authorization::v1::{
 };
 use kube::api::ListParams;
 use kube::core::ApiResource;
-use kube::{Api, Resource, ResourceExt};
+use kube::{Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::decisions::{
     RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_now_request_name,
@@ -18,7 +18,7 @@ use windlass_api::decisions::{
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
-use windlass_cluster::{ApiError, Writer, clock};
+use windlass_cluster::{Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::snapshots::policy_index;
 use windlass_status::decisions::paused_condition;
