@@ -84,7 +84,7 @@ pub fn addon_row(extended: &ExtendedAddon) -> AddonRow<'_> {
     AddonRow {
         addon,
         running: extended.details.running_version.as_deref(),
-        state: addon_badge(extended),
+        state: addon_badge(extended).into(),
         message,
         clock: clock(addon),
     }

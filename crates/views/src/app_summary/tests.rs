@@ -22,7 +22,7 @@ fn rejected(why: &str) -> Value {
 }
 
 /// A placement at version 2, with `healthy` ready clusters beside the others.
-fn fleet(ready: Value, healthy: usize, others: Vec<Value>) -> Placement {
+fn fleet(ready: &Value, healthy: usize, others: Vec<Value>) -> Placement {
     let healthy = (1..=healthy).map(|it| entry(&format!("prod-{it}"), "2", &[available()]));
     let scheduled = condition("ClusterResourcePlacementScheduled", "True", "Found", "");
     let status = json!({"observedResourceIndex": "2", "conditions": [scheduled, ready],
@@ -42,7 +42,7 @@ fn a_healthy_fleet_of_any_size_has_one_row() {
         (1000, "1000    prod-1, prod-2, prod-3 and 997 more", true),
     ] {
         let ready = condition("Ready", "True", "ResourceAvailable", "All is well");
-        let found = of_placement(&fleet(ready, size, vec![]), &Default::default(), now());
+        let found = of_placement(&fleet(&ready, size, vec![]), &Default::default(), now());
         let expected = format!(
             "web: Ready for 5m; version 2, available on {size}/{size} clusters
 
@@ -87,14 +87,14 @@ Updating      2         5m    1       slow                                 0 of 
 Behind        1         5m    1       old
 Ready         2         5m    34      prod-1, prod-2, prod-3 and 31 more
 ";
-    let found = of_placement(&fleet(blocked(), 34, others), &evidence, now());
+    let found = of_placement(&fleet(&blocked(), 34, others), &evidence, now());
     assert_eq!(found.text, expected);
 }
 
 #[test]
 fn many_different_failures_fit_on_a_screen_and_none_counts_as_ready() {
     let failing = (0..500).map(|it| entry(&format!("f{it}"), "2", &[rejected(&format!("#{it}"))]));
-    let placement = fleet(blocked(), 500, failing.collect());
+    let placement = fleet(&blocked(), 500, failing.collect());
     let text = of_placement(&placement, &Default::default(), now()).text;
     let rows = text.lines().skip(4).map(|it| {
         let words = Vec::from_iter(it.split_whitespace());
@@ -115,7 +115,7 @@ fn many_different_failures_fit_on_a_screen_and_none_counts_as_ready() {
 #[test]
 fn a_closed_gate_is_named_once_without_its_reason() {
     let ready = condition("Ready", "False", "WindowClosed", "0 of 2. It opens at 9.");
-    let mut placement = fleet(ready, 2, vec![]);
+    let mut placement = fleet(&ready, 2, vec![]);
     for (type_, message) in [("WindowOpen", "It opens at 9"), ("ClassReady", "No class")] {
         let gate = serde_json::from_value(condition(type_, "False", "Internal", message));
         let status = placement.status.as_mut().unwrap();

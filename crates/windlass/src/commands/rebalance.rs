@@ -372,7 +372,7 @@ mod tests {
     fn many_moves_share_a_line_unless_the_output_is_wide() {
         let route = |it| json!({"from": format!("a{it}"), "to": format!("b{it}")});
         let route = |it| serde_json::from_value(route(it)).unwrap();
-        let moves = Vec::from_iter((1..=20).map(|it| Move::of(route(it), &[])));
+        let moves = Vec::from_iter((1..=20).map(|it| Move::of(&route(it), &[])));
         assert_eq!(
             describe_moves(&moves, true, Output::Table),
             format!(
