@@ -6,7 +6,7 @@ use windlass_tests::eventually;
 use super::{ADMIN, Bed, SCOPES, annotation};
 
 pub(super) fn decisions_need_the_own_name_and_skips_a_right(bed: &Bed) {
-    let role = "create clusterrole editor --verb=get,patch --resource=clusterresourceplacements,resourceplacements";
+    let role = "create clusterrole editor --verb=get,patch --resource=clusterresourceplacements,resourceplacements,memberclusters";
     bed.fleet.kubectl("hub", role);
     bed.fleet.kubectl(
         "hub",
@@ -34,6 +34,15 @@ pub(super) fn decisions_need_the_own_name_and_skips_a_right(bed: &Bed) {
             let patch = annotation("windlass.dev/abort-by", Some(by));
             bed.expect_patch("tenant", &bed.only(scope.runs), &patch, expected);
         }
+    }
+    for (who, by, expected) in [
+        ("editor", "editor", ""),
+        ("editor", "tenant", own_name),
+        ("tenant", "tenant", "cannot"),
+    ] {
+        let pause = json!({ "windlass.dev/pause": "true", "windlass.dev/pause-by": by });
+        let patch = json!({ "metadata": { "annotations": pause } });
+        bed.expect_patch(who, "membercluster member-1", &patch, expected);
     }
 }
 
