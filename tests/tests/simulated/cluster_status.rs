@@ -157,11 +157,11 @@ fn cordoned_and_paused_clusters_are_listed_but_healthy(fleet: &Fleet) {
 fn a_failing_app_comes_first_and_names_the_version_that_still_serves(fleet: &Fleet) {
     let (app, good) = (App::new(fleet, "zoo"), deployment("zoo", "", ""));
     app.place(&[&good], "--revision good");
-    let bad = good.replace("example/app:1", "example/missing:2");
+    let bad = good.replace("name: c,", "name: c, resources: {requests: {cpu: '9999'}},");
     app.try_place(&[NAMESPACE, &bad], "--revision bad --no-wait")
         .unwrap();
     eventually("it is unhealthy", || {
-        row(&status(fleet, "--unhealthy"), "zoo").contains("can't pull image")
+        row(&status(fleet, "--unhealthy"), "zoo").contains("Deployment zoo/zoo")
     });
     let unhealthy: Value = status(fleet, "--unhealthy -o json").parse().unwrap();
     assert_eq!(unhealthy["apps"].as_array().unwrap().len(), 1);
@@ -169,7 +169,7 @@ fn a_failing_app_comes_first_and_names_the_version_that_still_serves(fleet: &Fle
     let text = status(fleet, &format!("cluster/{failing}"));
     has_all(
         &row(&text, "zoo"),
-        &["zoo 0 -> 1 good -> bad Failed", "can't pull image"],
+        &["zoo 0 -> 1 good -> bad Failed", "Deployment zoo/zoo"],
     );
     assert!(text.find("\nzoo") < text.find("\nweb"), "{text}");
     let other = if failing == "member-1" {

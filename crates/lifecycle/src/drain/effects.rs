@@ -107,7 +107,7 @@ impl ClusterContents {
         Some(SharedWith {
             container: found.map(|it| it.container),
             user: user.placement.clone(),
-            why: Box::new(why.clone()),
+            why: why.clone(),
         })
     }
 
@@ -126,7 +126,7 @@ impl ClusterContents {
             stays.then_some((position, shared))
         })?;
         let (item, placed) = self.leaving.remove(position);
-        let why = RemainingReason::Shared(shared);
+        let why = RemainingReason::Shared(Box::new(shared));
         if item.evict {
             self.staying.push((why.clone(), placed));
         }

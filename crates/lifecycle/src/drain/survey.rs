@@ -172,7 +172,7 @@ pub struct SharedWith {
     pub container: Option<ManifestId>,
     pub user: ObjectKey,
     /// Why that placement stays.
-    pub why: Box<RemainingReason>,
+    pub why: RemainingReason,
 }
 
 /// Whether a removal has ended, except for a Namespace or CRD in which another placement has objects.
@@ -201,7 +201,7 @@ pub enum RemainingReason {
     /// The placement was evicted, but has returned.
     Returned,
     /// Another placement that stays needs its Namespace or CRD.
-    Shared(SharedWith),
+    Shared(Box<SharedWith>),
     /// The placement is scheduled, but waits for an update run or for the end of a pause.
     NotDeployed,
     /// The placement has left, except for the retained objects that this message names.
@@ -262,11 +262,12 @@ impl RemainingPlacement {
                 "can't be evicted, because evictions work only for ClusterResourcePlacements; to leave it \
                  there, use --ignore-namespaced; to move it, its owners exclude {cluster} in its spec.policy"
             ),
-            RemainingReason::Shared(SharedWith {
-                container, user, ..
-            }) => match container {
+            RemainingReason::Shared(shared) => match &shared.container {
                 Some(container) => {
-                    format!("its {container} stays as long as {user} has objects in it")
+                    format!(
+                        "its {container} stays as long as {} has objects in it",
+                        shared.user
+                    )
                 }
                 None => {
                     "a Namespace or CRD of it stays as long as another placement has objects in it"

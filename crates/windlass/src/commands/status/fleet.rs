@@ -18,7 +18,7 @@ use windlass_cluster::clock::now;
 use windlass_views::fleet::{self, FleetQuery, FleetReport, FleetSubject, TextStyle};
 use windlass_views::table::line;
 
-use self::changes::{FollowedReport, PrintedLines};
+use self::changes::PrintedLines;
 use self::feeds::FleetFeeds;
 pub use self::subject::{has_cluster_word, of_cluster_words, of_unhealthy};
 use super::StatusArgs;
@@ -106,7 +106,7 @@ impl ReportSource {
         let is_log = args.output.is_text() && !std::io::stdout().is_terminal();
         let mut printed = PrintedLines::default();
         let draw = |screen: &mut Screen| {
-            let (report, wide) = (self.report(true)?, args.output.is_wide());
+            let report = self.report(true)?;
             let pipe = if is_log {
                 let time = now().strftime("%H:%M:%S");
                 let lines = printed.changes(&report).into_iter();
@@ -114,7 +114,7 @@ impl ReportSource {
                     lines.map(|it| format!("{time} {}\n", line(&it))),
                 ))?
             } else {
-                screen.show(&FollowedReport { report, wide }, now())?
+                screen.show(&report, now())?
             };
             Ok(match pipe {
                 PipeState::Present => FollowProgress::Open,

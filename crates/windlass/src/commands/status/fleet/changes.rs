@@ -6,32 +6,28 @@ use jiff::Timestamp;
 use windlass_client::{Failure, suggest};
 use windlass_views::fleet::{FleetReport, TextStyle};
 
+use crate::terminal::output::Output;
 use crate::terminal::screen::ScreenContent;
 
-pub struct FollowedReport {
-    pub report: FleetReport,
-    pub wide: bool,
-}
-
-impl ScreenContent for FollowedReport {
-    fn whole(&self, now: Timestamp) -> String {
-        self.report.text(TextStyle {
-            wide: self.wide,
+impl ScreenContent for FleetReport {
+    fn whole(&self, output: Output, now: Timestamp) -> String {
+        self.text(TextStyle {
+            wide: output.is_wide(),
             now,
             flags: suggest::flags(),
         })
     }
 
     fn line(&self) -> String {
-        PrintedLines::default().changes(&self.report).join("; ")
+        PrintedLines::default().changes(self).join("; ")
     }
 
     fn name(&self) -> String {
-        self.report.names().join("\n")
+        self.names().join("\n")
     }
 
     fn json(&self) -> Result<String, Failure> {
-        Ok(serde_json::to_string(&self.report)?)
+        Ok(serde_json::to_string(self)?)
     }
 }
 
