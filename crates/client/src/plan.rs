@@ -36,7 +36,9 @@ use windlass_hub::preview::hooks::HookGroup;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
+use windlass_plan::planner::shortage::ClusterShortage;
 
 use self::files::Others;
 use self::gates::Gates;
@@ -75,6 +77,9 @@ pub struct View {
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
     pub warnings: Vec<String>,
+    /// Why the policy finds too few clusters.
+    #[serde(skip)]
+    shortage: Option<String>,
     /// The placement after the proposed change.
     #[serde(skip)]
     placement: Arc<Placement>,
@@ -192,8 +197,11 @@ impl View {
             None => Vec::new(),
         };
         let hooks = preview::hooks::preview_hooks(&live);
+        let shortage =
+            ClusterShortage::of(&live.picture, &DesiredPlacement::of(&live.picture).schedule);
         let mut view = Self::with_deletions(client, live, others, preview).await?;
         view.hooks = hooks;
+        view.shortage = shortage.map(|it| it.cause);
         view.warnings.splice(..0, warning);
         view.switch_to_apply = switch_to_apply;
         view.gates = gates;
@@ -225,6 +233,7 @@ impl View {
             changes,
             deletions: deletions.objects,
             warnings: deletions.warnings,
+            shortage: None,
             placement,
         })
     }

@@ -116,11 +116,12 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
         database("shop")
     );
     place(fleet, "shop", "", FIRST, &envelope);
-    let command = "plan shop -o wide --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
-    assert_has(&cli(fleet, command), &["This deletes no claim"]);
+    let command = "plan shop --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
+    let wide = &format!("{command} -o wide");
+    assert_has(&cli(fleet, wide), &["This deletes no claim"]);
 
     create_claim(fleet, "member-1", "shop");
-    let text = cli(fleet, command);
+    let text = cli(fleet, wide);
     let parts = [
         "retain Database shop/main holds data member-1",
         "windlass.dev/keep=true",

@@ -102,7 +102,8 @@ fn a_staged_rollout_fits_on_one_screen(fleet: &Fleet) {
         "place $NS -f $NS.yaml --class stages --dry-run",
         &stages,
     );
-    app.place(&[&config_map("a", "1")], "--class stages --no-wait");
+    app.run("windlass place $NS -f $NS.yaml --class stages --no-wait")
+        .unwrap();
     app.says("Stage canary waits");
     screen(app, "run show $NS", &["to approve: ", "and 28 more"]);
     screen(app, "status $NS", &["Waiting", "and 32 more"]);

@@ -33,7 +33,7 @@ pub fn text(moves: &Moves, all: bool) -> String {
 
 pub(super) fn bake_sentence(moves: &Moves) -> Option<String> {
     Some(format!(
-        "The first clusters whose Pods are replaced must stay available for {} s before the others follow \
+        "The first clusters with new Pods must stay available for {} s before the others follow \
          (unavailablePeriodSeconds).",
         moves.bake_seconds?
     ))

@@ -11,7 +11,7 @@ mod tests;
 use windlass_api::ObjectKey;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text::{count, some_of};
-use windlass_hub::preview::{Blame, Decided, End, Fate};
+use windlass_hub::preview::{Blame, Decided, End};
 use windlass_plan::identifier::id_of;
 use windlass_views::groups::{self, SharedText, counted};
 use windlass_views::table::line;
@@ -70,25 +70,37 @@ impl View {
     }
 
     fn version_line(&self) -> String {
-        let decided = self.preview.decided.as_ref().map(|it| &it.resources);
-        let objects = decided.or(self.outline.as_ref().map(|it| &it.resources));
-        let Some((version, objects)) = self.version().zip(objects) else {
+        let Some(version) = self.version() else {
             return String::new();
         };
         let state = if version.new { "new" } else { "unchanged" };
-        let (index, number) = (version.index, count(objects.len(), "object"));
-        match objects.is_empty() {
-            true => format!("Version {index} is {state}, with no objects\n"),
-            false => format!(
-                "Version {index} is {state}, with {number}: {}\n",
+        let objects = self.objects();
+        let content = match objects.len() {
+            0 => String::new(),
+            number => format!(
+                ", with {}: {}",
+                count(number, "object"),
                 named_objects(objects)
             ),
+        };
+        format!("Version {} is {state}{content}\n", version.index)
+    }
+
+    /// The objects that a cluster gets, with those in envelopes. Empty if no cluster gets any.
+    fn objects(&self) -> Vec<&ResourceIdentifier> {
+        let variants = self.preview.decided.iter().flat_map(|it| &it.variants);
+        match variants.max_by_key(|it| it.resources.len()) {
+            Some(variant) => {
+                let delivered = variant.resources.iter().map(|it| &it.id);
+                delivered.chain(&variant.left_out).collect()
+            }
+            None => self.outline.iter().flat_map(|it| &it.resources).collect(),
         }
     }
 
     fn clusters_section(&self, deletes: bool) -> String {
         match (&self.preview.decided, &self.outline, &self.preview.deleting) {
-            (Some(decided), ..) => clusters::choices(decided),
+            (Some(decided), ..) => clusters::choices(decided, &self.placement),
             (_, Some(outline), _) if outline.current_clusters.is_empty() => {
                 "\nselected now: none\n".to_owned()
             }
@@ -105,7 +117,7 @@ impl View {
         let loses_data = self.deletions.iter().any(removals::loses_data);
         let mut all =
             Vec::from_iter(loses_data.then(|| deletions::summary(&self.deletions).to_owned()));
-        all.extend(self.scheduling_problem());
+        all.extend(self.scheduling_problems());
         all.extend(self.warnings.iter().cloned());
         all.extend(self.outline.iter().flat_map(|it| it.problems.clone()));
         let gates = self.gates.as_ref().map(|it| &it.forecast);
@@ -116,10 +128,6 @@ impl View {
         };
         all.extend(fault_warnings(decided));
         all.extend(decided.idle_overrides.iter().cloned());
-        let is_selected = |it: Fate| matches!(it, Fate::Picked | Fate::Kept);
-        if !decided.clusters.iter().any(|it| is_selected(it.fate)) {
-            all.push("the policy selects no cluster".to_owned());
-        }
         let is_stuck = matches!(decided.rollout.end, End::Stuck { .. });
         if is_stuck && !gates.is_some_and(|it| it.holds_back) {
             all.push("the rollout would not reach all clusters".to_owned());
@@ -127,13 +135,23 @@ impl View {
         all
     }
 
-    /// The message of the condition Scheduled, without its first part if that only reports success.
-    fn scheduling_problem(&self) -> Option<String> {
-        let scheduled = self.preview.scheduled.as_ref()?;
-        match scheduled.status == "True" {
-            true => Some(scheduled.message.split_once("; ")?.1.to_owned()),
-            false => Some(scheduled.message.clone()),
+    /// The problems in the condition Scheduled. The first part of its message only counts the clusters.
+    fn scheduling_problems(&self) -> Vec<String> {
+        let Some(scheduled) = &self.preview.scheduled else {
+            return Vec::new();
+        };
+        let shortage = self
+            .shortage
+            .as_ref()
+            .filter(|_| self.preview.decided.is_some());
+        if scheduled.status != "True" && shortage.is_none() {
+            return vec![scheduled.message.clone()];
         }
+        let notes = scheduled
+            .message
+            .split_once("; ")
+            .map(|(_, it)| it.to_owned());
+        shortage.cloned().into_iter().chain(notes).collect()
     }
 }
 

@@ -237,6 +237,10 @@ pub(super) fn format_rollout(rollout: &Rollout, gates: Option<&Gates>) -> String
 
 /// Describes how a rollout ends, in one or more lines.
 pub fn end(rollout: &Rollout) -> String {
+    describe_end(rollout, names)
+}
+
+fn describe_end(rollout: &Rollout, names: fn(&[String]) -> String) -> String {
     let mut text = String::new();
     match &rollout.end {
         End::Complete if rollout.steps.is_empty() => text.push_str("nothing changes on any cluster\n"),
@@ -279,12 +283,20 @@ pub fn end(rollout: &Rollout) -> String {
 
 /// As [`end`], for a placement that may have gates.
 pub fn gated_end(rollout: &Rollout, gates: Option<&Gates>) -> String {
+    describe_gated_end(rollout, gates, names)
+}
+
+pub(super) fn describe_gated_end(
+    rollout: &Rollout,
+    gates: Option<&Gates>,
+    names: fn(&[String]) -> String,
+) -> String {
     let Some(Gates {
         forecast,
         run_unknown,
     }) = gates
     else {
-        return end(rollout);
+        return describe_end(rollout, names);
     };
     let sentence = match &rollout.end {
         End::External if *run_unknown => {
@@ -302,11 +314,11 @@ pub fn gated_end(rollout: &Rollout, gates: Option<&Gates>) -> String {
                 true => "Nothing changes now: the rollout waits for its gates.",
                 false => "Then the rollout waits for its gates.",
             };
-            let usual = end(rollout);
+            let usual = describe_end(rollout, names);
             let clusters = usual.split_once('\n').map_or("", |(_, rest)| rest);
             return format!("{first}\n{clusters}");
         }
-        _ => return end(rollout),
+        _ => return describe_end(rollout, names),
     };
     format!("{sentence}\n")
 }

@@ -29,6 +29,8 @@ const LISTED: usize = 8;
 #[derive(Debug, PartialEq, Eq)]
 pub struct ClusterShortage {
     pub message: String,
+    /// The message without its advice, for a preview.
+    pub cause: String,
     /// Only another policy, another label or a new cluster ends the shortage.
     pub needs_change: bool,
 }
@@ -56,8 +58,10 @@ impl ClusterShortage {
             false => "Too few clusters are selected",
         };
         let key = observed.key();
+        let cause = format!("{what}: {why}");
         Some(Self {
-            message: format!("{what}: {why}. For each cluster's reason: windlass plan {key}"),
+            message: format!("{cause}. For each cluster's reason: windlass plan {key}"),
+            cause,
             needs_change,
         })
     }

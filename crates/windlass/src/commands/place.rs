@@ -128,7 +128,10 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         draft.fit_to_class(&client).await?;
         draft.warn_without_writing();
         let (plan, mut warnings) = plan(&client, &version, draft.manifest, filter).await?;
-        warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
+        // The default text of a plan has this warning anyway.
+        if args.output != Format::Table {
+            warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
+        }
         if args.output.is_document() {
             warnings.splice(..0, about_files);
         }

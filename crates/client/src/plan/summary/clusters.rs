@@ -1,10 +1,13 @@
 //! Which clusters get, keep and lose a placement.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use windlass_api::collections::StableSort;
+use windlass_api::scoped::Placement;
 use windlass_hub::preview::{Decided, Deleting, End, Fate, Outcome};
 use windlass_views::groups::{self, Group, SharedText};
+use windlass_views::overview::{ClusterContext, CopyState, PlacementWithEntries};
 use windlass_views::scheduling::why_not_picked;
 use windlass_views::table::{cells, line};
 
@@ -12,6 +15,7 @@ use super::super::ending;
 
 /// How many rows the clusters with one result may have.
 const ROWS_PER_RESULT: usize = 4;
+const UNREACHABLE: &str = "unreachable";
 
 /// What the clusters in a row have in common. The order of the fields puts problems first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,25 +27,33 @@ struct ChoiceNews {
     details: SharedText,
 }
 
-/// The selected clusters that the rollout can't update, with the cause.
-fn troubles(decided: &Decided) -> BTreeMap<&str, &'static str> {
+/// The clusters that are in trouble now, or that the rollout can't update.
+fn troubles(decided: &Decided, placement: &Arc<Placement>) -> BTreeMap<String, &'static str> {
     let mut all = BTreeMap::new();
+    let placed = PlacementWithEntries::new(Arc::clone(placement), &[], &[]);
+    for on in placed.overview(&ClusterContext::default()).clusters {
+        match on.state {
+            CopyState::Failed => all.insert(on.name.to_owned(), "its current version has failed"),
+            CopyState::Unreachable => all.insert(on.name.to_owned(), UNREACHABLE),
+            _ => None,
+        };
+    }
     if let End::Stuck { silent, .. } = &decided.rollout.end {
-        all.extend(silent.iter().map(|it| (&**it, "unreachable")));
+        all.extend(silent.iter().map(|it| (it.clone(), UNREACHABLE)));
     }
     let faulty = decided.variants.iter().filter(|it| it.fault.is_some());
     let faulty = faulty.flat_map(|it| &it.clusters);
-    all.extend(faulty.map(|it| (&**it, "can't get this version")));
+    all.extend(faulty.map(|it| (it.clone(), "can't get this version")));
     all
 }
 
-pub(super) fn choices(decided: &Decided) -> String {
+pub(super) fn choices(decided: &Decided, placement: &Arc<Placement>) -> String {
     if decided.clusters.is_empty() {
         return "\nThere are no clusters.\n".to_owned();
     }
-    let troubles = troubles(decided);
+    let troubles = troubles(decided, placement);
     let news = decided.clusters.iter().map(|it| {
-        let trouble = troubles.get(&*it.name).copied();
+        let trouble = troubles.get(&it.name).copied();
         let why_not = || why_not_picked(&it.reason, &it.name);
         let (rank, result, details) = match it.fate {
             Fate::Dropped => (0, "dropped", why_not()),

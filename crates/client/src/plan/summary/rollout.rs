@@ -51,7 +51,9 @@ pub(super) fn section(decided: Option<&Decided>, gates: Option<&Gates>, moves: &
 fn outcome(decided: &Decided, gates: Option<&Gates>) -> String {
     let rollout = &decided.rollout;
     if rollout.end != End::Complete || rollout.steps.is_empty() {
-        return text::gated_end(rollout, gates).trim_end().to_owned();
+        return text::describe_gated_end(rollout, gates, counted)
+            .trim_end()
+            .to_owned();
     }
     let selected = decided.clusters.iter();
     let selected = selected.filter(|it| matches!(it.fate, Fate::Picked | Fate::Kept));

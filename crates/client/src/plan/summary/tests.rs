@@ -2,7 +2,9 @@ use std::sync::Arc;
 
 use serde_json::json;
 use windlass_hub::preview::moves::Moves;
-use windlass_hub::preview::{Change, Cluster, Fault, Kind, Preview, Rollout, Variant, Version};
+use windlass_hub::preview::{
+    Change, Cluster, Fate, Fault, Kind, Preview, Resource, Rollout, Variant, Version,
+};
 
 use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
 use super::*;
@@ -38,15 +40,25 @@ fn update(clusters: &[String]) -> View {
             kind: Kind::Update,
         }]
     };
+    let resource = |kind| Resource {
+        id: id(kind, "web"),
+        changed: false,
+    };
     let decided = Decided {
         snapshot: Version {
             name: "shop-2-snapshot".to_owned(),
             index: 2,
             new: true,
         },
-        resources: vec![id("Deployment", "web"), id("Ingress", "web")],
+        resources: vec![id("ResourceEnvelope", "shop-part0")],
         clusters: Vec::from_iter(clusters.iter().map(|it| cluster(it, Fate::Kept, ""))),
-        variants: Vec::new(),
+        variants: vec![Variant {
+            clusters: clusters.to_vec(),
+            resources: ["Deployment", "Ingress"].map(resource).into(),
+            left_out: Vec::new(),
+            manifests: None,
+            fault: None,
+        }],
         pending: Vec::new(),
         idle_overrides: Vec::new(),
         rollout: Rollout {
@@ -76,6 +88,7 @@ fn update(clusters: &[String]) -> View {
         changes: Vec::new(),
         deletions: Vec::new(),
         warnings: Vec::new(),
+        shortage: None,
         placement: Arc::default(),
     }
 }
@@ -175,6 +188,22 @@ kept         38      prod-1, prod-2, prod-3 and 35 more
 not picked   2       a, b                                 the policy prefers other clusters
 ";
     assert!(found.text.contains(expected), "{}", found.text);
+}
+
+#[test]
+fn a_cluster_that_has_failed_is_not_among_the_healthy_ones() {
+    let failed = json!({"type": "Available", "status": "False", "reason": "Timeout", "message": "",
+        "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    let placement = json!({"metadata": {"name": "shop"}, "spec": {"resourceSelectors": []},
+        "status": {"placementStatuses": [{"clusterName": "prod-7", "conditions": [failed]}]}});
+    let mut view = update(&prod(40));
+    view.placement = Arc::new(serde_json::from_value(placement).unwrap());
+    let text = view.summary(&[], false).text;
+    let row = text.lines().find(|it| it.starts_with("kept")).unwrap();
+    assert!(
+        row.contains(" prod-7 ") && row.ends_with("has failed"),
+        "{text}"
+    );
 }
 
 #[test]
