@@ -403,11 +403,13 @@ mod tests {
     #[test]
     fn parse_error_has_its_line_in_any_document() {
         let deep = "[".repeat(200) + &"]".repeat(200);
-        let rows: [(&[u8], usize, &str); 20] = [
+        let rows: [(&[u8], usize, &str); 22] = [
             (b"```yaml\na: 1\n```\n", 1, "a Markdown fence"),
             (b"a: 1\n```\n", 2, "a Markdown fence"),
             (b"Try this\n~~~yaml\na: 1\n", 2, "a Markdown fence"),
             (b"a: 1\n<<<<<<< HEAD\nb: 1\n=======\n", 2, "merge conflict"),
+            (b"{\n // a comment\n \"a\": 1\n}\n", 2, "start with //"),
+            (b"a:\xC2\xA01\nb: 2\n", 1, "a no-break space"),
             (b"a:\n\tb: 1\n", 2, "with a tab"),
             (b"a:\n  b: 1\n\tc: 2\n", 3, "with a tab"),
             (b"a: 1\nb: {{ .Values.b }}\n", 2, "a template"),

@@ -151,10 +151,19 @@ fn split_lists(values: Vec<Value>, outlines: Vec<FieldLines>) -> Vec<(Value, Fie
         let outline = outlines.next().unwrap_or_default();
         match super::take_items(&mut value) {
             Some(items) => all.extend(split_lists(items, outline.into_items())),
+            None if is_list_without_items(&value) => {}
             None => all.push((value, outline)),
         }
     }
     all
+}
+
+/// A template writes `items:` alone if it has no items.
+fn is_list_without_items(value: &Value) -> bool {
+    let is_list = value["kind"]
+        .as_str()
+        .is_some_and(|it| it.ends_with("List"));
+    is_list && value.get("items") == Some(&Value::Null) && value["metadata"]["name"].is_null()
 }
 
 /// The position of the last `kind` of an object that also has several `metadata`.

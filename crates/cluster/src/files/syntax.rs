@@ -67,14 +67,19 @@ impl RejectedDocument<'_> {
         rest.split(' ').next()?.parse().ok()
     }
 
-    /// A line of another tool, up to the error. The parser may take it for a text, and fail only later.
+    /// A line that is no YAML, up to the error. The parser may take it for a text, and fail only later.
     fn foreign_line(&self, last: usize) -> Option<SyntaxError> {
+        let is_json = self.text.trim_start().starts_with('{');
         let mut lines = self.lines().take_while(|it| it.0 <= last);
         lines.find_map(|(line, text)| {
             let why = if text.starts_with("```") || text.starts_with("~~~") {
                 "this is a Markdown fence; remove the fences, and any text around them"
             } else if text.starts_with("<<<<<<<") {
                 "this is the mark of a merge conflict; resolve the conflict"
+            } else if text.starts_with("//") || is_json && text.trim_start().starts_with("//") {
+                "a comment can't start with //; remove it"
+            } else if line + 1 >= last && text.contains(":\u{a0}") {
+                "this line has a no-break space after a colon; use an ordinary space"
             } else {
                 return None;
             };

@@ -78,10 +78,14 @@ fn unknown_kind(kind: &str, api_version: &str) -> Option<FieldMistake> {
         }
         None => return None,
     };
-    Some(warning(
+    let unknown = warning(
         "kind",
         format!("unknown kind {kind} in {api_version}; {advice}"),
-    ))
+    );
+    match kind.bytes().all(|it| it.is_ascii_alphanumeric()) {
+        true => Some(unknown),
+        false => Some(unknown.refused()),
+    }
 }
 
 fn warning(key: &str, why: String) -> FieldMistake {

@@ -135,7 +135,7 @@ fn mistake_in_the_placement_or_an_override_names_its_line() {
             "a.yaml:7: Secret shop/db is encrypted with SOPS; decrypt it, and pipe it into this command with -f -. Or let SOPS",
         ),
         (
-            &[&placement(DB), &ENCRYPTED.replace("sops", "data")],
+            &[&placement(DB), &ENCRYPTED.replace("sops", "stringData")],
             "a.yaml:7: the placement at a.yaml:5 also selects Secret",
         ),
         (
@@ -402,7 +402,8 @@ fn sync_hook_keeps_its_place_between_the_waves() {
 #[test]
 fn helm_hooks_count_only_in_files_with_a_placement() {
     let job = annotated("batch/v1, kind: Job", "j", "helm.sh/hook: pre-upgrade");
-    let test = annotated("v1, kind: ServiceAccount", "test", "helm.sh/hook: test");
+    let test = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: test, namespace: shop, \
+                annotations: {helm.sh/hook: test}}}";
     let asked = RequestedApp {
         name: Some("shop"),
         namespace: None,
@@ -411,7 +412,7 @@ fn helm_hooks_count_only_in_files_with_a_placement() {
         (&*placement(""), Some("pre-upgrade"), false),
         (MAP, None, true),
     ] {
-        let app = read("helm", &[&job, &test, NAMESPACE, more], asked).unwrap();
+        let app = read("helm", &[&job, test, NAMESPACE, more], asked).unwrap();
         assert_eq!(
             app.objects[0]["metadata"]["annotations"]["windlass.dev/hook"].as_str(),
             events

@@ -4,7 +4,7 @@ use super::super::objects::NamespaceFlags;
 use super::super::placement::RequestedApp;
 use super::read_app;
 
-/// The warnings about a file, or the error.
+/// The warnings about the lines of a file, or the error.
 fn check(text: &str) -> Result<Vec<String>, String> {
     let asked = RequestedApp {
         name: Some("web"),
@@ -17,7 +17,8 @@ fn check(text: &str) -> Result<Vec<String>, String> {
         asked,
         &NamespaceFlags::default(),
     )?;
-    Ok(app.warnings)
+    let warnings = app.warnings.into_iter();
+    Ok(warnings.filter(|it| it.contains("a.yaml:")).collect())
 }
 
 /// `of` is an API version and a kind.
@@ -61,6 +62,7 @@ fn what_no_cluster_accepts_is_refused() {
         (object("example.com/v1 Pool", "").replace("name: a", "name: 1"), "metadata.name must be a string, not a number; put it in quotes"),
         (object("apps/v1 deployment", ""), "the kind must be written as Deployment"),
         (object("v1 Configmap", ""), "the kind must be written as ConfigMap"),
+        (object("v1 ConfigMap.", ""), "unknown kind ConfigMap. in v1; did you mean ConfigMap?"),
         (object("v1 Deployment", ""), "v1 has no kind Deployment; use apps/v1"),
         (object("app/v1 Deployment", ""), "app/v1 has no kind Deployment; use apps/v1"),
         (object("apps Deployment", ""), "apps has no kind Deployment; use apps/v1"),
@@ -128,6 +130,7 @@ fn what_an_api_server_accepts_gets_no_remark() {
         object("serving.knative.dev/v1 Service", "spec: {ports: none}"),
         object("resource.k8s.io/v1beta1 ResourceClaim", "spec: {new: 1}"),
         object("networking.k8s.io/v1alpha1 Subnet", ""),
+        deployment("") + "\n---\n{apiVersion: v1, kind: ConfigMapList, items: null}",
         definition.replace("kubernetes-fleet.io", "example.com").replace("windlass.dev", "example.com"),
     ];
     for text in rows {
