@@ -12,6 +12,7 @@ RUN cpu=$(echo "$TARGETARCH" | sed 's/amd64/x86-64/; s/arm64/aarch64/') \
  && apt-get install -y --no-install-recommends "gcc-$cpu-linux-gnu" "libc6-dev-$TARGETARCH-cross"
 WORKDIR /src
 COPY . .
+ARG WINDLASS_PROFILE
 RUN hack/image-files "$TARGETARCH" /files
 
 FROM scratch AS files

@@ -21,7 +21,8 @@ fn commit() -> Option<String> {
     // Unpacked sources can be inside an unrelated repository.
     git(&["ls-files", "--error-unmatch", "build.rs"])?;
     let branch = git(&["symbolic-ref", "HEAD"]);
-    for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
+    let records = ["HEAD", "logs/HEAD", "reftable/tables.list"];
+    for name in records.into_iter().chain(branch.as_deref()) {
         let path = git(&["rev-parse", "--git-path", name])?;
         // Cargo takes a missing file for a change, and would build every time.
         if Path::new(&path).exists() {
