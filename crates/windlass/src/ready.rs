@@ -41,7 +41,7 @@ use windlass_views::naming;
 use windlass_views::table::line;
 
 use self::assessment::{Assessment, Assessor};
-use self::dead_end::GracePeriod;
+use self::dead_end::{GracePeriod, IfMissing};
 use self::progress::{PrintTime, ProgressLog, Urgency};
 use self::rollback::AcceptedRollbacks;
 use self::tolerance::{MaxUnreachable, UnreachableCount};
@@ -77,7 +77,7 @@ pub struct WaitFlags {
 }
 
 impl WaitFlags {
-    /// Waits for a placement, and returns the line that says it is ready.
+    /// Waits for a placement that the command has written, and returns the line that says it is ready.
     ///
     /// # Errors
     /// It is stalled, or not ready in time; each has its exit code.
@@ -87,11 +87,15 @@ impl WaitFlags {
         key: &ObjectKey,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
-        let criteria = self.criteria(filter, AcceptedRollbacks::None);
+        let criteria = ReadinessCriteria {
+            if_missing: IfMissing::Fail,
+            ..self.criteria(filter, AcceptedRollbacks::None)
+        };
         lease::warn_during(hub, wait_for_result(hub, key, criteria, self.timeout)).await
     }
 
-    /// As [`Self::wait_until_ready`], for a placement or an Addon. A complete rollback may end the wait, too.
+    /// As [`Self::wait_until_ready`], for a placement or an Addon. A complete rollback may end the wait, too. It
+    /// goes on while a cluster, a class or another object is missing.
     ///
     /// # Errors
     /// As there.
@@ -130,6 +134,7 @@ impl WaitFlags {
             filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
             rollbacks,
+            if_missing: IfMissing::Wait,
         }
     }
 }
@@ -177,6 +182,7 @@ struct ReadinessCriteria<'a> {
     filter: Option<&'a ApiFilter>,
     tolerance: MaxUnreachable,
     rollbacks: AcceptedRollbacks,
+    if_missing: IfMissing,
 }
 
 /// Updates the readiness in `last` until it is Ready or Stalled.
@@ -213,6 +219,7 @@ async fn wait_until_ready_or_stalled(
         let next_line = print_progress(&placement, &assessed, &mut log, &mut warned);
         let mut found = assessed.readiness;
         let dead_end = assessed.needs_change.then_some(found.reason.as_str());
+        let dead_end = dead_end.filter(|it| criteria.if_missing.ends_wait(it));
         let time_left = grace.remaining(dead_end, clock::monotonic());
         let pauses = next_line.into_iter().chain(time_left);
         let mut pause = pauses.fold(assessor.pause, Duration::min);

@@ -18,7 +18,7 @@ pub(crate) fn tests() -> Vec<Group> {
         what_needs_a_change_ends_the_wait,
         tenant_learns_that_no_cluster_matches,
         selector_without_clusters_is_named_without_a_wait,
-        wait_goes_on_if_a_script_brings_what_is_missing,
+        place_goes_on_if_a_script_brings_what_is_missing,
         what_may_end_by_itself_is_named_and_awaited,
         untracked_object_is_named_with_the_end_of_its_period,
         approval_is_named_with_a_command_that_works,
@@ -120,17 +120,25 @@ fn what_needs_a_change_ends_the_wait(fleet: &Fleet) {
     // They run at the same time, because each takes some seconds.
     let commands = rows.map(|(name, objects, flags, _)| {
         let command = place(App::new(fleet, name), "1", objects).replace("$NS", name);
-        format!("({command} {flags} --timeout 90s; echo code $?) >{name}.log 2>&1 &")
+        format!(
+            "({command} {flags} --timeout 90s; echo place $?; windlass wait {name} --timeout 9s; echo wait $?) \
+             >{name}.log 2>&1 &"
+        )
     });
     frozen.run(&format!("{} wait", commands.join(" "))).unwrap();
     for (name, .., cause) in rows {
         let output = frozen.run(&format!("cat {name}.log")).unwrap();
-        has_all(&output, &["is stalled", cause, "code 4"]);
-        // GitOps tools go on waiting.
-        assert_eq!(
-            fleet.condition(&format!("crp {name}"), "Reconciling", "status"),
-            "True"
+        let (placed, waited) = output.split_once("place 4").expect(&output);
+        has_all(placed, &["is stalled", cause]);
+        // Only `wait` expects that another step creates what is missing.
+        let is_in_app = ["patched", "invalid", "frozen"].contains(&name);
+        has_all(
+            waited,
+            &[cause, if is_in_app { "wait 4" } else { "wait 3" }],
         );
+        // GitOps tools go on waiting.
+        let reconciling = fleet.condition(&format!("crp {name}"), "Reconciling", "status");
+        assert_eq!(reconciling, "True");
     }
     let fixed = App::new(fleet, "invalid");
     expect(fixed, place(fixed, "1", &[]), 0, &["is ready"]);
@@ -162,8 +170,11 @@ fn selector_without_clusters_is_named_without_a_wait(fleet: &Fleet) {
     }
 }
 
-fn wait_goes_on_if_a_script_brings_what_is_missing(fleet: &Fleet) {
-    let create = format!("echo '{}' | kubectl apply -f -", class("late", ""));
+fn place_goes_on_if_a_script_brings_what_is_missing(fleet: &Fleet) {
+    let create = format!(
+        "printf -- '---\\n{}' | kubectl apply -f -",
+        class("late", "")
+    );
     for (name, flags, cause, step) in [
         (
             "labelled",
@@ -171,7 +182,7 @@ fn wait_goes_on_if_a_script_brings_what_is_missing(fleet: &Fleet) {
             "none matches",
             "kubectl label cluster member-1 tier=edge",
         ),
-        ("classed", "--class late", "clusters updated", &*create),
+        ("classed", "--class late", "create it, or", &*create),
     ] {
         let app = App::new(fleet, name);
         let command = format!("{} {flags}", place(app, "1", &[]));
@@ -335,10 +346,10 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
     fleet.kill_hub();
     let app = App::new(fleet, "stale");
     app.kubectl("hub", "delete resourceenvelope all");
-    let expired = r#"{"spec":{"renewTime":"2020-01-01T00:00:00.000000Z"}}"#;
-    fleet.kubectl(
+    fleet.apply(
         "hub",
-        &format!("patch lease windlass-hub -n fleet-system --type merge -p {expired}"),
+        "{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: windlass-hub, namespace: fleet-system},
+          spec: {leaseDurationSeconds: 1, renewTime: '2020-01-01T00:00:00.000000Z'}}",
     );
     for (command, code) in [
         ("wait $NS --timeout 7s", 3),

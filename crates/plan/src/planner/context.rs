@@ -47,7 +47,7 @@ pub struct PlannerInput<'a> {
     /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing
     /// moves.
     pub(super) gates: &'a Gates,
-    others: Option<&'a OtherClusters>,
+    pub(super) others: Option<&'a OtherClusters>,
 }
 
 impl<'a> PlannerInput<'a> {

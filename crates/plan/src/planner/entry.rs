@@ -21,6 +21,7 @@ use super::observed_state::{ObservedState, Writes};
 use super::output::{Missing, PlacementPlan};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
+use super::shortage::ClusterShortage;
 use super::steps::{PlannerStep, STEPS};
 use super::version_statuses::versions_after;
 use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
@@ -46,6 +47,11 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.gates.is_edit_held;
     report.is_write_failing = input.gates.write_error.is_some();
+    report.shortage = match input.others {
+        _ if input.observed.unselected.is_some() => None,
+        Some(others) => others.shortage.clone(),
+        None => ClusterShortage::of(&input.observed, &placement.schedule),
+    };
     report
         .previous_extension
         .clone_from(&input.gates.previous_extension);

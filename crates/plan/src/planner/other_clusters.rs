@@ -21,6 +21,7 @@ use windlass_status::runs::stages;
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use super::scheduled_copies;
+use super::shortage::ClusterShortage;
 use crate::record::{STAGE_OF, replacement_of};
 use crate::removal::is_selected;
 
@@ -33,6 +34,7 @@ pub struct OtherClusters {
     wake_at: Option<Timestamp>,
     trouble: Vec<String>,
     ineligible: BTreeSet<String>,
+    pub(super) shortage: Option<ClusterShortage>,
 }
 
 impl OtherClusters {
@@ -66,6 +68,7 @@ impl OtherClusters {
             wake_at: schedule.wake_at,
             trouble: schedule.trouble.clone(),
             ineligible: ineligible.clone(),
+            shortage: ClusterShortage::of(observed, schedule),
         })
     }
 

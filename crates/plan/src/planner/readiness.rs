@@ -90,9 +90,9 @@ pub(super) fn readiness_of_plan(
         gates,
         status,
     );
-    if let Some(shortage) = cluster_shortage(observed, plan, &readiness) {
+    if let Some(shortage) = cluster_shortage(gates, &readiness) {
         let message = match &*readiness.reason {
-            reasons::NO_CLUSTER_SELECTED => shortage.message,
+            reasons::NO_CLUSTER_SELECTED => shortage.message.clone(),
             _ => format!("{}. {}", shortage.message, readiness.message),
         };
         readiness = Readiness::new(readiness.state, &readiness.reason, &message);
@@ -118,15 +118,10 @@ fn addon_of(placement: &Placement) -> Option<&str> {
 }
 
 /// Why clusters are missing, if that is what the placement waits for.
-fn cluster_shortage(
-    observed: &ObservedState,
-    plan: &PlacementPlan,
-    readiness: &Readiness,
-) -> Option<ClusterShortage> {
+fn cluster_shortage<'a>(gates: &'a Report, readiness: &Readiness) -> Option<&'a ClusterShortage> {
     let is_short = readiness.reason == reasons::NO_CLUSTER_SELECTED
         || readiness.reason == Reason::SchedulingPolicyUnfulfilled.as_str();
-    (is_short && observed.unselected.is_none())
-        .then(|| ClusterShortage::of(observed, &plan.schedule))?
+    gates.shortage.as_ref().filter(|_| is_short)
 }
 
 fn compute_readiness(

@@ -26,7 +26,7 @@ const EXPLAINED: usize = 3;
 /// How many values, labels or clusters it lists.
 const LISTED: usize = 8;
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterShortage {
     pub message: String,
     /// The message without its advice, for a preview.
@@ -36,7 +36,7 @@ pub struct ClusterShortage {
 }
 
 impl ClusterShortage {
-    /// None if the policy has what it asks for.
+    /// None if the policy has what it asks for. The observed state must have the whole fleet.
     #[must_use]
     pub fn of(observed: &ObservedState, schedule: &Schedule) -> Option<Self> {
         let all = PlacementPolicy::default();

@@ -4,9 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::{Api, Client};
+use windlass_api::class::GateReason;
+use windlass_api::conditions::Reason;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::condition_types::{CHANGE_REQUIRED, RECONCILING};
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_client::objects;
 use windlass_cluster::clock::{self, Instant};
@@ -17,6 +20,29 @@ use windlass_status::conditions::find;
 
 /// The next step of a script, or of the same apply, may bring what is missing.
 const GRACE: Duration = Duration::from_secs(5);
+
+/// What a wait does if the placement needs a cluster, a class or another object that doesn't exist.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum IfMissing {
+    /// The user has just named it, so that is probably a typo.
+    Fail,
+    /// Another step of a pipeline may take minutes to create it.
+    Wait,
+}
+
+impl IfMissing {
+    /// Whether a dead end with this reason ends the wait.
+    pub fn ends_wait(self, reason: &str) -> bool {
+        const MISSING: [&str; 5] = [
+            reasons::NO_CLUSTER_SELECTED,
+            Reason::SchedulingPolicyUnfulfilled.as_str(),
+            reasons::NO_RESOURCE_SELECTED,
+            GateReason::ClassNotFound.as_str(),
+            GateReason::RunNotStarted.as_str(),
+        ];
+        self == Self::Fail || !MISSING.contains(&reason)
+    }
+}
 
 /// Whether a status says that the placement's current generation needs a change.
 pub(super) fn is_in(status: Option<&PlacementStatus>, placement: &Placement) -> bool {

@@ -31,6 +31,7 @@ use windlass_views::naming::placement_text;
 use windlass_views::placement::is_external;
 use windlass_views::run::has_ended;
 
+use super::dead_end::IfMissing;
 use super::tolerance::{MaxUnreachable, UnreachableCount};
 use super::{ReadinessCriteria, STALLED, waiting_readiness};
 use crate::exit::ExitError;
@@ -68,6 +69,7 @@ impl RollbackWaitFlags {
             filter: None,
             tolerance: self.max_unreachable,
             rollbacks: AcceptedRollbacks::All,
+            if_missing: IfMissing::Wait,
         };
         let waited = super::wait_for_result(hub, key, criteria, self.timeout);
         lease::warn_during(hub, waited).await

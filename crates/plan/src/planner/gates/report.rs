@@ -23,6 +23,7 @@ use super::hold::BlockingGates;
 use super::move_report::MoveReport;
 use super::unused::{UnusedClassParts, class_applies_message};
 use crate::planner::observed_state::ObservedState;
+use crate::planner::shortage::ClusterShortage;
 use crate::planner::turn::TurnWait;
 
 /// Maximum number of clusters that a message names.
@@ -95,6 +96,8 @@ pub struct Report {
     pub baking: Option<String>,
     /// What else keeps a rolling update from its next cluster.
     pub(crate) turn: Option<TurnWait>,
+    /// Why the policy finds too few clusters.
+    pub(crate) shortage: Option<ClusterShortage>,
     /// The hub can't write an automatic run, and retries.
     pub(crate) is_write_failing: bool,
     /// The active run is a rollback, which no pause holds.

@@ -59,7 +59,7 @@ pub(super) fn is_reached(
         (Some(GateReason::RunNotStarted), _) => !gates.is_write_failing,
         (_, reasons::NO_RESOURCE_SELECTED) => !is_addon,
         (_, reasons::PROGRESSING) => gates.turn.as_ref().is_some_and(|it| it.is_endless),
-        _ => cluster_shortage(observed, plan, readiness).is_some_and(|it| it.needs_change),
+        _ => cluster_shortage(gates, readiness).is_some_and(|it| it.needs_change),
     }
 }
 
@@ -90,9 +90,12 @@ fn is_invalid(object: &FailedResourcePlacement) -> bool {
     match ManifestReason::parse(&object.condition.reason) {
         Some(ManifestReason::Duplicated | ManifestReason::FoundGenerateName) => true,
         Some(ManifestReason::ManifestApplyFailed) => {
-            // Another app may bring a newer CRD, or give up a port or an address.
+            // Another app may bring a newer CRD, or give up a port or an address. A claim can grow once it is bound.
             let group = id.group.as_deref().unwrap_or_default();
-            let may_pass = is_cluster_scoped(group, &id.kind).is_none() || why.contains("allocate");
+            let may_pass = is_cluster_scoped(group, &id.kind).is_none()
+                || why.contains("already allocated")
+                || why.contains("failed to allocate")
+                || id.kind == "PersistentVolumeClaim" && why.contains("for bound claims");
             !may_pass && (why.contains(" is invalid: ") || why.contains("typed patch object"))
         }
         _ => false,
@@ -150,6 +153,18 @@ mod tests {
                 failed,
                 "failed to create typed patch object: .spek: field not declared in schema",
                 true,
+            ),
+            (
+                "Service",
+                failed,
+                r#"Service "allocate" is invalid: spec.ports: Required value"#,
+                true,
+            ),
+            (
+                "PersistentVolumeClaim",
+                failed,
+                "It is invalid: spec is immutable except requests for bound claims",
+                false,
             ),
             ("Site", "Duplicated", "Site a is also in envelope b", true),
             (
