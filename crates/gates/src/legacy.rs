@@ -10,5 +10,5 @@ pub fn failed_check(stage: &StageStatus) -> Option<(&str, &str)> {
     let ended = find(&stage.conditions, RunCondition::Succeeded)?;
     let (check, rest) = ended.message.strip_prefix("check ")?.split_once(' ')?;
     let why = rest.strip_prefix(&format!("of stage {} failed: ", stage.stage_name))?;
-    Some((check, why))
+    Some((check.trim_matches('"'), why))
 }

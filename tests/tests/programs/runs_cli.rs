@@ -93,10 +93,11 @@ fn commands_roll_out_in_stages(fleet: &Fleet) {
         "windlass run stop web-2",
         "windlass run resume web-2",
     ];
-    let approval_with_kubectl = commands("reference/update-runs.md");
+    let page = commands("reference/update-runs.md");
+    let approval_with_kubectl = page.iter().skip_while(|it| !it.contains("patch careq"));
     let all = until_the_approval
         .into_iter()
-        .chain(approval_with_kubectl.iter().map(String::as_str))
+        .chain(approval_with_kubectl.map(String::as_str))
         .chain(["windlass rollback web", "windlass run list web"]);
     for command in all {
         before(fleet, command);

@@ -140,7 +140,12 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
         );
     }
     // This namespace has the name of a kind.
-    expect(fleet, "status services/app", 0, &["services/app: version"]);
+    expect(
+        fleet,
+        "status services/app",
+        0,
+        &["services/app: ", "version 0"],
+    );
     expect(
         fleet,
         "status configmaps/c -n team",

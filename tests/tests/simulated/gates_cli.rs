@@ -103,7 +103,7 @@ fn a_check_is_shown_and_skipped(fixture: &Fixture) {
                 "(automatic)",
                 "Measuring   max 0.01",
                 "2 (2 allowed)",
-                "waits for check errors of stage prod",
+                "waits for check \"errors\" of stage prod",
             ],
         );
         let page = dashboard
@@ -242,7 +242,7 @@ fn rollback_passes_over_a_version_that_failed_its_check(fixture: &Fixture) {
         contains(
             &shown,
             &[
-                "check errors of stage canary failed",
+                "check \"errors\" of stage canary failed",
                 "measured: +Inf (failed)",
             ],
         );

@@ -45,7 +45,7 @@ impl<'a> Request<'a> {
         let failed = found.iter().find(|(_, it)| it.state == CheckState::Failed);
         if let Some((stage, check)) = failed {
             return Err(format!(
-                "check {} of stage {stage} has failed ({}), and that is final; apply another version, or create \
+                "check \"{}\" of stage {stage} has failed ({}), and that is final; apply another version, or create \
                  another run",
                 check.name,
                 line(&check.message)

@@ -3,6 +3,7 @@
 mod act;
 mod checks;
 mod decide;
+mod due;
 mod list;
 mod subject;
 mod watch;
@@ -17,9 +18,10 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
 use windlass_views::run::{text, view};
 
-use self::subject::{CurrentRun, RunRefArgs};
+use self::subject::{CurrentRun, RunOrApp, RunRefArgs};
 use crate::flags::namespace::HubNamespaceFlags;
 use crate::flags::values;
+use crate::terminal::follow::with_timeout;
 use crate::terminal::output::Output;
 
 const FIELD_MANAGER: &str = "windlass-run";
@@ -81,11 +83,9 @@ enum RunCommand {
     },
     /// Let one version pass a gate: a metric check in one stage, the windows or the dependencies. Your user name is
     /// recorded. For windows and dependencies, an app means its latest version, also in a rolling update.
-    #[command(
-        override_usage = "windlass run skip <APP | RUN> <CHECK> [STAGE]\n       \
-                          windlass run skip <APP | RUN> --windows\n       \
-                          windlass run skip <APP | RUN> --dependencies"
-    )]
+    #[command(override_usage = "windlass run skip <APP> <CHECK> [STAGE]\n       \
+                          windlass run skip <APP> --windows\n       \
+                          windlass run skip <APP> --dependencies")]
     Skip {
         #[command(flatten)]
         of: RunRefArgs,
@@ -183,7 +183,16 @@ async fn follow(
     output: Output,
     timeout: Option<Duration>,
 ) -> Result<(), Failure> {
-    let (hub, run) = of.read(CurrentRun::Latest).await?;
+    let (hub, subject) = of.read_subject().await?;
+    let run = match subject {
+        RunOrApp::Run(run) => *run,
+        RunOrApp::App(app) => {
+            let waiting = due::wait_for_automatic_run(&hub, &app.placement);
+            let late = |seconds| format!("the hub did not start an update run within {seconds} s");
+            with_timeout(timeout, waiting, late).await?;
+            of.current_run(&hub, &app, CurrentRun::Latest).await?
+        }
+    };
     let placements = api_in(hub.client().clone(), &of.at.namespace);
     let target = watch::FollowedRun {
         key: ObjectKey::of(&run),

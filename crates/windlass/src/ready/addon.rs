@@ -8,6 +8,7 @@ use std::time::Duration;
 use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
 use windlass_api::registry::{condition_types, reasons};
@@ -18,9 +19,11 @@ use windlass_cluster::{Cache, clock};
 use windlass_status::conditions::{find, is_true};
 use windlass_views::table::line;
 
-use super::dead_end::GracePeriod;
+use super::progress::{PrintTime, ProgressLog, Urgency};
 use super::rollback::ROLLED_BACK;
 use super::{ReadinessCriteria, waiting_readiness};
+
+const UNSEEN: &str = "The hub has not rendered the Addon's latest spec yet; check that it runs";
 
 /// What the status of an Addon says about its latest spec.
 #[derive(Debug, PartialEq, Eq)]
@@ -56,15 +59,6 @@ impl AddonProgress {
             Self::Settled
         } else {
             Self::Rendered(ready.message.clone())
-        }
-    }
-
-    /// The reason, if the Addon waits for an object that only a user can create.
-    fn dead_end(&self) -> Option<&str> {
-        let missing = [reasons::REPOSITORY_NOT_FOUND, reasons::PLACEMENT_NOT_FOUND];
-        match self {
-            Self::Held(found) if missing.contains(&&*found.reason) => Some(&found.reason),
-            _ => None,
         }
     }
 
@@ -140,25 +134,16 @@ pub(super) async fn wait_until_ready_or_stalled(
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let mut addon = WatchedAddon::start(hub, name).await?;
-    let mut grace = GracePeriod::default();
+    let mut log = ProgressLog::new(clock::monotonic());
     loop {
         let (generation, progress) = addon.read()?;
-        let time_left = grace.remaining(progress.dead_end(), clock::monotonic());
+        let urgency = match progress {
+            AddonProgress::Held(_) => Urgency::Problem,
+            _ => Urgency::Routine,
+        };
         match progress {
-            AddonProgress::Unseen => {
-                *last = waiting_readiness(
-                    "The hub has not rendered the Addon's latest spec yet; check that it runs",
-                );
-            }
-            AddonProgress::Held(mut found) => {
-                if time_left == Some(Duration::ZERO) {
-                    found.state = State::Stalled;
-                }
-                if found.state == State::Reconciling && found.message != last.message {
-                    eprintln!("Addon {name}: {}", line(&found.message));
-                }
-                *last = found;
-            }
+            AddonProgress::Unseen => *last = waiting_readiness(UNSEEN),
+            AddonProgress::Held(found) => *last = found,
             AddonProgress::Rendered(message) if is_missing(hub, placement).await? => {
                 *last = waiting_readiness(&message);
             }
@@ -171,9 +156,13 @@ pub(super) async fn wait_until_ready_or_stalled(
                     }
                     ended = super::wait_until_ready_or_stalled(hub, placement, criteria, last) => ended?,
                 }
+                // If an unreachable cluster has an earlier version, only a plan shows that the others have the render.
+                let is_proven = last.reason == READY_WHERE_REACHABLE && criteria.filter.is_some();
                 match addon.read()? {
                     (now, progress) if now != generation || !progress.is_rendered() => continue,
-                    (_, AddonProgress::Rendered(message)) if last.state == State::Ready => {
+                    (_, AddonProgress::Rendered(message))
+                        if last.state == State::Ready && !is_proven =>
+                    {
                         *last = waiting_readiness(&message);
                     }
                     _ => {}
@@ -183,8 +172,16 @@ pub(super) async fn wait_until_ready_or_stalled(
         if last.state != State::Reconciling {
             return Ok(());
         }
-        let changed = tokio::time::timeout(time_left.unwrap_or(Duration::MAX), addon.changed());
-        changed.await.unwrap_or(Ok(()))?;
+        let pause = match log.offer(last, urgency, clock::monotonic()) {
+            PrintTime::After(pause) => pause,
+            PrintTime::Never => Duration::MAX,
+            PrintTime::Now => {
+                eprintln!("Addon {name}: {}", line(&last.message));
+                Duration::MAX
+            }
+        };
+        let changed = tokio::time::timeout(pause, addon.changed()).await;
+        changed.unwrap_or(Ok(()))?;
     }
 }
 

@@ -124,7 +124,7 @@ pub fn wait_names_what_an_addon_lacks(bed: &Bed) {
     bed.apply("lonely", "", "one", "{ref: {name: nowhere}}");
     bed.says("lonely", "PlacementNotFound", "");
     let cause = ["Addon lonely: ClusterResourcePlacement nowhere does not exist"];
-    expect(bed, "windlass wait lonely", 4, &cause);
+    expect(bed, "windlass wait lonely --timeout 3", 3, &cause);
     expect(
         bed,
         "windlass plan lonely --delete",

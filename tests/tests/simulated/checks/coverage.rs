@@ -32,7 +32,7 @@ pub fn the_first_stage_that_changes_stands_in_for_an_empty_one(bed: &Bed) {
     app.wait_for("Succeeded", "False");
     let why = app.condition("Succeeded", "message");
     assert!(
-        why.starts_with("check errors of stage prod failed"),
+        why.starts_with("check \"errors\" of stage prod failed"),
         "{why}"
     );
     assert_eq!(app.versions(&MEMBERS), "1 - -");

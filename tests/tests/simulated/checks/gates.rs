@@ -83,7 +83,8 @@ pub fn an_outage_or_no_data_neither_promotes_nor_rolls_back(bed: &Bed) {
         "Error Error NoData NoData Error",
     );
     eventually("the run says why it waits", || {
-        let why = "for check errors of stage canary (can't measure: the server answered HTTP 503)";
+        let why =
+            "for check \"errors\" of stage canary (can't measure: the server answered HTTP 503)";
         app.condition("Progressing", "message").contains(why)
     });
     assert_eq!(app.versions(&MEMBERS), "1 1 -");
@@ -172,7 +173,7 @@ pub fn the_next_stage_is_measured_if_the_canaries_are_deselected(bed: &Bed) {
     patch("crp lost", &format!(r#"{{"policy":{policy}}}"#));
     eventually("the check measures the other stage", || {
         let message = app.condition("Progressing", "message");
-        message.contains("for check errors of stage prod")
+        message.contains("for check \"errors\" of stage prod")
     });
     assert_eq!(app.versions(&MEMBERS), "1 1 1");
     bed.prometheus.script("lost", &[GOOD]);

@@ -1,6 +1,6 @@
 //! The commands for update runs take the name of the app.
 
-use super::app::App;
+use super::app::{AUTO_RUN, App};
 use super::decisions::{command, placed, runs};
 use super::{Fixture, contains};
 
@@ -70,7 +70,15 @@ pub fn run_commands_take_the_name_of_the_app(fixture: &Fixture) {
         );
         runs(app, ["1", "1"]);
 
-        ask_for_approval(app, 2);
+        app.class(AUTO_RUN);
+        app.write(2);
+        app.until(&format!("history {name} -o name"), "-2-snapshot");
+        contains(
+            &command(app, "run watch --timeout 90"),
+            &[&app.run(2), "Succeeded"],
+        );
+
+        ask_for_approval(app, 3);
         command(app, "run abort");
         app.until(&format!("run list {name}"), "0/2 (1 back)");
     }

@@ -308,7 +308,10 @@ impl<'a> GatedRun<'a> {
                 let status = object.status.as_ref();
                 let status = status.filter(|status| status.phase == CheckPhase::Failed)?;
                 let (stage, check) = (&object.spec.stage_name, &object.spec.check_name);
-                let why = format!("check {check} of stage {stage} failed: {}", status.message);
+                let why = format!(
+                    "check \"{check}\" of stage {stage} failed: {}",
+                    status.message
+                );
                 Some((stage.clone(), why))
             });
         failed.min()
@@ -339,7 +342,7 @@ impl<'a> GatedRun<'a> {
         }
         let why = unwritten.or(why).map(|why| format!(" ({why})"));
         let why = why.unwrap_or_default();
-        let what = format!("for check {} of stage {name}{why}", check.name());
+        let what = format!("for check \"{}\" of stage {name}{why}", check.name());
         let wait = match stuck_at <= now {
             true => Wait::stuck(what),
             false => Wait::expected(what),

@@ -105,10 +105,10 @@ pub async fn skip(mut of: RunRefArgs, check: &str, stage: Option<&str>) -> Resul
     let (stage, by) = (&skipped.stage, line(&skipped.by));
     print_line(&match skipped.is_new {
         true => format!(
-            "check {check} of stage {stage} is skipped by {by}; {} no longer waits for it",
+            "check \"{check}\" of stage {stage} is skipped by {by}; {} no longer waits for it",
             run.name_any()
         ),
-        false => format!("check {check} of stage {stage} is already skipped by {by}"),
+        false => format!("check \"{check}\" of stage {stage} is already skipped by {by}"),
     });
     Ok(())
 }

@@ -121,7 +121,7 @@ impl RunRefArgs {
         Ok((hub, subject))
     }
 
-    async fn current_run(
+    pub async fn current_run(
         &self,
         hub: &Writer,
         app: &App,

@@ -1,0 +1,114 @@
+//! Waits for the automatic run of a version that was just placed. Until that exists, an app's last run is about the
+//! previous version, and a pipeline would take its result for that of its own.
+
+use tokio::sync::watch;
+use windlass_api::ObjectKey;
+use windlass_api::class::{GateCondition, GateReason, class_of};
+use windlass_api::registry::{condition_types, reasons};
+use windlass_api::scoped::Placement;
+use windlass_client::kubernetes::wait;
+use windlass_client::{Failure, lease, retry, rollback};
+use windlass_cluster::{Writer, clock};
+use windlass_hub::caches::scoped::api_in;
+use windlass_status::conditions::find;
+use windlass_views::placement::gates::auto_run;
+use windlass_views::table::line;
+
+use super::checks::DETAILS_TIMEOUT;
+
+/// Returns when a run is in progress, or none is due. Users who can't read the placement don't wait.
+pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
+    let (notifier, mut changes) = watch::channel(());
+    let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
+    let cache = wait::watch_one(
+        "placement",
+        api,
+        &key.name,
+        wait::notify_on_change(&notifier),
+    );
+    let until = clock::monotonic() + DETAILS_TIMEOUT;
+    drop(wait::for_cache_sync(&cache, "watching the placement", until, Some("no answer")).await);
+    let waiting = async {
+        loop {
+            changes.mark_unchanged();
+            let Some(placement) = cache.get(key).filter(|it| may_need_run(it)) else {
+                return Ok(());
+            };
+            if rollback::list_runs(hub, key)
+                .await?
+                .iter()
+                .any(retry::is_active)
+            {
+                return Ok(());
+            }
+            let refused = auto_run(&placement, GateReason::RunNotStarted);
+            if let Some(why) =
+                refused.filter(|it| it.observed_generation >= placement.metadata.generation)
+            {
+                return Err(line(&why.message).into());
+            }
+            changes.changed().await?;
+        }
+    };
+    let result = lease::warn_during(hub.client(), waiting).await;
+    cache.stop();
+    result
+}
+
+/// Whether the hub wants to start a run, or has yet to decide that.
+fn may_need_run(placement: &Placement) -> bool {
+    let all = placement
+        .status
+        .as_ref()
+        .and_then(|it| it.conditions.as_deref());
+    let Some(all) = all else {
+        return class_of(placement).is_some();
+    };
+    let is_unstored =
+        find(all, condition_types::READY).is_some_and(|it| it.reason == reasons::SNAPSHOT_PENDING);
+    find(all, GateCondition::AutoRun.as_str()).is_some_and(|it| {
+        let reason = GateReason::parse(&it.reason);
+        is_unstored
+            || it.observed_generation < placement.metadata.generation
+            || matches!(
+                reason,
+                Some(GateReason::RunInProgress | GateReason::RunNotStarted)
+            )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::placements::{condition, placement};
+
+    #[test]
+    fn the_last_run_counts_only_if_the_hub_needs_no_other() {
+        // The reasons of AutoRun and Ready, and the generation. The status is about generation 1.
+        for (auto_run, ready, generation, expected) in [
+            (Some("UpToDate"), "Available", 1, false),
+            (Some("VersionNotRolledOut"), "VersionNotRolledOut", 1, false),
+            (Some("Paused"), "Paused", 1, false),
+            (None, "RolloutPending", 2, false),
+            (Some("UpToDate"), "Available", 2, true),
+            (Some("UpToDate"), "SnapshotPending", 1, true),
+            (Some("RunInProgress"), "RunInProgress", 1, true),
+            (Some("RunNotStarted"), "RunNotStarted", 1, true),
+        ] {
+            let mut conditions = vec![condition("Ready", "True", ready, "")];
+            conditions.extend(auto_run.map(|it| condition("AutoRun", "True", it, "")));
+            for condition in &mut conditions {
+                condition["observedGeneration"] = json!(1);
+            }
+            let mut placement = placement("web", &json!({ "conditions": conditions }));
+            placement.metadata.generation = Some(generation);
+            assert_eq!(
+                may_need_run(&placement),
+                expected,
+                "{auto_run:?} {ready} {generation}"
+            );
+        }
+    }
+}
