@@ -20,6 +20,12 @@ fn pods(fleet: &Fleet, member: &str, number: usize, image: &str) -> String {
     fleet.get(member, "pods -n web", "{.items[*].metadata.uid}")
 }
 
+/// Stands for the guide's folder.
+fn folder(fleet: &Fleet) -> String {
+    let folder = fleet.kubeconfig("hub").with_file_name("web");
+    folder.display().to_string()
+}
+
 pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
     let app = std::fs::read_to_string(root().join("docs/examples/app.yaml")).unwrap();
     let variants = [
@@ -46,12 +52,15 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
                 && fleet.get("hub", "crp web", path) == names
         });
     };
-    let mut commands = commands("guides/take-over-an-app.md").into_iter();
+    let commands = commands("guides/take-over-an-app.md");
+    let mut commands = commands
+        .iter()
+        .map(|it| it.replace("/tmp/web", &folder(fleet)));
     let mut next =
         |code: i32, parts: &[&str]| prints(fleet, &commands.next().unwrap(), code, parts);
 
-    next(0, &["deployment.apps/app"]);
-    next(0, &["web serverside-applied"]);
+    next(0, &[]);
+    next(0, &["web created"]);
     differing("5 example/web:1-fips example/web:0");
     next(0, &["Nothing differs", "1 object differs"]);
     let diff = next(
@@ -61,7 +70,8 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
     assert!(!diff.contains("member-1"));
 
     next(0, &["labeled"]);
-    next(0, &["resourceoverride"]);
+    next(0, &[]);
+    next(0, &["web configured"]);
     differing("example/web:0");
     assert_eq!(next(0, &[]), "");
 
@@ -71,7 +81,7 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
         &[restart, "member-2 4 objects take over no field changes"],
     );
     assert_eq!(plan.matches("restarts Pods").count(), 1);
-    let full = "windlass plan -f docs/examples/take-over.yaml --set spec.strategy.applyStrategy.comparisonOption=FullComparison";
+    let full = "windlass plan web --set 'spec.strategy.applyStrategy={whenToApply: IfNotDrifted, comparisonOption: FullComparison}'";
     prints(fleet, full, 0, &["then reports drift at /spec/clusterIP"]);
     for member in MEMBERS {
         assert_eq!(
@@ -80,7 +90,6 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
         );
     }
 
-    next(0, &["web serverside-applied"]);
     next(0, &["web is ready"]);
     assert_eq!(commands.next(), None);
     pods(fleet, "member-3", 3, "example/web:1");
@@ -104,10 +113,11 @@ pub fn drifted_clusters_are_updated_one_at_a_time(fleet: &Fleet) {
     }
     wait_for("driftedPlacements[*].name", "settings settings settings");
     let select = |nodes: &str| {
-        let patch = format!(
-            r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{{"type":"{nodes}"}}}}}}}}}}"#
-        );
-        fleet.kubectl("hub", &format!("patch deploy app -n web -p {patch}"));
+        let file = format!("{}/app.yaml", folder(fleet));
+        let edit = format!("s/^      containers:/      nodeSelector: {{type: {nodes}}}\\n&/");
+        let place = format!("windlass place web -f {} --no-wait", folder(fleet));
+        let script = format!("sed '{edit}' docs/examples/app.yaml > {file} && {place}");
+        prints(fleet, &script, 0, &["web configured"]);
     };
     let selectors = || {
         MEMBERS

@@ -35,12 +35,20 @@ pub struct Example {
 }
 
 impl Example {
-    /// Whether a command has printed the output. Ages and the widths of columns can differ, and `…` stands for any
-    /// lines.
+    /// Whether a command has printed the output. Ages and the widths of columns can differ, a line with only `…`
+    /// stands for any lines, and `…` within a line for any words.
     #[doc(hidden)]
     #[must_use]
     pub fn is_shown_in(&self, printed: &str) -> bool {
-        fits(&words_by_line(&self.output), &words_by_line(printed))
+        let words_fit = |shown: &str, printed: &str| {
+            let [shown, printed] = [shown, printed].map(|line| Vec::from_iter(line.split(' ')));
+            fits(&shown, &printed, |shown, printed| shown == printed)
+        };
+        fits(
+            &words_by_line(&self.output),
+            &words_by_line(printed),
+            words_fit,
+        )
     }
 }
 
@@ -63,13 +71,16 @@ fn words_by_line(text: &str) -> Vec<String> {
         .collect()
 }
 
-fn fits(shown: &[String], printed: &[String]) -> bool {
+/// Whether the printed lines or words are those that are shown.
+fn fits<T: AsRef<str>>(shown: &[T], printed: &[T], matches: fn(&str, &str) -> bool) -> bool {
     match shown.split_first() {
         None => printed.is_empty(),
-        Some((line, rest)) if line == "…" => {
-            (0..=printed.len()).any(|skip| fits(rest, &printed[skip..]))
+        Some((first, rest)) if first.as_ref() == "…" => {
+            (0..=printed.len()).any(|skip| fits(rest, &printed[skip..], matches))
         }
-        Some((line, rest)) => printed.first() == Some(line) && fits(rest, &printed[1..]),
+        Some((first, rest)) => printed.split_first().is_some_and(|(found, others)| {
+            matches(first.as_ref(), found.as_ref()) && fits(rest, others, matches)
+        }),
     }
 }
 
@@ -137,7 +148,7 @@ mod tests {
     use super::Example;
 
     #[test]
-    fn only_ages_widths_and_elided_lines_can_differ() {
+    fn only_ages_widths_and_elided_parts_can_differ() {
         for (output, printed, expected) in [
             ("web  5s  in 9m", "web 1m2s in 10m\n", true),
             ("web 1", "web 2", false),
@@ -146,6 +157,8 @@ mod tests {
             ("a\nb", "a", false),
             ("…\nb\n…", "a\nb", true),
             ("a\n…\nb", "b\na", false),
+            ("… alice Paused …", "09:00 alice Paused the app", true),
+            ("a … d", "a b\nc d", false),
         ] {
             let example = Example {
                 script: String::new(),

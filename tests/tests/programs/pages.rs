@@ -11,8 +11,8 @@ use windlass_tests::programs::{Background, built};
 use windlass_tests::{Group, binary, eventually, fleets, root, scenarios};
 
 /// These guides need what the demo lacks: apps that were there first, or an image. The suite `drift` follows the
-/// first, and `runtimes` covers the task of the second.
-const NOT_IN_THE_DEMO: [&str; 2] = ["take-over-an-app.md", "runtimes.md"];
+/// first, and `runtimes` covers the task of the second. The third only points to another page.
+const NOT_IN_THE_DEMO: [&str; 3] = ["take-over-an-app.md", "runtimes.md", "report-back.md"];
 const DEPLOYMENT: &str =
     "{apiVersion: apps/v1, kind: Deployment, metadata: {name: '{{ .Release.Name }}'}, spec: {
     replicas: {{ .Values.replicaCount }}, selector: {matchLabels: {app: a}},
@@ -151,14 +151,13 @@ impl Drop for Demo {
 
 fn readme_shows_the_blocked_rollout_of_the_demo(demo: &Demo) {
     let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
-    let printed = stdout(demo.shell("kubectl get crp web"));
-    let status = printed[printed.find("Blocked on").unwrap()..].trim_end();
+    let printed = stdout(demo.shell("windlass status web"));
+    let cause = printed[printed.find("Blocked on").unwrap()..]
+        .lines()
+        .next();
+    let cause = cause.unwrap().trim_end();
     let readme = Vec::from_iter(readme.split_whitespace()).join(" ");
-    assert!(readme.contains(status), "the README lacks: {status}");
-
-    let placement =
-        "sed -n '/^```yaml/,/^```$/{/```/!p}' README.md | kubectl apply --dry-run=server -f -";
-    assert!(stdout(demo.shell(placement)).contains("/web configured"));
+    assert!(readme.contains(cause), "the README lacks: {cause}");
 }
 
 fn tutorial_prints_the_documented_output(demo: &Demo) {

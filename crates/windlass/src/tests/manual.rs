@@ -7,16 +7,22 @@ mod links;
 mod page;
 mod registry_tables;
 
+use self::links::is_pointer;
 use self::page::{Page, pages};
 
 const README_WORDS: usize = 600;
 /// A newcomer reads this many in ten minutes.
 const ARCHITECTURE_WORDS: usize = 1_500;
 const GUIDE_WORDS: usize = 900;
-const START_AND_GUIDES_WORDS: usize = 18_000;
+const START_AND_GUIDES_WORDS: usize = 15_000;
 
 fn words(page: &Page) -> usize {
     page.text.split_whitespace().count()
+}
+
+fn guides() -> impl Iterator<Item = &'static Page> {
+    let all = pages().iter().filter(|page| !is_pointer(&page.path));
+    all.filter(|page| page.folder() == "docs/guides")
 }
 
 #[test]
@@ -47,13 +53,38 @@ fn pages_for_new_users_are_short() {
 
 #[test]
 fn every_guide_has_an_example_before_its_first_section() {
-    for page in pages().iter().filter(|page| page.folder() == "docs/guides") {
+    for page in guides() {
         let start = page.text.split("\n## ").next().unwrap();
         assert!(
             start.contains("```"),
             "{} doesn't start with an example",
             page.path
         );
+    }
+}
+
+#[test]
+fn only_the_guides_for_charts_and_for_objects_on_the_hub_do_without_place() {
+    let places = |page: &&Page| page.scripts.iter().any(|it| it.contains("windlass place "));
+    let mut others = Vec::from_iter(guides().filter(|it| !places(it)).map(|it| &it.path));
+    others.sort();
+    assert_eq!(
+        others,
+        [
+            "docs/guides/helm-charts.md",
+            "docs/guides/objects-on-the-hub.md"
+        ]
+    );
+}
+
+#[test]
+fn pages_for_new_users_have_one_word_for_a_version() {
+    let start = pages().iter().filter(|page| page.folder() == "docs/start");
+    for page in start.chain(guides()) {
+        let text = page.text.to_lowercase();
+        let mut words = text.split(|c: char| !c.is_alphanumeric());
+        let other = words.find(|word| ["index", "snapshot", "snapshots", "v2"].contains(word));
+        assert_eq!(other, None, "{}", page.path);
     }
 }
 
@@ -72,6 +103,7 @@ fn every_page_is_in_the_sidebar_and_in_the_contents() {
     for page in pages()
         .iter()
         .filter(|page| page.path.starts_with("docs/") && page.folder() != "docs")
+        .filter(|page| !is_pointer(&page.path))
     {
         assert!(
             sidebar.contains(&page.path),

@@ -34,7 +34,10 @@ fn commands(line: &str) -> Vec<Vec<String>> {
             && before.split_whitespace().all(is_prefix)
     };
     let words = |(at, _)| {
-        let command: &str = line[at..].split([')', ';']).next().unwrap();
+        let rest: &str = &line[at..];
+        // These end the command, unless they are in quotes.
+        let mut parts = rest.match_indices([')', ';']).map(|(end, _)| &rest[..end]);
+        let command = parts.find(|it| shlex::split(it).is_some()).unwrap_or(rest);
         // Brackets mark what is optional.
         let words = shlex::Shlex::new(&command.replace(['[', ']'], "")).collect::<Vec<_>>();
         let is_operator = |word: &String| {
@@ -151,6 +154,10 @@ fn wrong_commands_on_a_page_are_found() {
         ),
         (
             "```\nwindlass crds | kubectl apply -f -   # all\nwindlass hub 2>log &\n```",
+            0,
+        ),
+        (
+            "```\nwindlass place a -f a --clusters 'env in (a,b)'\n```",
             0,
         ),
         ("`windlass fence`", 1),

@@ -4,7 +4,7 @@ use super::page::{Page, Target, pages};
 use crate::tests::repository::{files, root};
 
 /// The pages that released binaries and charts name. Their paths must keep leading to the content.
-const PRINTED_BY_RELEASES: [&str; 15] = [
+const PRINTED_BY_RELEASES: [&str; 16] = [
     "convert",
     "dashboard",
     "deploy",
@@ -13,6 +13,7 @@ const PRINTED_BY_RELEASES: [&str; 15] = [
     "flags",
     "gates",
     "gitops",
+    "guides/report-back",
     "monitoring",
     "move-from-kubefleet",
     "performance",
@@ -22,7 +23,7 @@ const PRINTED_BY_RELEASES: [&str; 15] = [
     "upgrade",
 ];
 
-fn is_pointer(path: &str) -> bool {
+pub(super) fn is_pointer(path: &str) -> bool {
     PRINTED_BY_RELEASES
         .iter()
         .any(|name| path == format!("docs/{name}.md"))
@@ -59,7 +60,7 @@ fn every_link_leads_to_a_file_and_a_heading() {
 fn broken_links_are_found() {
     for (text, expected) in [
         (
-            "[a](../start/concepts.md#snapshot-and-index) [b](https://example.com/x.md)",
+            "[a](../start/concepts.md#hub-and-members) [b](https://example.com/x.md)",
             0,
         ),
         ("[a](../../README.md) `[b](no.md)`", 0),
@@ -124,9 +125,8 @@ fn source_paths_on_the_pages_exist() {
 
 #[test]
 fn each_path_that_a_release_prints_has_a_pointer() {
-    let at_the_top = pages().iter().filter(|page| page.folder() == "docs");
     let (pointers, others): (Vec<&Page>, Vec<&Page>) =
-        at_the_top.partition(|page| is_pointer(&page.path));
+        pages().iter().partition(|page| is_pointer(&page.path));
     assert_eq!(pointers.len(), PRINTED_BY_RELEASES.len());
     for page in pointers {
         assert!(
@@ -135,9 +135,9 @@ fn each_path_that_a_release_prints_has_a_pointer() {
             page.path
         );
     }
-    let others = Vec::from_iter(others.iter().map(|page| &page.path));
+    let at_the_top = others.iter().filter(|page| page.folder() == "docs");
     assert_eq!(
-        others,
+        Vec::from_iter(at_the_top.map(|page| &page.path)),
         ["docs/README.md", "docs/SUMMARY.md"],
         "move the others into a folder"
     );
