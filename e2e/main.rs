@@ -35,6 +35,7 @@ mod real_servers;
 mod restored;
 mod runtimes;
 mod simulator;
+mod team;
 mod two_hubs;
 mod updates;
 
@@ -75,6 +76,7 @@ fn main() -> std::process::ExitCode {
         restored::tests(),
         runtimes::tests(),
         simulator::tests(),
+        team::tests(),
         two_hubs::tests(),
         updates::tests(),
     ])
