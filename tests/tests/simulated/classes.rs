@@ -79,6 +79,7 @@ pub(crate) fn tests() -> Vec<Group> {
         paused_clusters::commands_say_what_they_find,
         paused_clusters::paused_cluster_keeps_its_version_and_its_repairs_and_everything_names_the_pause,
         paused_clusters::rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume,
+        paused_clusters::version_that_only_a_paused_cluster_has_kept_is_no_target_of_a_rollback,
         paused_clusters::resumed_cluster_needs_no_second_approval,
         paused_clusters::automatic_run_waits_for_a_paused_canary,
         paused_clusters::rollback_run_passes_a_paused_canary_and_reaches_it_later,

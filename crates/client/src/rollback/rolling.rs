@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
-use windlass_api::decisions::RollbackTarget;
+use windlass_api::decisions::{Pause, RollbackTarget};
 use windlass_api::gitops::SYNC_PAUSE;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::condition_types;
@@ -25,6 +25,7 @@ use super::{
     list_snapshot_metadata, running_indexes, unused_indexes,
 };
 use crate::Failure;
+use crate::member_clusters::Members;
 
 /// Overrides that have changed within this time are one change.
 const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
@@ -47,6 +48,7 @@ struct IndexWithOverrides {
 
 /// The version of a cluster, and the last available one before it.
 struct VersionTransition {
+    cluster: String,
     now: IndexWithOverrides,
     before: Option<IndexWithOverrides>,
 }
@@ -84,7 +86,12 @@ impl VersionTransition {
             &binding.spec.resource_snapshot_name,
             named_by(&binding.spec),
         )?;
-        Some(Self { now, before })
+        let cluster = binding.spec.target_cluster.clone();
+        Some(Self {
+            cluster,
+            now,
+            before,
+        })
     }
 }
 
@@ -200,7 +207,7 @@ fn refuse_removed_override(
 /// The indexes to which the clusters may go back by default. If the newest one is itself a revert, the version before it
 /// is the one that somebody has rejected.
 fn candidate_indexes(
-    steps: &[VersionTransition],
+    steps: &[&VersionTransition],
     hashes: &BTreeMap<u64, &str>,
     unused: &BTreeSet<u64>,
     newest: u64,
@@ -219,6 +226,36 @@ fn candidate_indexes(
         true => earlier,
         false => worked,
     }
+}
+
+/// The clusters that say which versions have worked. A paused one may have missed the rollback of its version.
+async fn witnesses<'a>(
+    hub: &Writer,
+    steps: &'a [VersionTransition],
+    newest: u64,
+) -> Vec<&'a VersionTransition> {
+    let updated = steps.iter().filter(|it| it.now.index == newest);
+    let replaced = updated
+        .filter_map(|it| Some(it.before.as_ref()?.index))
+        .max();
+    let is_between = |it: &VersionTransition| {
+        it.now.index < newest && replaced.is_some_and(|index| index < it.now.index)
+    };
+    let mut paused = BTreeSet::new();
+    // A tenant may not read the clusters.
+    if steps.iter().any(is_between)
+        && let Ok(members) = Members::of(hub.client()).await
+    {
+        let clusters = members
+            .clusters
+            .iter()
+            .filter(|it| Pause::of(&***it).is_some());
+        paused.extend(clusters.filter_map(|it| it.metadata.name.clone()));
+    }
+    steps
+        .iter()
+        .filter(|it| !paused.contains(&it.cluster))
+        .collect()
 }
 
 /// Chooses the target. Writes nothing.
@@ -279,7 +316,7 @@ pub async fn plan(
             &complete_indexes(&snapshots),
             &running,
             &candidate_indexes(
-                &steps,
+                &witnesses(hub, &steps, newest).await,
                 &hashes,
                 &unused_indexes(&snapshots, &bindings, &[]),
                 newest,

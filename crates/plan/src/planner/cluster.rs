@@ -37,6 +37,8 @@ pub(super) struct ClusterPlan<'a> {
     pub update: Option<VersionUpdate>,
     /// The version of the copy that was found on it, if the hub has that.
     pub found_version: Option<ResolvedVersion>,
+    /// The version that it has missed during its pause, if a run gives it a later one. That run's rollback goes there.
+    pub missed_version: Option<ResolvedVersion>,
     /// Its part in moves and evictions, and its counts. What depends on its version follows from `update`.
     pub record: BindingRecord,
     /// What would hold back a change.
@@ -126,6 +128,7 @@ impl<'a> ClusterPlan<'a> {
             decision: None,
             update: None,
             found_version: None,
+            missed_version: None,
             record: stored.record.clone(),
             holds: Vec::new(),
             waits_for: Vec::new(),
@@ -175,6 +178,7 @@ impl<'a> ClusterPlan<'a> {
             decision: Some(decision),
             update: None,
             found_version: None,
+            missed_version: None,
             record: BindingRecord {
                 chosen_by: Some(context.policy.choice.clone()),
                 stopped_removal,

@@ -156,12 +156,18 @@ impl<'a> PausedRollout<'a> {
         let index =
             |it: &StoredBinding<'_>| index_of(context.observed, &it.version.as_ref()?.snapshot);
         let is_latest = |it: &StoredBinding<'_>| context.has_latest_content(it);
-        // During a rollout, the oldest version is the one that has worked.
+        // During a rollout, the oldest version is the one that has worked. That of a paused cluster may be much older.
         let versioned = context.stored.iter().filter(|it| index(it).is_some());
         Some(Self {
             context,
             target: ResolvedRollbackTarget::of(context),
-            model: versioned.min_by_key(|it| (index(it), is_latest(it))),
+            model: versioned.min_by_key(|it| {
+                (
+                    context.is_cluster_paused(it.cluster),
+                    index(it),
+                    is_latest(it),
+                )
+            }),
             is_latest_running: context.selected_bindings().any(is_latest),
         })
     }

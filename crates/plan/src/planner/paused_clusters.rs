@@ -174,8 +174,14 @@ impl<'a> CatchUp<'a> {
             .filter(|run| is_needed && is_over(run));
         let mut ended = Vec::from_iter(ended.map(|run| FinishedRun::of(run)));
         ended.stable_sort_by_key(|it| {
-            std::cmp::Reverse((end_of(it.run), it.run.creation_timestamp()))
+            // Times have whole seconds.
+            let written = it
+                .run
+                .resource_version()
+                .and_then(|it| it.parse::<u64>().ok());
+            (end_of(it.run), it.run.creation_timestamp(), written)
         });
+        ended.reverse();
         let unready = context.selected_bindings().filter(|it| {
             is_needed
                 && context.is_healthy(it.cluster)
@@ -195,9 +201,13 @@ impl<'a> CatchUp<'a> {
     /// Gives a resumed cluster what it has missed, if it is its turn. Returns whether it may still have missed anything.
     fn advance(&mut self, cluster: &mut ClusterPlan<'_>) -> bool {
         let context = self.context;
-        let Some(stored) = cluster.stored.filter(|_| cluster.update.is_none()) else {
+        let Some(stored) = cluster.stored else {
             return false;
         };
+        if cluster.update.is_some() {
+            cluster.missed_version = self.missed_change(cluster, stored).map(|it| it.version);
+            return false;
+        }
         if !cluster.role.is_decided() || context.observed.is_unknown(&cluster.name) {
             return true;
         }

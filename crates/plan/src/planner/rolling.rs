@@ -433,7 +433,10 @@ fn plan_within_budget(
         .iter_mut()
         .zip(counted)
         .filter(|(_, it)| it.cluster.pause().is_some());
-    leave_room_beside_paused(paused.map(|it| it.0), resolve(max_unavailable, target));
+    // A bad version must not reach the only copy that can serve.
+    if count(&|turn| turn.cluster.pause().is_none() && has_app(turn.cluster)) > 1 {
+        leave_room_beside_paused(paused.map(|it| it.0), resolve(max_unavailable, target));
+    }
     let view = RollingView {
         bindings: &[&bindings[..], draining].concat(),
         target,

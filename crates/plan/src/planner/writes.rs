@@ -306,8 +306,9 @@ impl<'a> NextBinding<'a> {
             pinned.and_then(|it| it.before.as_ref()).or(old)
         } else {
             let apply = self.spec.apply_strategy.clone().unwrap_or_default();
-            let ran = match &self.cluster.found_version {
-                Some(found) => found.assignment(),
+            let (missed, found) = (&self.cluster.missed_version, &self.cluster.found_version);
+            let ran = match missed.as_ref().or(found.as_ref()) {
+                Some(version) => version.assignment(),
                 None => Assignment::of(&stored.binding.spec),
             };
             self.record.previous_version = Some(ran.to_record(&apply));

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | is paused before the end of its stage | skips it, even after its update, unless the run has nothing to change there |
 //! | is paused after that | no longer judges it, if its stage has another finished cluster |
-//! | is resumed | takes it back into its stage. If that has ended, it first lets the clusters in progress finish |
+//! | is resumed | takes it back into its stage. If that has ended, only until a later stage changes a cluster |
 //!
 //! A stage that has only paused clusters waits, because nothing has tried the version there.
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::ready::Readiness;
-use windlass_status::runs::{clusters_in, is_skipped_for_pause};
+use windlass_status::runs::{clusters_in, is_changed_by_run, is_skipped_for_pause};
 
 use super::clusters::RunParticipation;
 use super::reconcile::RunReconcile;
@@ -47,6 +47,7 @@ fn is_resumed(reconcile: &RunReconcile<'_>, entry: &ClusterStatus, is_forward: b
 
 /// Returns to the stages that have succeeded without a cluster that is now resumed, because the run may wait for days.
 /// While a cluster is in progress, two stages would add up their limits. One that doesn't answer would hold the others.
+/// Once a later stage has changed a cluster, its checks must keep measuring, so the cluster catches up after the run.
 fn reopen_stages_of_resumed_clusters(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     if !reconcile.may_begin || clusters_in(status).any(|it| is_started(it) && is_unfinished(it)) {
         return;
@@ -58,7 +59,11 @@ fn reopen_stages_of_resumed_clusters(reconcile: &RunReconcile<'_>, status: &mut 
                 RunParticipation::Bound(it) if it.readiness != Readiness::Unreachable
             )
     };
-    for stage in status.stages_status.iter_mut().flatten() {
+    let stages = status.stages_status.as_deref_mut().unwrap_or_default();
+    let last_changed = stages
+        .iter()
+        .rposition(|it| it.clusters.iter().any(is_changed_by_run));
+    for stage in stages.iter_mut().skip(last_changed.unwrap_or(0)) {
         if stamp::is(&stage.conditions, RunCondition::Succeeded)
             && stage.clusters.iter().any(can_catch_up)
         {

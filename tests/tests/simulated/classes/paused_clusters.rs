@@ -87,6 +87,23 @@ pub fn rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume(fleet: &F
     app.wait_for("RollbackComplete", "RolledBack");
 }
 
+pub fn version_that_only_a_paused_cluster_has_kept_is_no_target_of_a_rollback(fleet: &Fleet) {
+    let app = App::new(fleet, "kept").place("", ROLLING);
+    app.wait_until_ready("1 1 1");
+    app.push("2");
+    app.wait_until_ready("2 2 2");
+    app.windlass(&["pause", "cluster/member-2"]);
+    app.windlass(&["rollback", "kept"]);
+    app.wait_for_versions("1 2 1");
+    app.push("3");
+    app.windlass(&["resume", "kept"]);
+    app.wait_for_versions("3 2 3");
+    app.windlass(&["rollback", "kept"]);
+    app.wait_for_versions("1 2 1");
+    app.windlass(&["resume", "cluster/member-2"]);
+    app.wait_for_versions("1 1 1");
+}
+
 pub fn resumed_cluster_needs_no_second_approval(fleet: &Fleet) {
     let app = App::new(fleet, "once").place("windlass.dev/class: approved", EXTERNAL);
     app.approve("0");

@@ -99,6 +99,18 @@ fn a_paused_cluster_that_is_down_uses_the_budget_except_for_its_last_place() {
 }
 
 #[test]
+fn the_only_copy_that_serves_gets_no_version_while_a_paused_cluster_is_down() {
+    let mut world = World::new(json!({"policy": fixed(&["a", "b"])}), json!({}));
+    world.converge();
+    world.set_paused("a", true);
+    world.set_health("a", false);
+    world.edit();
+    world.converge();
+    world.is_at("a0 b0", "False");
+    assert!(world.condition("Ready").1.contains("Cluster a is paused"));
+}
+
+#[test]
 fn resumed_clusters_catch_up_within_the_budget() {
     let mut world = rolling();
     world.set_paused("a", true);
@@ -217,6 +229,38 @@ fn an_open_run_returns_to_the_stage_of_a_resumed_cluster() {
     world.set_paused("a", false);
     world.converge();
     world.is_at("a1 b1 c0 d0", "False ClusterPaused");
+}
+
+#[test]
+fn a_run_stays_with_a_later_stage_that_it_has_changed() {
+    let mut world = staged();
+    world.set_paused("a", true);
+    world.set_paused("d", true);
+    world.roll_out(&[&["a", "b"], &["c"], &["d"]]);
+    world.converge();
+    world.set_paused("a", false);
+    assert_eq!(world.copies(), "a0 b1 c1 d0");
+    world.set_paused("d", false);
+    world.converge();
+    world.set_paused("a", false);
+    assert_eq!(world.copies(), "a1 b1 c1 d1");
+}
+
+#[test]
+fn an_aborted_run_takes_a_resumed_cluster_to_the_version_that_it_has_missed() {
+    let mut world = staged();
+    world.set_paused("b", true);
+    world.roll_out(&[&["a", "b", "c", "d"]]);
+    world.converge();
+    world.roll_out(&[&["a", "b", "c", "d"]]);
+    world.set_paused("b", false);
+    world.report("a");
+    world.settle();
+    assert_eq!(world.copies(), "a2 b2 c1 d1");
+    let annotations = Arc::make_mut(&mut world.observed.runs[0].run).annotations_mut();
+    annotations.insert(keys::ABORT_BY.to_owned(), "alice".to_owned());
+    world.converge();
+    assert_eq!(world.copies(), "a1 b1 c1 d1");
 }
 
 #[test]

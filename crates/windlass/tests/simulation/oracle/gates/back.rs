@@ -112,6 +112,9 @@ impl Case<'_> {
             Assigner::Run(uid) => {
                 let mut states = self.past.run(uid);
                 self.is_rollback(assigned)
+                    || self
+                        .missed_run(assigned)
+                        .is_some_and(|it| it.phase == Phase::Failed)
                     || states.any(|(_, it)| {
                         matches!(it.origin, Origin::User | Origin::Retry | Origin::CatchUp)
                     })

@@ -64,6 +64,7 @@ impl Case<'_> {
             Assigner::Other => {
                 run.phase == Phase::Succeeded
                     && !run.clusters.contains_key(assigned.cluster)
+                    && !self.is_replacement(assigned)
                     && run
                         .version
                         .is_some_and(|it| it.image == assigned.version.image)
