@@ -418,7 +418,7 @@ mod tests {
             (b"a: 1\nb: *hidden\n", 2, "no anchor"),
             (b"a: 1\nb: \"hidden\nc: 2\nd: 3\n", 2, "quoted scalar"),
             (b"a: 1\nhidden\n\nc: 2\n", 2, "expected ':'"),
-            (b"a:\n    b: 1\n  c: 2\n", 3, "expected key"),
+            (b"a:\n    b: 1\n  c: '{{ d }}'\n", 3, "expected key"),
             (b"a: 1\nb: c: d\n", 2, "mapping values"),
             (b"a: 1\nb: [\n", 2, "expected node content"),
             (b"a: 1\nb: \x1b[0m\n", 2, "a control character"),

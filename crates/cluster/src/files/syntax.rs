@@ -99,7 +99,10 @@ fn plain_cause(line: &str, message: &str) -> Option<&'static str> {
         Some("this line has a control character; remove it, and save the file as UTF-8")
     } else if indentation.any(|c| c == '\t') {
         Some("this line is indented with a tab; use spaces")
-    } else if line.contains("{{") {
+    } else if line
+        .split_once("{{")
+        .is_some_and(|it| !it.0.contains(['"', '\'']))
+    {
         Some("this line looks like a template; render it first, or put the value in quotes")
     } else if message.contains("invalid type: enum") {
         Some("YAML tags are not supported; put a value that starts with ! in quotes")

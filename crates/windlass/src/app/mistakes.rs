@@ -78,7 +78,10 @@ impl Mistakes {
 
     fn add(&mut self, at: &DocumentPosition, object: &Value, mut mistakes: Vec<FieldMistake>) {
         mistakes.extend(at.repeated_keys().into_iter().map(|path| {
-            let why = format!("duplicate key {path}; only the last one counts");
+            let why = match may_have_secret_keys(object) {
+                true => "duplicate key; only the last one counts".to_owned(),
+                false => format!("duplicate key {path}; only the last one counts"),
+            };
             FieldMistake::warning(path, why)
         }));
         mistakes.stable_sort_by_key(|it| at.of_field(&it.path).line());
@@ -182,7 +185,7 @@ impl<'a> OtherManifests<'a> {
             all.extend(kind_mistake(object));
         }
         let problems = field_problems(object).into_iter();
-        all.extend(problems.map(|it| self.field_mistake(&id, it)));
+        all.extend(problems.map(|it| self.field_mistake(object, it)));
         for (key, inner) in enveloped(object) {
             all.extend(self.mistakes_in(inner).into_iter().map(|mut mistake| {
                 let way = ["data", key].map(|it| FieldStep::Key(it.to_owned()));
@@ -194,7 +197,7 @@ impl<'a> OtherManifests<'a> {
         all
     }
 
-    fn field_mistake(&self, id: &ObjectId<'_>, problem: FieldProblem<'_>) -> FieldMistake {
+    fn field_mistake(&self, object: &Value, problem: FieldProblem<'_>) -> FieldMistake {
         let FieldProblem { path, value, fault } = problem;
         let why = match fault {
             FieldFault::Unknown(known) => {
@@ -204,10 +207,13 @@ impl<'a> OtherManifests<'a> {
                 };
                 match similar {
                     Some(name) => format!("unknown field {path}; did you mean {name}?"),
+                    None if may_have_secret_keys(object) => {
+                        "unknown field; check its name and indentation".to_owned()
+                    }
                     None => format!("unknown field {path}; check its name and indentation"),
                 }
             }
-            FieldFault::Invalid(why) if self.is_overridden(id, &path) => {
+            FieldFault::Invalid(why) if self.is_overridden(&ObjectId::of(object), &path) => {
                 format!("unless an override replaces it, {path} {why}")
             }
             // An override on the hub may be meant to replace it.
@@ -237,8 +243,13 @@ impl<'a> OtherManifests<'a> {
             false => it["kind"] == "Namespace",
         };
         let replaces = |patch: &Value| {
-            let path = patch["path"].as_str();
-            path.is_some_and(|it| field.starts_with(&format!("{it}/")))
+            let path = patch["path"].as_str().unwrap_or_default();
+            let is_item = path
+                .rsplit('/')
+                .next()
+                .is_some_and(|it| it.parse::<usize>().is_ok());
+            let inserts = patch["op"] == "add" && is_item;
+            !inserts && field.starts_with(&format!("{path}/"))
         };
         let specs = self.overrides.iter().map(|it| &it["spec"]);
         let selecting = specs.filter(|spec| {
@@ -256,6 +267,12 @@ impl<'a> OtherManifests<'a> {
 
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// With a wrong indentation or without quotes, a part of a Secret's value can become a key.
+fn may_have_secret_keys(object: &Value) -> bool {
+    let is_secret = |it: &Value| ObjectId::of(it).kind.eq_ignore_ascii_case("Secret");
+    is_secret(object) || enveloped(object).any(|it| is_secret(it.1))
 }
 
 fn has_variable(value: &Value) -> bool {

@@ -92,6 +92,8 @@ fn what_a_newer_or_older_cluster_may_accept_gets_a_warning() {
         (deployment("Replicas: 2"), "did you mean replicas?"),
         (deployment("containers: []"), "unknown field spec.containers; check its name and indentation"),
         (container("imagePullPolciy: Never"), "unknown field spec.containers[0].imagePullPolciy; did you mean imagePullPolicy?"),
+        (object("v1 Secret", "'admin:hunter2@db': 5432"), "Secret a: unknown field; check its name and indentation"),
+        (object("v1 Secret", "stringData: {a: b,hunter2,hunter2}"), "Secret a: duplicate key; only the last one counts"),
         (object("v1 ConfigMap", "date: {}"), "unknown field date; did you mean data?"),
         (object("example.com/v1 Pool", "").replace("name: a", "name: a, label: {}"), "did you mean labels?"),
         (object("apps/v1 Deploymnet", ""), "unknown kind Deploymnet in apps/v1; did you mean Deployment?"),
@@ -199,8 +201,16 @@ fn placeholder_that_an_override_replaces_is_not_refused() {
              [{{clusterSelector: {{clusterSelectorTerms: []}}, jsonPatchOverrides: [{{op: add, path: {path}, value: 1}}]}}]}}}}"
         );
         let patch = object("placement.kubernetes-fleet.io/v1 ResourceOverride", &spec);
-        check(&format!("{}\n---\n{patch}", deployment("replicas: TODO")))
+        check(&format!(
+            "{}\n---\n{patch}",
+            deployment("template: {spec: {containers: [{tty: TODO}]}}")
+        ))
     };
-    assert!(with_override("/spec/replicas").unwrap()[0].contains("unless an override replaces it"));
-    assert!(with_override("/spec/minReadySeconds").is_err());
+    assert!(
+        with_override("/spec/template/spec/containers/0/tty").unwrap()[0]
+            .contains("unless an override replaces it")
+    );
+    for other in ["/spec/replicas", "/spec/template/spec/containers/0"] {
+        assert!(with_override(other).is_err(), "{other}");
+    }
 }
