@@ -414,7 +414,7 @@ impl Drain {
         }
         let mut text = format!("{evicted} evicted from {cluster}; still there:");
         for remaining in remaining {
-            text.push_str(&format!("\n  {}", remaining.describe(cluster)));
+            text.push_str(&format!("\n  {}", remaining.describe(&self.options)));
         }
         if remaining.iter().any(|one| !one.is_ignored(&self.options)) {
             text.push_str(&format!(

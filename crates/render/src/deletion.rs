@@ -57,7 +57,9 @@ use self::facts::{DeletionFacts, SurveyedFact};
 pub use self::hold::Hold;
 use self::kinds::is_needed_for_serving;
 #[doc(hidden)]
-pub use self::kinds::{can_block_other_objects, contains, is_crd, is_pod_dependency};
+pub use self::kinds::{
+    can_block_other_objects, contains, is_crd, is_pod_dependency, may_hold_data_without_claims,
+};
 pub use self::kinds::{holds_data, is_container, is_job, is_workload};
 pub use crate::compat::deletion::*;
 use crate::data::DataRetention;

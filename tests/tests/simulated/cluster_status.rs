@@ -1,6 +1,7 @@
 //! `windlass status` starts from a cluster, or from what is unhealthy.
 
 use serde_json::Value;
+use windlass_tests::manifests::{namespace, placement};
 use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
@@ -208,7 +209,8 @@ fn join_warns_about_apps_and_stages() {
     fleets::join(&fleet, &["member-1"]);
     let app = App::new(&fleet, "web");
     app.place(&[], "");
-    App::new(&fleet, "shop").place(&[], "--set spec.strategy.type=External --no-wait");
+    fleet.apply("hub", &namespace("shop"));
+    fleet.apply("hub", &placement("shop", "strategy: {type: External}"));
     fleet.apply("hub", STAGES);
     for (member, flags, expected) in [
         ("member-2", "", [true, true]),

@@ -18,7 +18,7 @@ pub fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions)
     let cluster = &options.name;
     let evicted = Vec::from_iter(plan.items.iter().filter(|it| it.evict));
     let removed = plan.items.iter().filter(|it| !it.evict);
-    let stays = plan.remaining.iter().map(|it| it.describe(cluster));
+    let stays = plan.remaining.iter().map(|it| it.describe(options));
     let mut parts = vec![
         data(&evicted, cluster, "would delete"),
         section(
@@ -71,7 +71,7 @@ pub fn announcement(plan: &DrainPlan, new: &[&PlacementToDrain], options: &Drain
             &format!(
                 "These can't leave {cluster}, so the drain evicts the others, and then fails:"
             ),
-            blocking.map(|it| it.describe(cluster)),
+            blocking.map(|it| it.describe(options)),
         ),
         section("These evictions wait:", waiting.map(|it| with_notes(it))),
         data,
@@ -110,7 +110,7 @@ fn data(items: &[&PlacementToDrain], cluster: &str, verb: &str) -> String {
     );
     let warning = (!unknown.is_empty()).then(|| {
         format!(
-            "warning: can't read the resource snapshots of {}. The drain may delete data that is not listed, and \
+            "warning: can't read the versions or overrides of {}. The drain may delete data that is not listed, and \
              keep some that is.\n",
             text::some_of(unknown, NAMED)
         )

@@ -252,8 +252,15 @@ impl RemainingPlacement {
     }
 
     /// The reason and the remedy, as a message for the user.
-    pub fn describe(&self, cluster: &str) -> String {
+    pub fn describe(&self, options: &DrainOptions) -> String {
+        let cluster = &options.name;
         let why = match &self.why {
+            RemainingReason::Fixed if options.ignore_fixed => {
+                "names its clusters (PickFixed), and stays".to_owned()
+            }
+            RemainingReason::Namespaced if options.ignore_namespaced => {
+                "can't be evicted, and stays".to_owned()
+            }
             RemainingReason::Fixed => format!(
                 "names its clusters (PickFixed); remove {cluster} from its spec.policy.clusterNames, or use \
                  --ignore-fixed"
@@ -504,6 +511,14 @@ mod tests {
 
     #[test]
     fn remaining_placement_message_names_placement_and_cluster() {
+        let options = DrainOptions {
+            name: "east".to_owned(),
+            dry_run: false,
+            asks: false,
+            ignore_fixed: false,
+            ignore_namespaced: false,
+            timeout: std::time::Duration::ZERO,
+        };
         for why in [
             RemainingReason::Fixed,
             RemainingReason::Namespaced,
@@ -511,7 +526,7 @@ mod tests {
             RemainingReason::Returned,
             RemainingReason::NotDeployed,
         ] {
-            let text = RemainingPlacement::bound(bound(false), why).describe("east");
+            let text = RemainingPlacement::bound(bound(false), why).describe(&options);
             assert!(text.contains("web") && text.contains("east"), "{text}");
         }
     }

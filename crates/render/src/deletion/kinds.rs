@@ -25,7 +25,9 @@ fn is_volume_snapshot(id: &ManifestId) -> bool {
 
 /// Whether deleting an object may delete data although it owns no claim. A cluster's own Argo CD or Flux prunes all that
 /// a deleted applier has applied.
-pub(super) fn may_hold_data_without_claims(id: &ManifestId) -> bool {
+#[doc(hidden)]
+#[must_use]
+pub fn may_hold_data_without_claims(id: &ManifestId) -> bool {
     let appliers = [
         "Kustomization",
         "HelmRelease",

@@ -38,7 +38,7 @@ pub(super) struct AppCopy {
     pub state: CopyState,
     /// The version that the cluster has applied.
     pub version: Option<u64>,
-    #[serde(flatten)]
+    #[serde(rename = "revision", serialize_with = "serialize_revision")]
     pub version_name: VersionName,
     /// The version that it should have, if that is known.
     target_version: Option<u64>,
@@ -52,6 +52,10 @@ pub(super) struct AppCopy {
 
 fn serialize_state<S: Serializer>(state: &CopyState, to: S) -> Result<S::Ok, S::Error> {
     to.serialize_str(state.badge().1)
+}
+
+fn serialize_revision<S: Serializer>(name: &VersionName, to: S) -> Result<S::Ok, S::Error> {
+    name.revision.serialize(to)
 }
 
 impl AppCopy {

@@ -37,7 +37,7 @@ const PAUSES: [&str; 2] = [
     GateReason::Paused.as_str(),
     GateReason::ClusterPaused.as_str(),
 ];
-/// Reasons of a wait that doesn't end by itself.
+/// Reasons of a wait that doesn't end by itself. Not every status has the condition ChangeRequired for them.
 const DEAD_ENDS: [&str; 6] = [
     reasons::NO_CLUSTER_SELECTED,
     reasons::NO_RESOURCE_SELECTED,
@@ -171,7 +171,7 @@ fn trouble(overview: &Overview<'_>) -> Option<(AppTrouble, String)> {
     if let Some(why) = failed_run(overview).filter(|_| readiness.state != State::Ready) {
         return Some((AppTrouble::Stalled, why));
     }
-    let is_stuck = DEAD_ENDS.contains(&reason) || lacks_clusters(placement);
+    let is_stuck = DEAD_ENDS.contains(&reason) || needs_a_change(placement);
     if is_stuck || readiness.is_blocked() && silent.is_empty() {
         return Some((AppTrouble::Blocked, readiness.message));
     }
@@ -186,12 +186,15 @@ fn trouble(overview: &Overview<'_>) -> Option<(AppTrouble, String)> {
     (!silent.is_empty()).then_some((AppTrouble::Unreachable, message))
 }
 
-fn lacks_clusters(placement: &Placement) -> bool {
+/// Whether the policy lacks clusters, or the hub says that waiting doesn't help.
+fn needs_a_change(placement: &Placement) -> bool {
     let conditions = placement.status.iter().flat_map(|it| &it.conditions);
-    conditions.flatten().any(|it| {
-        it.type_ == placement_scheduled(Scope::of(placement))
-            && it.status == "False"
-            && it.observed_generation >= placement.metadata.generation
+    let mut current = conditions
+        .flatten()
+        .filter(|it| it.observed_generation >= placement.metadata.generation);
+    current.any(|it| {
+        it.type_ == placement_scheduled(Scope::of(placement)) && it.status == "False"
+            || it.type_ == condition_types::CHANGE_REQUIRED && it.status == "True"
     })
 }
 

@@ -91,6 +91,12 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
         (stalls("DependencyCycle"), "", "Healthy", Some("Stalled")),
         (waits("NoClusterSelected"), "", "Healthy", Some("Blocked")),
         (waits("ClassNotFound"), "", "Healthy", Some("Blocked")),
+        (
+            waits("Progressing") + " ChangeRequired",
+            "Available",
+            "Healthy",
+            Some("Blocked"),
+        ),
         (unscheduled, "Available", "Healthy", Some("Blocked")),
         (
             "Ready".to_owned(),
@@ -201,6 +207,27 @@ api   2         -          Ready
     assert_eq!(
         unhealthy,
         ["clusterresourceplacement.placement.kubernetes-fleet.io/web"]
+    );
+}
+
+#[test]
+fn an_addon_appears_on_a_cluster_under_its_own_name() {
+    let mut placed = Arc::unwrap_or_clone(app("addon-dns", "Ready", "2", "Available"));
+    placed.released.metadata.labels = Some([(labels::ADDON.to_owned(), "dns".to_owned())].into());
+    let versions = json!([{ "index": 2, "chartVersion": "1.1.0", "clusters": 1, "started": 1 }]);
+    placed.extension.versions = serde_json::from_value(versions).unwrap();
+    let objects = FleetObjects {
+        placements: vec![Arc::new(placed)],
+        ..FleetObjects::default()
+    };
+    let found = text(&report(
+        FleetSubject::Cluster("east".to_owned()),
+        false,
+        &objects,
+    ));
+    assert!(
+        found.ends_with("addon/dns   2         chart 1.1.0   Ready\n"),
+        "{found}"
     );
 }
 

@@ -30,7 +30,7 @@ use windlass_render::deletion::facts::{
 };
 use windlass_render::deletion::{
     Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, holds_data,
-    is_container, is_crd, is_kept, is_workload,
+    is_container, is_crd, is_kept, is_workload, may_hold_data_without_claims,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::volumes::is_volume;
@@ -46,7 +46,7 @@ type ObjectsById = BTreeMap<ManifestId, Arc<Manifest>>;
 #[derive(Debug)]
 pub struct PlacedObjects {
     pub placement: ObjectKey,
-    /// If not, its version can't be read, and the objects are only those that statuses name.
+    /// If not, its version or its overrides can't be read, and the objects may be others.
     pub is_complete: bool,
     objects: ObjectsById,
     record: DataRecord,
@@ -74,19 +74,21 @@ impl PlacedObjects {
     ) -> Result<Self, ApiError> {
         let has_version = has_delivered(binding) && !is_only_retaining_data(binding);
         let stored = match has_version {
-            true => none_if_refused_or_missing(
-                read_versions(client, cluster, &placement, binding).await,
-            )?,
-            false => Some(ObjectsById::new()),
+            true => {
+                let read = read_versions(client, cluster, &placement, binding).await;
+                none_if_refused_or_missing(read)?
+            }
+            false => Some(StoredObjects::default()),
         };
-        let (is_complete, record) = (stored.is_some(), DataRecord::of(binding));
+        let record = DataRecord::of(binding);
         let leftovers = binding.status.iter().flat_map(|it| &it.leftover_placements);
         let leftovers = leftovers.flatten().map(|it| &it.identifier);
-        let listed = leftovers.chain(selected.iter().filter(|_| !is_complete));
+        let listed = leftovers.chain(stored.is_none().then_some(selected).into_iter().flatten());
         let holders = record.holders.iter().map(|it| &it.id);
         let reported = holders.filter(|_| !is_only_retaining_data(binding));
         let reported = reported.chain(record.retained.iter().map(|it| &it.id));
-        let mut objects = stored.unwrap_or_default();
+        let is_complete = stored.as_ref().is_some_and(|it| !it.lacks_overrides);
+        let mut objects = stored.unwrap_or_default().objects;
         for id in listed.map(id_of).chain(reported.cloned()) {
             let entry = objects.entry(id.any_version());
             entry.or_insert_with(|| placeholder_manifest(&id));
@@ -125,13 +127,19 @@ impl PlacedObjects {
     }
 }
 
+#[derive(Default)]
+struct StoredObjects {
+    objects: ObjectsById,
+    lacks_overrides: bool,
+}
+
 /// The objects of the versions that a cluster has. A keep mark counts as soon as the latest version has it.
 async fn read_versions(
     client: &Client,
     cluster: &MemberCluster,
     placement: &ObjectKey,
     binding: &Binding,
-) -> Result<ObjectsById, ApiError> {
+) -> Result<StoredObjects, ApiError> {
     let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
     let groups = Groups::of(&list_snapshots(client, placement, &label).await?);
     let (filter, values) = (ApiFilter::default(), values::labels_and_values(cluster));
@@ -142,14 +150,15 @@ async fn read_versions(
             .cloned()
             .ok_or(Missing { key, why: None })
     };
-    let mut objects = ObjectsById::new();
+    let (mut objects, mut lacks_overrides) = (ObjectsById::new(), false);
     for name in snapshots_on_cluster(binding) {
         let found = groups.by_name(name).filter(|(_, it)| it.is_complete());
         let (index, group) = found.ok_or_else(|| ApiError::NotFound(name.clone()))?;
         let content = read_group_content(client, placement, &filter, index, group).await?;
-        let rendered = LoadedAssignment::of(binding, &content, &values, &find)
-            .manifests(filter.confinement())
-            .unwrap_or_else(|_| without_overrides(&content.manifests));
+        let rendered =
+            LoadedAssignment::of(binding, &content, &values, &find).manifests(filter.confinement());
+        lacks_overrides |= rendered.is_err();
+        let rendered = rendered.unwrap_or_else(|_| without_overrides(&content.manifests));
         for manifest in rendered.iter() {
             let entry = objects.entry(manifest.id.any_version());
             entry.or_insert_with(|| Arc::clone(manifest));
@@ -164,7 +173,10 @@ async fn read_versions(
             entry.and_modify(|it| *it = Arc::clone(kept));
         }
     }
-    Ok(objects)
+    Ok(StoredObjects {
+        objects,
+        lacks_overrides,
+    })
 }
 
 /// The override snapshots of a binding, as far as the user may read them.
@@ -246,6 +258,9 @@ impl JointEviction<'_> {
                     format!("{id}, with its claims")
                 }
                 None if holds_data(id, &manifest.object) => id.to_string(),
+                None if may_hold_data_without_claims(id) => {
+                    format!("{id}, with all that it has applied")
+                }
                 None => return None,
             };
             matches!(self.verdict(placed, manifest), Verdict::Delete(_)).then_some(text)

@@ -34,7 +34,7 @@ pub async fn of_cluster_words(
         (Some(words), _) => words,
         (None, Some(name)) => (what, name),
         (None, None) => {
-            let is_list = what == "clusters" && !is_placement(&args.namespace, what).await;
+            let is_list = !is_placement(&args.namespace, what).await;
             return is_list.then_some(FleetSubject::Clusters);
         }
     };
