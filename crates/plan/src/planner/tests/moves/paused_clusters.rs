@@ -19,7 +19,6 @@ impl World {
         ]
         .map(|(key, value)| (key.to_owned(), value.to_owned()));
         self.cluster(cluster).annotations_mut().extend(values);
-        self.gates.runs.clone_from(&self.ended);
         self.settle();
     }
 
@@ -242,7 +241,6 @@ fn a_run_stays_with_a_later_stage_that_it_has_changed() {
     assert_eq!(world.copies(), "a0 b1 c1 d0");
     world.set_paused("d", false);
     world.converge();
-    world.set_paused("a", false);
     assert_eq!(world.copies(), "a1 b1 c1 d1");
 }
 

@@ -30,6 +30,7 @@ use crate::planner::observed_state::ObservedState;
 use crate::planner::open::OpenRun;
 use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::{self, PlannerInput};
+use crate::record::PAUSED_SINCE;
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// The defaults of `after` and `returnAfter`, in seconds.
@@ -206,6 +207,9 @@ impl World {
     /// One plan, with the contents and heartbeats that it needs.
     pub fn plan(&mut self) -> (PlacementPlan, GatePlan) {
         let observed = &mut self.observed;
+        if observed.bindings.iter().any(|it| PAUSED_SINCE.is_set(it)) {
+            self.gates.runs.clone_from(&self.ended);
+        }
         let names = observed.clusters.iter().map(|it| it.name_any());
         let heard =
             names.filter(|it| !observed.unreachable.contains(it) && !self.silent.contains(it));
