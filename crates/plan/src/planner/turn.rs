@@ -6,6 +6,7 @@ use windlass_rollout::{Readiness, RollingPlan, resolve};
 use windlass_status::conditions::find;
 
 use super::gates::hold::RolloutHold;
+use super::gates::report::TurnWait;
 use super::observed_state::ObservedState;
 use crate::binding_status::first_status::period_of;
 
@@ -19,13 +20,6 @@ pub(super) struct TurnCandidate<'a> {
     pub waits_for: &'a [RolloutHold],
     /// Those of its binding.
     pub conditions: &'a [Condition],
-}
-
-#[derive(Debug)]
-pub(crate) struct TurnWait {
-    pub message: String,
-    /// Only another strategy ends the wait.
-    pub is_endless: bool,
 }
 
 impl TurnWait {

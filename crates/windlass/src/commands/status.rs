@@ -372,10 +372,6 @@ async fn show_placement(
         )
     })?;
     if args.watch {
-        let stopped = lease::warning(client, now()).await;
-        if !stopped.is_empty() {
-            eprintln!("windlass: {}", stopped.trim());
-        }
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }

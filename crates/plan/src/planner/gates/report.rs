@@ -24,7 +24,6 @@ use super::move_report::MoveReport;
 use super::unused::{UnusedClassParts, class_applies_message};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::shortage::ClusterShortage;
-use crate::planner::turn::TurnWait;
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
@@ -73,6 +72,14 @@ impl GateNote {
 pub(crate) struct LastCopyNote {
     pub cluster: String,
     pub message: String,
+}
+
+/// What keeps a rolling update from its next cluster.
+#[derive(Debug)]
+pub(crate) struct TurnWait {
+    pub message: String,
+    /// Only another strategy ends the wait.
+    pub is_endless: bool,
 }
 
 /// The state of a placement's gates. A gate without a note has no condition.

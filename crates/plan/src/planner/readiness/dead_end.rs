@@ -96,7 +96,7 @@ fn is_invalid(object: &FailedResourcePlacement) -> bool {
                 || why.contains("already allocated")
                 || why.contains("failed to allocate")
                 || id.kind == "PersistentVolumeClaim" && why.contains("for bound claims");
-            !may_pass && (why.contains(" is invalid: ") || why.contains("typed patch object"))
+            !may_pass && (why.contains(" is invalid: ") || why.contains("field not declared"))
         }
         _ => false,
     }
@@ -151,7 +151,7 @@ mod tests {
             (
                 "Service",
                 failed,
-                "failed to create typed patch object: .spek: field not declared in schema",
+                ".spek: field not declared in schema",
                 true,
             ),
             (
