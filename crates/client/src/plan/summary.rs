@@ -9,6 +9,8 @@ mod rollout;
 mod tests;
 
 use windlass_api::ObjectKey;
+use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::moves::MoveCondition;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text::{count, some_of};
 use windlass_hub::preview::{Blame, Decided, End};
@@ -128,6 +130,11 @@ impl View {
         };
         all.extend(fault_warnings(decided));
         all.extend(decided.idle_overrides.iter().cloned());
+        let is_about_moves =
+            |type_: &str| type_ == REPLICAS_DIVIDED || MoveCondition::parse(type_).is_some();
+        let blocked = decided.conditions.iter();
+        let blocked = blocked.filter(|it| it.status == "False" && is_about_moves(&it.type_));
+        all.extend(blocked.map(|it| it.message.clone()));
         let is_stuck = matches!(decided.rollout.end, End::Stuck { .. });
         if is_stuck && !gates.is_some_and(|it| it.holds_back) {
             all.push("the rollout would not reach all clusters".to_owned());

@@ -90,8 +90,8 @@ mod tests {
                 name: "a".into(),
                 ..ManifestId::default()
             },
-            member: Some(json!({"data": {"k": value}})),
-            hub: Some(json!({"data": {"k": "new"}})),
+            member: Some(json!({"metadata": {"labels": {}}, "data": {"k": value}})),
+            hub: Some(json!({"metadata": {"labels": {}}, "data": {"k": "new"}})),
             ..ObjectPreview::default()
         };
         let mut compared = Compared::default();
