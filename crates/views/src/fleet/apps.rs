@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kube_core::{Resource, ResourceExt};
 use serde::Serialize;
+use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::extension::Extended;
 use windlass_api::registry::{condition_types, reasons};
@@ -17,7 +18,6 @@ use crate::naming;
 use crate::overview::PlacementWithEntries;
 use crate::placement::is_external;
 
-const ADDON: &str = "Addon";
 /// What an Addon waits for in vain until a user acts.
 const MISSING: [&str; 3] = [
     reasons::REPOSITORY_NOT_FOUND,
@@ -44,7 +44,7 @@ impl AppIdentity {
 
     pub fn of_addon(name: String) -> Self {
         Self {
-            kind: ADDON.to_owned(),
+            kind: Addon::kind(&()).into_owned(),
             name,
             namespace: String::new(),
         }
@@ -60,8 +60,8 @@ impl AppIdentity {
     }
 
     pub fn object_name(&self) -> String {
-        match self.kind == ADDON {
-            true => naming::name(ADDON, addon::GROUP, &self.name),
+        match self.kind == Addon::kind(&()) {
+            true => naming::name(&self.kind, addon::GROUP, &self.name),
             false => naming::fleet_name(&self.kind, &self.name),
         }
     }
@@ -70,7 +70,7 @@ impl AppIdentity {
 /// The name that commands accept.
 impl fmt::Display for AppIdentity {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.kind == ADDON {
+        match self.kind == Addon::kind(&()) {
             true => write!(out, "addon/{}", self.name),
             false => write!(
                 out,
