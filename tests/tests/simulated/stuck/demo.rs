@@ -44,14 +44,9 @@ pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(flee
     ] {
         assert_contains(&text, words);
     }
-    let run = text
-        .split(" run show ")
-        .nth(1)
-        .unwrap()
-        .lines()
-        .next()
-        .unwrap();
-    assert_contains(&text, &format!("/runs/{run}\n"));
+    assert_contains(&text, " run show shop");
+    let (_, link) = text.split_once("/runs/").unwrap();
+    let run = link.lines().next().unwrap();
     assert_contains(&http.get(&format!("/runs/{run}"), &[]).1, "above max 0.01");
     pages_name_the_versions(&http, run);
     assert_contains(
