@@ -880,16 +880,16 @@ spec:
                 format: date-time
                 type: string
               running:
-                description: The same for each resource snapshot that clusters run. Oldest first.
+                description: The same for each version that clusters run. Oldest first.
                 items:
                   description: A version of the Addon that clusters run.
                   properties:
                     index:
-                      description: Index of the placement's resource snapshot.
+                      description: Number of the placement's version.
                       minimum: 0
                       type: integer
                     version:
-                      description: The chart's version. Unset if an earlier release has made the snapshot without recording it.
+                      description: The chart's version. Unset if the app's version doesn't record it.
                       type: string
                   required:
                   - index

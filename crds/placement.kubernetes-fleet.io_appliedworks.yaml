@@ -134,10 +134,10 @@ spec:
                         description: The first eight characters of the binding's UID.
                         type: string
                       hash:
-                        description: The first eight digits of the resource snapshot's hash.
+                        description: The first eight digits of the version's hash.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                       placementUID:
@@ -155,7 +155,7 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.'
+                description: 'Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.'
                 type: string
             type: object
         required:
@@ -283,10 +283,10 @@ spec:
                         description: The first eight characters of the binding's UID.
                         type: string
                       hash:
-                        description: The first eight digits of the resource snapshot's hash.
+                        description: The first eight digits of the version's hash.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                       placementUID:
@@ -304,7 +304,7 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.'
+                description: 'Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.'
                 type: string
             type: object
         required:

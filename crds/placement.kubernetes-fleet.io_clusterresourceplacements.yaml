@@ -53,10 +53,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1
     schema:
@@ -486,7 +490,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep. Defaults to 10.
+                description: Number of old versions to keep, of the resources and of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -745,7 +749,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -753,7 +757,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -1148,7 +1152,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -1165,7 +1169,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -1180,7 +1184,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -1197,7 +1201,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -1275,7 +1279,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -1351,10 +1355,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1beta1
     schema:
@@ -1784,7 +1792,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep. Defaults to 10.
+                description: Number of old versions to keep, of the resources and of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -2043,7 +2051,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -2051,7 +2059,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -2446,7 +2454,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -2463,7 +2471,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -2478,7 +2486,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -2495,7 +2503,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -2573,7 +2581,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:

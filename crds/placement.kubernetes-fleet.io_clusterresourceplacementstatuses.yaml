@@ -96,7 +96,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -104,7 +104,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -499,7 +499,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -516,7 +516,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -531,7 +531,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -548,7 +548,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -626,7 +626,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -741,7 +741,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -749,7 +749,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -1144,7 +1144,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -1161,7 +1161,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -1176,7 +1176,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -1193,7 +1193,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -1271,7 +1271,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:

@@ -35,7 +35,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: ResourceBinding records which snapshot of a ResourcePlacement one cluster runs, and its status there.
+        description: ResourceBinding records which version of a ResourcePlacement one cluster runs, and its status there.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -143,7 +143,7 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs. Empty until the first rollout.
+                description: Name of the resource snapshot with the version that the cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
@@ -561,7 +561,7 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that the cluster has applied, in whole or in part.'
+                description: 'Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'
@@ -583,7 +583,7 @@ spec:
                           description: The ID of its images in the placement's status.versions. Unset if they are unknown.
                           type: string
                         index:
-                          description: Index of the resource snapshot.
+                          description: Number of the version.
                           minimum: 0
                           type: integer
                         started:
@@ -597,7 +597,7 @@ spec:
                     description: The ID of its images in the placement's status.versions. Unset if they are unknown.
                     type: string
                   index:
-                    description: Index of the resource snapshot.
+                    description: Number of the version.
                     minimum: 0
                     type: integer
                   since:

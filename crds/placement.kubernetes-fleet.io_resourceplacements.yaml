@@ -53,10 +53,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1
     schema:
@@ -484,7 +488,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep. Defaults to 10.
+                description: Number of old versions to keep, of the resources and of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -739,7 +743,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -747,7 +751,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -1142,7 +1146,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -1159,7 +1163,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -1174,7 +1178,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -1191,7 +1195,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -1269,7 +1273,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -1345,10 +1349,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1beta1
     schema:
@@ -1776,7 +1784,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep. Defaults to 10.
+                description: Number of old versions to keep, of the resources and of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -2031,7 +2039,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
               observedGeneration:
@@ -2039,7 +2047,7 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
@@ -2434,7 +2442,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -2451,7 +2459,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -2466,7 +2474,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -2483,7 +2491,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -2561,7 +2569,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:

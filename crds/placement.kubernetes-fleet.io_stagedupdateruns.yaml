@@ -120,7 +120,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -611,7 +611,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
@@ -1578,7 +1578,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -2069,7 +2069,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-

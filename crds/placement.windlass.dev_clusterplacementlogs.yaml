@@ -71,7 +71,7 @@ spec:
                       description: Identifies the event, so that the hub records it once.
                       type: string
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     late:

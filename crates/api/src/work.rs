@@ -40,7 +40,7 @@ pub struct AppliedWorkStatus {
     /// Every object that was, or is about to be, applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied_resources: Option<Vec<AppliedResourceMeta>>,
-    /// Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.
+    /// Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }

@@ -1471,18 +1471,17 @@ spec:
                 format: date-time
                 type: string
               running:
-                description: The same for each resource snapshot that clusters run.
-                  Oldest first.
+                description: The same for each version that clusters run. Oldest first.
                 items:
                   description: A version of the Addon that clusters run.
                   properties:
                     index:
-                      description: Index of the placement's resource snapshot.
+                      description: Number of the placement's version.
                       minimum: 0
                       type: integer
                     version:
-                      description: The chart's version. Unset if an earlier release
-                        has made the snapshot without recording it.
+                      description: The chart's version. Unset if the app's version
+                        doesn't record it.
                       type: string
                   required:
                   - index
@@ -1694,11 +1693,10 @@ spec:
                         description: The first eight characters of the binding's UID.
                         type: string
                       hash:
-                        description: The first eight digits of the resource snapshot's
-                          hash.
+                        description: The first eight digits of the version's hash.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                       placementUID:
@@ -1718,7 +1716,7 @@ spec:
                 type: object
               digest:
                 description: 'Extension: the values of appliedVersion, joined with
-                  slashes. Earlier releases read only this.'
+                  slashes. A downgrade needs it.'
                 type: string
             type: object
         required:
@@ -1854,11 +1852,10 @@ spec:
                         description: The first eight characters of the binding's UID.
                         type: string
                       hash:
-                        description: The first eight digits of the resource snapshot's
-                          hash.
+                        description: The first eight digits of the version's hash.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                       placementUID:
@@ -1878,7 +1875,7 @@ spec:
                 type: object
               digest:
                 description: 'Extension: the values of appliedVersion, joined with
-                  slashes. Earlier releases read only this.'
+                  slashes. A downgrade needs it.'
                 type: string
             type: object
         required:
@@ -2814,7 +2811,7 @@ spec:
                         once.
                       type: string
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     late:
@@ -2942,8 +2939,8 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: ClusterResourceBinding records which snapshot of a placement
-          one cluster runs, and its status there.
+        description: ClusterResourceBinding records which version of a placement one
+          cluster runs, and its status there.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation
@@ -3055,8 +3052,8 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs. Empty
-                  until the first rollout.
+                description: Name of the resource snapshot with the version that the
+                  cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
@@ -3517,8 +3514,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that the cluster has applied,
-                  in whole or in part.'
+                description: 'Extension: name of the resource snapshot with the version
+                  that the cluster has applied, in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -3544,7 +3541,7 @@ spec:
                             Unset if they are unknown.
                           type: string
                         index:
-                          description: Index of the resource snapshot.
+                          description: Number of the version.
                           minimum: 0
                           type: integer
                         started:
@@ -3559,7 +3556,7 @@ spec:
                       Unset if they are unknown.
                     type: string
                   index:
-                    description: Index of the resource snapshot.
+                    description: Number of the version.
                     minimum: 0
                     type: integer
                   since:
@@ -3599,8 +3596,8 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: ClusterResourceBinding records which snapshot of a placement
-          one cluster runs, and its status there.
+        description: ClusterResourceBinding records which version of a placement one
+          cluster runs, and its status there.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation
@@ -3712,8 +3709,8 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs. Empty
-                  until the first rollout.
+                description: Name of the resource snapshot with the version that the
+                  cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
@@ -4174,8 +4171,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that the cluster has applied,
-                  in whole or in part.'
+                description: 'Extension: name of the resource snapshot with the version
+                  that the cluster has applied, in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -4201,7 +4198,7 @@ spec:
                             Unset if they are unknown.
                           type: string
                         index:
-                          description: Index of the resource snapshot.
+                          description: Number of the version.
                           minimum: 0
                           type: integer
                         started:
@@ -4216,7 +4213,7 @@ spec:
                       Unset if they are unknown.
                     type: string
                   index:
-                    description: Index of the resource snapshot.
+                    description: Number of the version.
                     minimum: 0
                     type: integer
                   since:
@@ -6952,10 +6949,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1
     schema:
@@ -7489,8 +7490,8 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep.
-                  Defaults to 10.
+                description: Number of old versions to keep, of the resources and
+                  of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -7801,7 +7802,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -7811,8 +7812,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -8253,7 +8254,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -8272,7 +8273,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -8288,7 +8289,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -8305,7 +8306,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -8389,7 +8390,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -8466,10 +8467,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1beta1
     schema:
@@ -9003,8 +9008,8 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep.
-                  Defaults to 10.
+                description: Number of old versions to keep, of the resources and
+                  of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -9315,7 +9320,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -9325,8 +9330,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -9767,7 +9772,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -9786,7 +9791,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -9802,7 +9807,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -9819,7 +9824,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -9903,7 +9908,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -10062,7 +10067,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -10072,8 +10077,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -10514,7 +10519,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -10533,7 +10538,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -10549,7 +10554,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -10566,7 +10571,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -10650,7 +10655,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -10784,7 +10789,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -10794,8 +10799,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -11236,7 +11241,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -11255,7 +11260,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -11271,7 +11276,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -11288,7 +11293,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -11372,7 +11377,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -12779,7 +12784,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -13385,7 +13390,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
@@ -14563,7 +14568,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -15169,7 +15174,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
@@ -16347,7 +16352,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -16953,7 +16958,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
@@ -20954,7 +20959,7 @@ spec:
                         once.
                       type: string
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     late:
@@ -21082,7 +21087,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: ResourceBinding records which snapshot of a ResourcePlacement
+        description: ResourceBinding records which version of a ResourcePlacement
           one cluster runs, and its status there.
         properties:
           apiVersion:
@@ -21195,8 +21200,8 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs. Empty
-                  until the first rollout.
+                description: Name of the resource snapshot with the version that the
+                  cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
@@ -21657,8 +21662,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that the cluster has applied,
-                  in whole or in part.'
+                description: 'Extension: name of the resource snapshot with the version
+                  that the cluster has applied, in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -21684,7 +21689,7 @@ spec:
                             Unset if they are unknown.
                           type: string
                         index:
-                          description: Index of the resource snapshot.
+                          description: Number of the version.
                           minimum: 0
                           type: integer
                         started:
@@ -21699,7 +21704,7 @@ spec:
                       Unset if they are unknown.
                     type: string
                   index:
-                    description: Index of the resource snapshot.
+                    description: Number of the version.
                     minimum: 0
                     type: integer
                   since:
@@ -23487,10 +23492,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1
     schema:
@@ -24023,8 +24032,8 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep.
-                  Defaults to 10.
+                description: Number of old versions to keep, of the resources and
+                  of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -24327,7 +24336,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -24337,8 +24346,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -24779,7 +24788,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -24798,7 +24807,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -24814,7 +24823,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -24831,7 +24840,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -24915,7 +24924,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -24992,10 +25001,14 @@ spec:
       name: Ready
       type: string
     - jsonPath: .status.observedResourceIndex
-      name: Index
+      name: Version
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Status
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      priority: 1
       type: string
     name: v1beta1
     schema:
@@ -25528,8 +25541,8 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: Number of old policy and resource snapshots to keep.
-                  Defaults to 10.
+                description: Number of old versions to keep, of the resources and
+                  of the policy. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -25832,7 +25845,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: index of the snapshot that the condition
+                description: 'Extension: number of the version that the condition
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
@@ -25842,8 +25855,8 @@ spec:
                 format: int64
                 type: integer
               observedResourceIndex:
-                description: Index of the snapshot that this status describes. Empty
-                  if clusters run different snapshots (strategy External).
+                description: Number of the version that this status describes. Empty
+                  if clusters run different versions (strategy External).
                 type: string
               omitted:
                 description: 'Extension: what this status has no entries for, while
@@ -26284,7 +26297,7 @@ spec:
                       type: array
                     observedResourceIndex:
                       description: |-
-                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
                   type: object
@@ -26303,7 +26316,7 @@ spec:
                     type: string
                   index:
                     description: |-
-                      Index of the resource snapshot that a user has gone back to. Unset if a run has failed or was aborted, and
+                      Number of the version that a user has gone back to. Unset if a run has failed or was aborted, and
                       takes each of its clusters back to what that had before.
                     minimum: 0
                     type: integer
@@ -26319,7 +26332,7 @@ spec:
                         description: Digest of the resources and the overrides.
                         type: string
                       index:
-                        description: Index of the resource snapshot.
+                        description: Number of the version.
                         minimum: 0
                         type: integer
                     required:
@@ -26336,7 +26349,7 @@ spec:
                 - selected
                 type: object
               selectedResources:
-                description: The resources of the snapshot that this status describes.
+                description: The resources of the version that this status describes.
                 items:
                   description: Names one object.
                   properties:
@@ -26420,7 +26433,7 @@ spec:
                         type: object
                       type: array
                     index:
-                      description: Index of the resource snapshot.
+                      description: Number of the version.
                       minimum: 0
                       type: integer
                     link:
@@ -28891,7 +28904,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -29497,7 +29510,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
@@ -30675,7 +30688,7 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
                   initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
@@ -31281,7 +31294,7 @@ spec:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that the run rolls out.
+                description: Number of the version that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-

@@ -258,6 +258,15 @@ spec:
       - UPDATE
       resources:
       - addons
+    - apiGroups:
+      - cluster.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - memberclusters
   validations:
   - expression: variables.decided.all(name, variables.now[?('windlass.dev/' + name
       + '-by')].orValue('') == request.userInfo.username || (name in variables.details
@@ -442,9 +451,9 @@ spec:
       == oldObject.spec.?applyStrategy && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
       && [''previous-digest'', ''replaces-snapshot'', ''replaces'', ''replacement'',
       ''failed-over'', ''moves-to'', ''moving-replicas'', ''replicas'', ''available-digests'',
-      ''last-available'', ''evicting''].map(name, ''windlass.dev/'' + name).all(key,
-      variables.annotations[?key] == variables.annotationsBefore[?key]) && variables.labels[?''kubernetes-fleet.io/parent-CRP'']
-      == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
+      ''last-available'', ''evicting'', ''paused-since''].map(name, ''windlass.dev/''
+      + name).all(key, variables.annotations[?key] == variables.annotationsBefore[?key])
+      && variables.labels[?''kubernetes-fleet.io/parent-CRP''] == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
     messageExpression: 'request.userInfo.username + '' may change only the resource
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
       (docs/operations/security.md, guard rails)'''

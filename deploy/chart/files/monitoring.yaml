@@ -740,7 +740,7 @@ spec:
         runbook_url: docs/operations/monitoring.md#windlassaddonnotready
         summary: Addon {{ $labels.addon }} is not ready.
       expr: max by (addon) (windlass_addon_ready unless on (addon) (windlass_addon_placement_info
-        and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused"}))
+        and on (placement) windlass_placement_held{reason=~"WindowClosed|Paused|ClusterPaused"}))
         == 0
       for: 30m
       labels:

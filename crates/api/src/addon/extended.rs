@@ -121,7 +121,7 @@ pub struct AddonStatusExtension {
 pub struct RunningChart {
     /// Number of the placement's version.
     pub index: u64,
-    /// The chart's version. Unset if an earlier release has stored the version without it.
+    /// The chart's version. Unset if the app's version doesn't record it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 }
