@@ -176,16 +176,41 @@ fn object_in<'a>(path: &str, schema: &'a Value) -> Option<(String, &'a Value)> {
     is_ours.then(|| (path.to_owned(), schema))
 }
 
+/// The tables of a kind's fields.
+fn tables(crd: &Value) -> String {
+    let mut tables = String::new();
+    section("", stored_schema(crd), &mut tables);
+    tables
+}
+
+fn stored_schema(crd: &Value) -> &Value {
+    let stored = items(&crd["spec"]["versions"]).find(|version| version["storage"] == true);
+    &stored.unwrap()["schema"]["openAPIV3Schema"]
+}
+
+/// The tables of a kind, or a link if its cluster-scoped twin has the same.
+fn tables_or_link(crd: &Value, all: &[Value]) -> String {
+    let twin = format!("Cluster{}", text(&crd["spec"]["names"]["kind"]));
+    let own = tables(crd);
+    let is_twin = |other: &Value| other["spec"]["names"]["kind"] == twin && tables(other) == own;
+    if !all.iter().any(is_twin) {
+        return own;
+    }
+    format!(
+        "\nIt has the same fields as [{twin}]({}.md).\n",
+        twin.to_lowercase()
+    )
+}
+
 /// The pages by file name: one for each kind, and an index.
 fn pages() -> BTreeMap<String, String> {
     let notice = format!("<!-- Generated from the CRDs. To update it, run: {COMMAND} -->\n");
     let mut pages = BTreeMap::new();
     let mut index = BTreeMap::new();
-    for crd in all_crds().unwrap() {
+    let crds = all_crds().unwrap();
+    for crd in &crds {
         let spec = &crd["spec"];
         let (group, kind) = (text(&spec["group"]), text(&spec["names"]["kind"]));
-        let stored = items(&spec["versions"]).find(|version| version["storage"] == true);
-        let schema = &stored.unwrap()["schema"]["openAPIV3Schema"];
         let versions = codes(
             &items(&spec["versions"])
                 .map(|version| version["name"].clone())
@@ -193,11 +218,11 @@ fn pages() -> BTreeMap<String, String> {
         );
         let file = format!("{}.md", kind.to_lowercase());
         let (scope, short) = (text(&spec["scope"]), codes(&spec["names"]["shortNames"]));
-        let mut page = format!(
-            "{notice}# {kind}\n\n{}\n\nGroup: `{group}`. Versions: {versions}. Scope: {scope}. [All kinds](README.md).\n",
-            prose(&schema["description"])
+        let page = format!(
+            "{notice}# {kind}\n\n{}\n\nGroup: `{group}`. Versions: {versions}. Scope: {scope}. [All kinds](README.md).\n{}",
+            prose(&stored_schema(crd)["description"]),
+            tables_or_link(crd, &crds)
         );
-        section("", schema, &mut page);
         index.insert(
             (group.to_owned(), kind.to_owned()),
             format!("| [{kind}]({file}) | `{group}` | {scope} | {short} |\n"),
