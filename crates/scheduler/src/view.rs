@@ -75,6 +75,23 @@ pub struct Membership {
     pub last_heartbeat: Option<Timestamp>,
 }
 
+impl Membership {
+    /// That of a cluster that has just reported that it is healthy.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn healthy(now: Timestamp) -> Self {
+        Self {
+            reported: true,
+            joined: true,
+            health: Some(Health {
+                healthy: true,
+                since: now,
+            }),
+            last_heartbeat: Some(now),
+        }
+    }
+}
+
 /// The agent's Healthy condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Health {

@@ -9,7 +9,7 @@ use windlass_client::suggest;
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::caches::scoped::api_in;
-use windlass_scheduler::{ClusterView, Health, Membership, SchedulingView, schedule, selector};
+use windlass_scheduler::{ClusterView, Membership, SchedulingView, schedule, selector};
 use windlass_status::defaults::placement_type;
 use windlass_views::placement::is_external;
 
@@ -46,15 +46,7 @@ pub async fn warnings(hub: &Client, cluster: &MemberCluster) -> Result<Vec<Strin
 /// Whether a placement selects the cluster once that has reported, whatever the other clusters are.
 fn selects(placement: &Placement, cluster: &MemberCluster) -> bool {
     let (policy, now) = (placement.spec.policy.as_ref(), clock::now());
-    let membership = Membership {
-        reported: true,
-        joined: true,
-        health: Some(Health {
-            healthy: true,
-            since: now,
-        }),
-        last_heartbeat: Some(now),
-    };
+    let membership = Membership::healthy(now);
     let view = SchedulingView {
         policy,
         namespace: None,

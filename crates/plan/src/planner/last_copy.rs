@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
 use windlass_api::text;
-use windlass_scheduler::{ClusterView, Health, Membership, Namespaces};
+use windlass_scheduler::{ClusterView, Membership, Namespaces};
 use windlass_status::ready::{Readiness, only_drifted, pending_status};
 
 use super::context::PlanContext;
@@ -258,15 +258,7 @@ fn passed_over_clusters<'a>(
     selected: &BTreeSet<&str>,
 ) -> Vec<Successor<'a>> {
     let now = context.observed.now;
-    let membership = Membership {
-        reported: true,
-        joined: true,
-        health: Some(Health {
-            healthy: true,
-            since: now,
-        }),
-        last_heartbeat: Some(now),
-    };
+    let membership = Membership::healthy(now);
     let views = cluster_views(context.observed).map(|it| ClusterView {
         membership,
         namespaces: Namespaces::NotCollected,
