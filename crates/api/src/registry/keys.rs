@@ -424,7 +424,7 @@ entries! {
             /// No cluster ran this version or a later one when the snapshot was created. A rollback doesn't choose the
             /// versions in between by default. Absent if a cluster ran the preceding one.
             FIRST_UNUSED_INDEX = "windlass.dev/first-unused-index", Annotation(Integer);
-            /// With strategy External: its images, separated by spaces. Absent above 8 KiB.
+            /// Its images, separated by spaces. Absent above 8 KiB.
             IMAGES = "windlass.dev/images", Annotation(List);
             /// The short UID of each object, in order, separated by spaces.
             SOURCE_UIDS = "windlass.dev/source-uids", Annotation(List);

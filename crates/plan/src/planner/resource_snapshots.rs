@@ -283,12 +283,10 @@ fn first_unused_index(observed: &ObservedState) -> u64 {
     reported.max().map_or(0, |it| it.saturating_add(1))
 }
 
-/// The value of `windlass.dev/images`. Only update runs report images.
+/// The value of `windlass.dev/images`. A rolling update needs it, too, because its next version may get a run.
 fn images_annotation(observed: &ObservedState) -> Option<String> {
     let objects = observed.manifests.iter().map(|manifest| &manifest.object);
-    let all = observed
-        .is_external()
-        .then(|| crate::images::images_in_objects(objects))?;
+    let all = crate::images::images_in_objects(objects);
     Some(Vec::from_iter(all).join(" ")).filter(|text| text.len() <= IMAGES_LIMIT)
 }
 
