@@ -20,6 +20,21 @@ pub struct HistoryWithLog {
     pub log: Log,
 }
 
+/// What is left of a deleted placement: its log. None if the placement exists, or has left no log that the user may read.
+pub async fn read_deleted(
+    hub: &Writer,
+    key: &ObjectKey,
+) -> Result<Option<HistoryWithLog>, Failure> {
+    if objects::existing(hub.client(), key).await?.is_some() {
+        return Ok(None);
+    }
+    let log = log::read(hub.client(), key).await;
+    Ok((!log.entries.is_empty()).then(|| HistoryWithLog {
+        history: History::default(),
+        log,
+    }))
+}
+
 /// The versions of a placement that the hub still has, and its log.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<HistoryWithLog, Failure> {
     let placement = objects::extended_placement(hub.client(), key).await;

@@ -28,7 +28,7 @@ use crate::table::{age_or_dash, cells, line, table};
 const NAMED: usize = 3;
 
 /// The versions of a placement.
-#[derive(Serialize)]
+#[derive(Serialize, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct History {
     /// Who has paused the placement, if it is paused.

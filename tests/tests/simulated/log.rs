@@ -161,6 +161,19 @@ fn log_outlives_a_namespaced_placement(fleet: &Fleet) {
     fleet.kubectl("hub", "delete rp own -n pay");
     let unused = || fleet.get("hub", log, "{.spec.unusedSince}");
     eventually("the log is unused", || !unused().is_empty());
+    until_last(fleet, log, "Deleted the placement");
+    has_all(
+        &app.run("windlass history pay/own").unwrap(),
+        &[
+            "pay/own was deleted",
+            "Placed version 0",
+            "Deleted the placement",
+        ],
+    );
+    has_all(
+        &app.run("windlass history pay/never").unwrap_err(),
+        &["there is no ", "never"],
+    );
     fleet.apply("hub", &manifests);
     until_last(fleet, log, "have version 0");
     let life = [

@@ -2,13 +2,18 @@
 
 use kube::Resource;
 use windlass_api::ObjectKey;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Scope, Snapshot};
+use windlass_client::history::HistoryWithLog;
 use windlass_client::{Failure, history};
 use windlass_cluster::clock;
-use windlass_views::naming::fleet_name;
+use windlass_views::naming::{fleet_name, placement_text};
 
+use crate::flags::app::AppName;
 use crate::flags::placement::PlacementRefArgs;
 use crate::terminal::output::Output;
+
+const FIELD_MANAGER: &str = "windlass-history";
 
 #[derive(clap::Args)]
 pub struct HistoryArgs {
@@ -20,7 +25,18 @@ pub struct HistoryArgs {
 }
 
 pub async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
-    let (hub, placement) = args.of.read("windlass-history").await?;
+    let (hub, placement) = match args.of.read(FIELD_MANAGER).await {
+        Ok(found) => found,
+        Err(missing) => {
+            let (key, all) = read_deleted(&args.of).await.ok_or(missing)?;
+            let text = format!(
+                "{} was deleted; only its log is left\n\n{}",
+                placement_text(&key),
+                all.log.text(args.output.is_wide())
+            );
+            return args.output.print(&text, &all, []);
+        }
+    };
     let all = history::read(&hub, &ObjectKey::of(&placement)).await?;
     let scope = Scope::of(&placement);
     let names = all
@@ -32,4 +48,28 @@ pub async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
     let (versions, log) = (all.history.text(wide, clock::now()), all.log.text(wide));
     args.output
         .print(&format!("{versions}\n{log}"), &all, names)
+}
+
+/// The log that a deleted app has left, with the name of its placement.
+async fn read_deleted(of: &PlacementRefArgs) -> Option<(ObjectKey, HistoryWithLog)> {
+    let name = AppName::parse(of.word(), &of.at.namespace, &of.at.connection).ok()?;
+    let hub = of.at.connection.writer(FIELD_MANAGER).await.ok()?;
+    for key in former_placements(name) {
+        if let Some(all) = history::read_deleted(&hub, &key).await.ok()? {
+            return Some((key, all));
+        }
+    }
+    None
+}
+
+/// The placements that an app of this name may have had, the likeliest first.
+fn former_placements(name: AppName) -> Vec<ObjectKey> {
+    let of_addon = |name: &str| ObjectKey::cluster(format!("{ADDON_PLACEMENT_PREFIX}{name}"));
+    match name {
+        AppName::Bare(name) => vec![ObjectKey::cluster(&name), of_addon(&name)],
+        AppName::Placement(key) => vec![key],
+        AppName::Addon { name, namespace } => {
+            vec![of_addon(&name), ObjectKey::namespaced(namespace, name)]
+        }
+    }
 }
