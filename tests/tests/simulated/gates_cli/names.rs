@@ -105,7 +105,10 @@ pub fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
     assert_eq!(app.json(&format!("run show {name}"))["run"], *name);
     contains(
         &refusal(app, "run approve"),
-        &["is not waiting for an approval"],
+        &[
+            "is not waiting for an approval",
+            "is due: windlass run watch ",
+        ],
     );
     assert_eq!(app.running(), ["1", "0"]);
     app.windlass(&format!("run approve crp/{name}")).unwrap();

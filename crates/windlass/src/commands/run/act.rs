@@ -114,6 +114,10 @@ fn find_approval(view: &View, stage: Option<&str>, flags: &str) -> Result<Approv
         return Err(over(view, "nothing to approve").into());
     }
     let pending = view::pending_approvals(view);
+    let next_step = format!(
+        "to see when an approval is due: windlass run watch {}{flags}",
+        view.run
+    );
     let Some(stage) = stage else {
         return match pending.as_slice() {
             [(stage, request)] => Ok(Approval::Pending(
@@ -121,7 +125,7 @@ fn find_approval(view: &View, stage: Option<&str>, flags: &str) -> Result<Approv
                 (*request).to_owned(),
             )),
             [] => Err(format!(
-                "{} is not waiting for an approval: {}{}",
+                "{} is not waiting for an approval: {}{}; {next_step}",
                 view.run,
                 view.state.text(),
                 if view.message.is_empty() {
@@ -152,11 +156,15 @@ fn find_approval(view: &View, stage: Option<&str>, flags: &str) -> Result<Approv
             (*request).to_owned(),
         ));
     }
-    explain_no_pending_approval(view, stage)
+    explain_no_pending_approval(view, stage, &next_step)
 }
 
 /// Explains why a stage has no pending approval.
-fn explain_no_pending_approval(view: &View, stage: &str) -> Result<Approval, Failure> {
+fn explain_no_pending_approval(
+    view: &View,
+    stage: &str,
+    next_step: &str,
+) -> Result<Approval, Failure> {
     let Some(known) = view.stages.iter().find(|known| known.name == stage) else {
         let names: Vec<&str> = view
             .stages
@@ -183,7 +191,8 @@ fn explain_no_pending_approval(view: &View, stage: &str) -> Result<Approval, Fai
         .find(|task| task.state == TaskState::Pending);
     match open {
         Some(task) => Err(format!(
-            "stage {stage} does not wait for its approval yet: the run needs it {} the stage; the run is: {}",
+            "stage {stage} does not wait for its approval yet: the run needs it {} the stage; the run is: {}; \
+             {next_step}",
             task.when,
             view.state.text()
         )
@@ -214,6 +223,10 @@ mod tests {
             (
                 "prod",
                 "stage prod does not wait for its approval yet: the run needs it before the stage",
+            ),
+            (
+                "prod",
+                "; to see when an approval is due: windlass run watch web-3",
             ),
             (
                 "nowhere",

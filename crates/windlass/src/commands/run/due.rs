@@ -12,6 +12,7 @@ use windlass_cluster::{Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::find;
 use windlass_views::placement::gates::auto_run;
+use windlass_views::placement::is_external;
 use windlass_views::table::line;
 
 use super::checks::DETAILS_TIMEOUT;
@@ -41,11 +42,8 @@ pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(),
             {
                 return Ok(());
             }
-            let refused = auto_run(&placement, GateReason::RunNotStarted);
-            if let Some(why) =
-                refused.filter(|it| it.observed_generation >= placement.metadata.generation)
-            {
-                return Err(line(&why.message).into());
+            if let Some(why) = why_no_run_starts(&placement) {
+                return Err(why.into());
             }
             changes.changed().await?;
         }
@@ -53,6 +51,16 @@ pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(),
     let result = lease::warn_during(hub.client(), waiting).await;
     cache.stop();
     result
+}
+
+/// Whether a placement without a run is about to get one.
+pub fn is_run_coming(placement: &Placement) -> bool {
+    may_need_run(placement) && why_no_run_starts(placement).is_none()
+}
+
+fn why_no_run_starts(placement: &Placement) -> Option<String> {
+    let refused = auto_run(placement, GateReason::RunNotStarted)?;
+    (refused.observed_generation >= placement.metadata.generation).then(|| line(&refused.message))
 }
 
 /// Whether the hub wants to start a run, or has yet to decide that.
@@ -64,17 +72,19 @@ fn may_need_run(placement: &Placement) -> bool {
     let Some(all) = all else {
         return class_of(placement).is_some();
     };
-    let is_unstored =
-        find(all, condition_types::READY).is_some_and(|it| it.reason == reasons::SNAPSHOT_PENDING);
-    find(all, GateCondition::AutoRun.as_str()).is_some_and(|it| {
-        let reason = GateReason::parse(&it.reason);
-        is_unstored
-            || it.observed_generation < placement.metadata.generation
-            || matches!(
-                reason,
-                Some(GateReason::RunInProgress | GateReason::RunNotStarted)
-            )
-    })
+    let ready = find(all, condition_types::READY);
+    let Some(auto_run) = find(all, GateCondition::AutoRun.as_str()) else {
+        // The status may still be about a rolling update.
+        return class_of(placement).is_some()
+            && is_external(placement)
+            && ready.is_some_and(|it| it.observed_generation < placement.metadata.generation);
+    };
+    ready.is_some_and(|it| it.reason == reasons::SNAPSHOT_PENDING)
+        || auto_run.observed_generation < placement.metadata.generation
+        || matches!(
+            GateReason::parse(&auto_run.reason),
+            Some(GateReason::RunInProgress | GateReason::RunNotStarted)
+        )
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use windlass_views::placement::is_external;
 use windlass_views::reference::{PLACEMENTS, RUNS, addon_name};
 use windlass_views::run::{has_ended, view};
 
-use super::FIELD_MANAGER;
+use super::{FIELD_MANAGER, due};
 use crate::flags::app::{self, App, AppName};
 use crate::flags::namespace::HubNamespaceFlags;
 use crate::flags::reference;
@@ -144,15 +144,28 @@ impl RunRefArgs {
                 "{name} has no update run in progress; the last one is {last}; to see it: windlass run show \
                  {name}{flags}; to go back: windlass rollback {name}{flags}"
             )
-        } else if is_external(&rollback::read_placement(hub, &app.placement).await?) {
-            format!("{name} has no update run yet; to see why: windlass status {name}{flags}")
         } else {
-            format!(
-                "{name} has no update run, because it uses a rolling update; to follow that: windlass status \
-                 {name}{flags}; to go back: windlass rollback {name}{flags}"
-            )
+            let placement = rollback::read_placement(hub, &app.placement).await?;
+            explain_lack_of_runs(&placement, name, &flags)
         };
         Err(message.into())
+    }
+}
+
+/// Why an app has no run at all, and what to do instead.
+fn explain_lack_of_runs(placement: &Placement, name: &str, flags: &str) -> String {
+    if !is_external(placement) {
+        format!(
+            "{name} has no update run, because it uses a rolling update; to follow that: windlass status \
+             {name}{flags}; to go back: windlass rollback {name}{flags}"
+        )
+    } else if due::is_run_coming(placement) {
+        format!(
+            "the automatic update run of {name} starts in a moment; to wait for it and follow it: windlass run watch \
+             {name}{flags}"
+        )
+    } else {
+        format!("{name} has no update run yet; to see why: windlass status {name}{flags}")
     }
 }
 
@@ -205,6 +218,29 @@ mod tests {
         };
         run.metadata.name = Some(name.to_owned());
         run
+    }
+
+    #[test]
+    fn an_app_without_a_run_says_whether_one_is_coming() {
+        for (strategy, auto_run, expected) in [
+            ("External", "RunInProgress", "starts in a moment"),
+            ("External", "RunNotStarted", "to see why"),
+            ("External", "UpToDate", "to see why"),
+            ("RollingUpdate", "UpToDate", "uses a rolling update"),
+        ] {
+            let status = if auto_run == "RunNotStarted" {
+                "False"
+            } else {
+                "True"
+            };
+            let placement = serde_json::from_value(json!({
+                "metadata": { "name": "web" },
+                "spec": { "resourceSelectors": [], "strategy": { "type": strategy } },
+                "status": { "conditions": [condition("AutoRun", status, auto_run, "")] },
+            }));
+            let text = explain_lack_of_runs(&placement.unwrap(), "web", "");
+            assert!(text.contains(expected), "{auto_run}: {text}");
+        }
     }
 
     #[test]
