@@ -81,7 +81,7 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
 
     browser.click("web-2");
     browser.click("Roll back");
-    browser.shows("form", "from version 0, 1 to version 0");
+    browser.shows("form", "from version 1 to version 0");
     browser.shows("form", "Run web-2 is in progress, and ends");
     bed.inspect("confirm");
     browser.fill("[name=reason]", "too many replicas");

@@ -59,8 +59,8 @@ pub enum Goal {
     Latest,
     /// The earlier resource snapshot that an update run rolls out.
     Index(u64),
-    /// The target of a rollback.
-    Rollback,
+    /// The target of a rollback, with its version if that is the same for all clusters.
+    Rollback(Option<u64>),
 }
 
 /// How many selected clusters are in each state. Each is counted once.
@@ -220,7 +220,7 @@ impl Summary {
         self
     }
 
-    /// The sentence "8 of 40 clusters rolled back, 32 waiting."
+    /// The sentence "8 of 40 clusters have version 3, 32 waiting."
     #[doc(hidden)]
     #[must_use]
     pub fn counts_sentence(&self) -> String {
@@ -332,8 +332,11 @@ impl Summary {
 
     fn write_counts(&self, out: &mut impl Write) -> fmt::Result {
         let counts = self.counts;
+        // Some of them may never have had the version that a rollback takes away.
+        let have = text::agree(counts.updated, "has", "have");
         let done = match (self.mode, self.goal) {
-            (_, Goal::Rollback) => "rolled back".to_owned(),
+            (_, Goal::Rollback(Some(index))) => format!("{have} version {index}"),
+            (_, Goal::Rollback(None)) => format!("{have} an earlier version"),
             (Mode::Apply, Goal::Latest) => "updated".to_owned(),
             (Mode::Apply, Goal::Index(index)) => format!("updated to version {index}"),
             (Mode::ReportDiff, Goal::Latest) => "compared".to_owned(),
@@ -384,7 +387,7 @@ impl fmt::Display for Summary {
         self.write_counts(out)?;
         if self.has_timed_out {
             out.write_str(match self.goal {
-                Goal::Rollback => " The rollback has timed out.",
+                Goal::Rollback(_) => " The rollback has timed out.",
                 Goal::Latest | Goal::Index(_) => " The rollout has timed out.",
             })?;
         }

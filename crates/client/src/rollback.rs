@@ -1,6 +1,8 @@
 //! Plans and creates the update run that brings an earlier version of a placement back to its clusters.
 
+mod departures;
 mod gated;
+mod in_progress;
 mod overrides;
 #[doc(hidden)]
 pub mod rolling;
@@ -22,17 +24,17 @@ use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_plan::planner::gates::is_rollback;
 use windlass_plan::planner::history::{History, OVERRIDES_BEFORE};
 use windlass_plan::planner::rollback::unused_indexes;
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
-use windlass_status::runs::index_used;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
 
+use self::departures::Departures;
 pub(crate) use self::gated::read_class_strategy;
+use self::in_progress::InProgress;
 use crate::{Failure, api_failure, decisions, objects};
 
 /// Longest name of a run that the CRD allows.
@@ -45,7 +47,8 @@ const SUFFIX: usize = 6;
 pub struct Request {
     /// The placement. [`plan`] needs one with strategy External.
     pub placement: ObjectKey,
-    /// Index of the resource snapshot. Default: the version that the clusters ran before.
+    /// Index of the resource snapshot. Default: that of a rollback in progress, or else the version that the clusters
+    /// ran before.
     pub to: Option<u64>,
     /// Name of the update strategy. Defaults to the strategy of the newest run.
     pub strategy: Option<String>,
@@ -79,8 +82,11 @@ pub struct UnderWay {
 pub struct Rollback {
     /// The new run.
     pub run: UpdateRun,
-    /// The snapshot indexes that the clusters run now, as text.
+    /// The snapshot indexes that clusters leave, as text. The target, if only overrides change.
     pub from: String,
+    /// The clusters that leave these indexes.
+    #[doc(hidden)]
+    pub clusters: Vec<String>,
     /// The snapshot index to roll back to.
     pub to: u64,
     /// The runs in progress that the new run supersedes.
@@ -97,44 +103,22 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let placement = read_placement(hub, key).await?;
     require_external(&placement)?;
     let runs = list_runs(hub, key).await?;
-    if let Some(returning) = runs.iter().find_map(|run| revert_in_progress(run, request)) {
-        return Ok(Err(returning));
-    }
-    let snapshots = list_snapshot_metadata(hub, key).await?;
-    let indexes = complete_indexes(&snapshots);
     let bindings = list_bindings(hub, key).await?;
-    let running = running_indexes(&key.name, &bindings);
     let all_bindings = Vec::from_iter(&bindings);
     let history = History::of(&placement, runs.iter().collect(), &all_bindings);
-    let undone = last_override_only_change(request, &history, &running);
-    let (index, before) = if let Some((index, run)) = undone {
-        (index, Some(run))
-    } else {
-        let mut ran = ever_deployed_indexes(&key.name, &runs, &running);
-        let unproven = gated::never_succeeded_indexes(&placement, &runs);
-        let (rejected, hashes) = (
-            gated::rolled_back_indexes(&runs),
-            hashes_by_index(&snapshots),
-        );
-        let now = running.last().and_then(|index| hashes.get(index));
-        let unused = unused_indexes(&snapshots, &bindings, &runs);
-        ran.retain(|index| {
-            !history.has_only_failed(*index)
-                && !unproven.contains(index)
-                && !unused.contains(index)
-                && !rejected.contains(index)
-                && (now.is_none() || hashes.get(index) != now)
-        });
-        let index = match request
-            .to
-            .filter(|it| indexes.contains(it) && running.contains(it))
-        {
-            Some(index) if bindings.iter().any(may_run_any_version) => index,
-            _ => choose_target_index(&key.name, request.to, &indexes, &running, &ran)?,
-        };
-        (index, history.run_after(index))
+    let Target {
+        index,
+        before,
+        undoes,
+        only_back,
+    } = match in_progress::find(&placement, &runs, &bindings, request)? {
+        Some(InProgress::Continues(run)) => return Ok(Err(run)),
+        Some(InProgress::NeedsSuccessor(run, index)) => Target::of_run(run, index, &history),
+        None => {
+            let snapshots = list_snapshot_metadata(hub, key).await?;
+            Target::choose(request, &placement, &history, &runs, &bindings, &snapshots)?
+        }
     };
-    let undoes = undone.map(|(_, run)| run);
     let is_same =
         |run: &&UpdateRun| is_rolling_out(run, index) && has_same_overrides(run, request, undoes);
     if let Some(same) = runs.iter().find(is_same) {
@@ -153,7 +137,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     };
     let name = rollback_run_name(&placement, index, &runs);
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
-    if request.to.is_none() {
+    if only_back {
         run.annotations_mut()
             .insert(keys::ONLY_BACK.to_owned(), "true".to_owned());
     }
@@ -164,11 +148,12 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
         let annotations = run.annotations_mut();
         annotations.insert(OVERRIDES_BEFORE.to_owned(), before);
     }
-    let had: Vec<String> = running.iter().map(u64::to_string).collect();
+    let leaving = Departures::of(&key.name, &bindings, index, only_back);
     let under_way = runs.iter().filter(|run| is_under_way(run));
     Ok(Ok(Rollback {
         run,
-        from: had.join(", "),
+        from: text::list(leaving.versions),
+        clusters: leaving.clusters,
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),
         undoes: undoes.map(str::to_owned),
@@ -176,15 +161,72 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     }))
 }
 
-/// The run, if it is an automatic one that goes back after a revert on the hub.
-fn revert_in_progress(run: &UpdateRun, request: &Request) -> Option<UnderWay> {
-    let is_return = AutoRun::of(run).is_some() && is_rollback(run, &[]);
-    let is_active = run.spec.state == Some(RunState::Run) && !has_ended(run);
-    let is_plain = request.to.is_none() && request.strategy.is_none();
-    (is_return && is_active && is_plain).then_some(UnderWay {
-        name: run.name_any(),
-        index: index_used(run)?,
-    })
+/// What the run of a rollback brings back.
+struct Target<'a> {
+    index: u64,
+    /// The run that has replaced the overrides of that time.
+    before: Option<&'a str>,
+    /// The same, if the index stays.
+    undoes: Option<&'a str>,
+    /// A cluster with an earlier index keeps it.
+    only_back: bool,
+}
+
+impl<'a> Target<'a> {
+    /// The target of a rollback that has not ended.
+    fn of_run(run: &'a UpdateRun, index: u64, history: &History<'a>) -> Self {
+        let before = run.annotations().get(OVERRIDES_BEFORE).map(String::as_str);
+        Self {
+            index,
+            before: before.or_else(|| history.run_after(index)),
+            undoes: None,
+            only_back: run.annotations().contains_key(keys::ONLY_BACK),
+        }
+    }
+
+    fn choose(
+        request: &Request,
+        placement: &Placement,
+        history: &History<'a>,
+        runs: &[UpdateRun],
+        bindings: &[Binding],
+        snapshots: &[PartialObjectMeta<Snapshot>],
+    ) -> Result<Self, Failure> {
+        let (name, only_back) = (&request.placement.name, request.to.is_none());
+        let running = running_indexes(name, bindings);
+        if let Some((index, run)) = last_override_only_change(request, history, &running) {
+            return Ok(Self {
+                index,
+                before: Some(run),
+                undoes: Some(run),
+                only_back,
+            });
+        }
+        let (indexes, hashes) = (complete_indexes(snapshots), hashes_by_index(snapshots));
+        let mut ran = ever_deployed_indexes(name, runs, &running);
+        let unproven = gated::never_succeeded_indexes(placement, runs);
+        let rejected = gated::rolled_back_indexes(runs);
+        let now = running.last().and_then(|index| hashes.get(index));
+        let unused = unused_indexes(snapshots, bindings, runs);
+        ran.retain(|index| {
+            !history.has_only_failed(*index)
+                && !unproven.contains(index)
+                && !unused.contains(index)
+                && !rejected.contains(index)
+                && (now.is_none() || hashes.get(index) != now)
+        });
+        let is_running = |index: &u64| indexes.contains(index) && running.contains(index);
+        let index = match request.to.filter(is_running) {
+            Some(index) if bindings.iter().any(may_run_any_version) => index,
+            _ => choose_target_index(name, request.to, &indexes, &running, &ran)?,
+        };
+        Ok(Self {
+            index,
+            before: history.run_after(index),
+            undoes: None,
+            only_back,
+        })
+    }
 }
 
 /// If the last change affected only overrides, returns the unchanged snapshot index and the run to undo.
@@ -286,9 +328,9 @@ pub async fn version_notes(hub: &Writer, key: &ObjectKey, indexes: &[u64]) -> Ve
         let master = snapshots.iter().find(|it| it.name_any() == name)?;
         VersionName::from_annotations(master.annotations()).note(*index)
     };
-    let mut notes = Vec::from_iter(indexes.iter().filter_map(note));
-    notes.dedup();
-    notes
+    let mut seen = BTreeSet::new();
+    let distinct = indexes.iter().filter(|it| seen.insert(**it));
+    distinct.filter_map(note).collect()
 }
 
 /// The hash of the content of each index.

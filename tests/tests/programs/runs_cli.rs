@@ -139,9 +139,7 @@ fn after(fleet: &Fleet, command: &str, said: &str) {
         "windlass run start web-1" => "To follow it: windlass run watch web-1",
         "windlass run approve web-1" => "web-1-before-prod is approved by ",
         "windlass run watch web-1" | "windlass run watch web-2" => "Succeeded",
-        "windlass rollback web" => {
-            "rolls placement web back from version 1 to 0, with strategy careful"
-        }
+        "windlass rollback web" => "rolls placement web back from version 1 to 0 on ",
         "windlass run list web" => "web-rollback-0-",
         _ => "",
     };

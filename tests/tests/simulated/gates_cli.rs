@@ -24,6 +24,8 @@ pub(crate) fn tests() -> Vec<Group> {
         decisions::aborted_run_is_retried_with_all_gates,
         names::run_commands_take_the_name_of_the_app,
         names::the_name_of_an_app_never_guesses_among_its_runs,
+        decisions::rollback_in_progress_keeps_its_target,
+        decisions::rollback_names_only_what_it_changes,
         decisions::skip_lets_one_version_pass_a_freeze,
     };
     let processes = scenarios! { || set_up(fleets::joined("gates_cli", &MEMBERS));
@@ -273,7 +275,10 @@ fn rollback_passes_over_a_version_that_failed_its_check(fixture: &Fixture) {
             &["StagedUpdateStrategy typo"],
         );
         let output = rollback("").unwrap();
-        contains(&output, &["from version 2 to 0, with strategy staged"]);
+        contains(
+            &output,
+            &["from version 2 to 0 on member-1, member-2, with strategy staged"],
+        );
         let run = output
             .split_whitespace()
             .find(|word| word.contains("-rollback-"));

@@ -180,7 +180,7 @@ fn rollback_passes_over_a_version_that_no_cluster_ran(fleet: &Fleet) {
     until_indexes(app, "2 2");
     app.place(&[&config_map("settings", "3")], "");
     for expected in ["2 2", "0 0"] {
-        app.run("windlass rollback $NS").unwrap();
+        app.run("windlass rollback $NS --wait").unwrap();
         until_indexes(app, expected);
     }
 }
@@ -389,6 +389,7 @@ fn rollback_goes_further_after_its_target_was_applied_again(fleet: &Fleet) {
     until_indexes(app, "1 1");
     app.place(&[&config_map("settings", "1")], "--no-wait");
     until_indexes(app, "3 3");
+    fleet.wait_for_reason("crp further", "RollbackComplete", "OnLatestVersion");
     app.run("windlass rollback $NS").unwrap();
     until_versions(app, ["0"; 2]);
 }

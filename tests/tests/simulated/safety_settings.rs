@@ -265,7 +265,7 @@ fn status_approval_and_history_name_the_clusters_that_a_run_empties(fleet: &Flee
     for command in ["run watch till-2", "history till"] {
         says(
             command,
-            "1 cluster updated; the app was removed from 1 cluster: member-1",
+            "0 clusters updated, 1 unchanged; the app was removed from 1 cluster: member-1",
         );
     }
     assert_eq!(values(app), ["", "1"]);

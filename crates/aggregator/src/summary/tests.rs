@@ -272,7 +272,14 @@ fn counts_name_what_the_clusters_are_heading_for() {
             Goal::Index(2),
             "8 of 40 clusters updated to version 2, 32 waiting.",
         ),
-        (Goal::Rollback, "8 of 40 clusters rolled back, 32 waiting."),
+        (
+            Goal::Rollback(Some(3)),
+            "8 of 40 clusters have version 3, 32 waiting.",
+        ),
+        (
+            Goal::Rollback(None),
+            "8 of 40 clusters have an earlier version, 32 waiting.",
+        ),
     ] {
         let summary = summary(&[(8, Progress::Updated), (32, Progress::Waiting)]).towards(goal);
         assert_eq!(summary.to_string(), expected);

@@ -9,7 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::decisions::{Pause, RollbackTarget};
 use windlass_api::gitops::SYNC_PAUSE;
 use windlass_api::names::master_snapshot_index;
-use windlass_api::registry::condition_types;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
 use windlass_plan::owner::{named_by, parent_of_named};
@@ -18,7 +18,9 @@ use windlass_plan::record::LAST_AVAILABLE;
 use windlass_plan::removal::is_selected;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::is_true;
+use windlass_status::decisions::rollback_condition;
 
+use super::departures::Departures;
 use super::overrides::{self, SnapshotCreationTime};
 use super::{
     NeedsIndex, Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
@@ -33,9 +35,11 @@ const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
 /// The rollback of a rolling update.
 pub struct RollingUpdateRollback {
     pub target: RollbackTarget,
-    /// The snapshot indexes that the clusters have now, in order.
+    /// The snapshot indexes that clusters leave, in order. Only the target, if only overrides change.
     pub from: Vec<u64>,
-    /// The placement already has this target, and some clusters lack it.
+    /// The clusters that leave these indexes.
+    pub clusters: Vec<String>,
+    /// The placement already has this target, and some clusters are not back yet.
     pub is_under_way: bool,
 }
 
@@ -281,15 +285,20 @@ pub async fn plan(
     );
     let selected = bindings.iter().filter(|it| is_selected(it));
     let steps = Vec::from_iter(selected.filter_map(|it| VersionTransition::of(&key.name, it)));
-    let from = Vec::from_iter(running.iter().copied());
+    let rollback = |target: RollbackTarget, is_under_way| {
+        let leaving = Departures::of(&key.name, &bindings, target.index, target.only_back);
+        RollingUpdateRollback {
+            target,
+            from: leaving.versions,
+            clusters: leaving.clusters,
+            is_under_way,
+        }
+    };
     if let Some(target) = unfinished_rollback_target(placement, &steps, &hashes)
         .filter(|it| request.to.is_none_or(|to| to == it.index))
+        .or_else(|| unavailable_rollback_target(placement).filter(|_| request.to.is_none()))
     {
-        return Ok(RollingUpdateRollback {
-            target,
-            from,
-            is_under_way: true,
-        });
+        return Ok(rollback(target, true));
     }
     let newest = running.last().copied().unwrap_or_default();
     let mut undone = OverrideTransitions::new();
@@ -342,11 +351,14 @@ pub async fn plan(
         without: dropped.map(|(parent, _)| parent.to_string()).collect(),
         only_back: request.to.is_none(),
     };
-    Ok(RollingUpdateRollback {
-        target,
-        from,
-        is_under_way: false,
-    })
+    Ok(rollback(target, false))
+}
+
+/// The target of an earlier rollback that is not complete, although all bindings may have it.
+fn unavailable_rollback_target(placement: &Placement) -> Option<RollbackTarget> {
+    let reason = &rollback_condition(placement)?.reason;
+    let is_open = reason == reasons::ROLLING_BACK || reason == reasons::READY_WHERE_REACHABLE;
+    rollback_target_of(placement).filter(|_| is_open)
 }
 
 /// The target of an earlier rollback, if a cluster lacks it. A repeated command must not go further back then.

@@ -158,6 +158,7 @@ mod tests {
         let plan = RollingUpdateRollback {
             target: RollbackTarget::default(),
             from: vec![1],
+            clusters: Vec::new(),
             is_under_way: false,
         };
         let paused = |reason| [(keys::PAUSE, "true"), (keys::PAUSE_REASON, reason)];

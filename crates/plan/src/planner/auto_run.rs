@@ -515,6 +515,10 @@ impl AutoRunPlanner<'_> {
     fn idle_note(&self, is_behind: bool) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
         let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
+            // Whoever has rejected a version wants no advice on how to get it again.
+            if let Some(message) = self.progress.rolled_back_message() {
+                return GateNote::new(GateReason::VersionNotRolledOut, &message);
+            }
             format!("Version {} was not rolled out", latest.index)
         } else if is_behind {
             "Some clusters could not catch up".to_owned()

@@ -7,6 +7,7 @@
 //! | a skip is for the latest version | name that version, once the API server confirms the selection |
 //! | the version of a skip is replaced, or all clusters have it | say that the skip has ended |
 //! | a user's rollback is about to start, and an automatic run could undo it | pause the placement |
+//! | the same, during the pause for a rollback to another version | name the new target and its user |
 
 pub(super) mod target;
 
@@ -19,7 +20,9 @@ use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::is_initialized;
 use windlass_status::runs::{clusters, find, index_used};
 
-use super::cluster::admission::{is_requested_rollback, pause_reason, unproven_clusters};
+use super::cluster::admission::{
+    is_paused_for_other_target, is_requested_rollback, pause_reason, unproven_clusters,
+};
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -144,7 +147,7 @@ pub(super) fn gates_skipped_by_run(
 }
 
 /// Whether a run is a user's rollback that has not begun, and the placement would roll forward by itself afterwards.
-/// Once the run has begun, a user can resume the placement.
+/// Once the run has begun, a user can resume the placement. The pause of an earlier rollback needs a new reason.
 pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     let gates = context.gates;
     let is_about_to_begin = run.spec.state == Some(RunState::Run)
@@ -166,10 +169,11 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         })
     };
     is_about_to_begin
-        && rolls_forward
-        && gates.allows_change(RolloutChange::NewTarget)
         && !is_automatic(run)
         && is_rollback(run, &context.observed.bindings)
-        && clusters(run).any(differs)
+        && (is_paused_for_other_target(context, run)
+            || rolls_forward
+                && gates.allows_change(RolloutChange::NewTarget)
+                && clusters(run).any(differs))
         && (is_requested_rollback(run) || unproven_clusters(context, run).is_empty())
 }

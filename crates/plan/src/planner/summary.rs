@@ -7,6 +7,7 @@ use kube_core::ResourceExt;
 use windlass_aggregator::summary::{Goal, Report, Summary, summarize};
 use windlass_aggregator::{Mode, reachable};
 use windlass_api::conditions::RunCondition;
+use windlass_api::names::master_snapshot_index;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::defaults::rollout_type;
@@ -54,9 +55,21 @@ pub(super) fn summarize_towards(
     target: &CurrentTarget,
 ) -> Summary {
     let outdated = target.outdated.iter().map(String::as_str).collect();
-    summarize_selected_clusters(observed, latest, &outdated).towards(match target.kind {
-        TargetKind::Index(index) => Goal::Index(index),
-        TargetKind::Rollback(_) => Goal::Rollback,
+    summarize_selected_clusters(observed, latest, &outdated).towards(match &target.kind {
+        TargetKind::Index(index) => Goal::Index(*index),
+        TargetKind::Rollback(rollback) => Goal::Rollback(rollback.index.filter(|index| {
+            rollback.is_latest_everywhere || have_index_once_back(observed, &outdated, *index)
+        })),
+    })
+}
+
+/// Whether exactly the clusters that are back have this index. It doesn't tell them apart if only overrides go back, or
+/// if a cluster keeps an even earlier version.
+fn have_index_once_back(observed: &ObservedState, outdated: &HashSet<&str>, index: u64) -> bool {
+    let placement = observed.key().name;
+    selected(&observed.bindings).all(|binding| {
+        let has = master_snapshot_index(&placement, &binding.spec.resource_snapshot_name);
+        has.is_none_or(|has| (has == index) != outdated.contains(&*binding.spec.target_cluster))
     })
 }
 

@@ -10,7 +10,8 @@ use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, 
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
 use windlass_status::runs::{
-    clusters_in, describe_emptied_clusters, find_custom_condition, index_used, is_skipped_for_pause,
+    clusters_in, describe_emptied_clusters, find_custom_condition, index_used, is_changed_by_run,
+    is_skipped_for_pause,
 };
 
 use super::clusters::RunClusters;
@@ -360,14 +361,21 @@ fn success_summary(status: &UpdateRunStatus) -> String {
     let waits = status.joined_clusters.as_deref().unwrap_or_default();
     let lost =
         |cluster: &&ClusterStatus| walk::is_done(cluster) && waits.contains(&cluster.cluster_name);
+    let unchanged = all()
+        .filter(|it| walk::is_done(it) && !is_skipped(it) && !lost(it) && !is_changed_by_run(it))
+        .count();
     let lost = all().filter(lost).count();
     let skipped = all().filter(|cluster| is_skipped(cluster)).count();
     let paused = all().filter(|it| is_skipped_for_pause(it)).count();
     let mut message = format!(
         "{} updated",
-        text::count(all().count() - failed - skipped - lost, "cluster")
+        text::count(
+            all().count() - failed - skipped - lost - unchanged,
+            "cluster"
+        )
     );
     for (count, what) in [
+        (unchanged, "unchanged"),
         (failed, "failed within the threshold"),
         (skipped - paused, "skipped"),
         (paused, "paused"),

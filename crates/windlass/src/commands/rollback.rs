@@ -1,9 +1,10 @@
 //! `windlass rollback`: brings back an earlier version, with an update run or in a paused rolling update.
 
 use kube::ResourceExt;
-use windlass_api::class::{AUTO_RUN_RECORD, GateCondition, class_of, dependencies_of};
+use windlass_api::class::{AUTO_RUN_RECORD, GateCondition};
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, keys};
+use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{
@@ -15,7 +16,7 @@ use windlass_cluster::Writer;
 use windlass_status::conditions;
 use windlass_status::runs::find_custom_condition;
 use windlass_views::placement::is_external;
-use windlass_views::run::state::Phase;
+use windlass_views::run::state::{Phase, TaskState};
 use windlass_views::run::{has_ended, is_under_way, view};
 use windlass_views::table::line;
 
@@ -23,13 +24,16 @@ use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 use crate::ready::rollback::RollbackWaitFlags;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
+/// How many clusters or stages a message names.
+const NAMED: usize = 3;
 
 #[derive(clap::Args)]
 pub struct RollbackArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
-    /// Number of the version to go back to. Default: the version that the clusters ran before, also if
-    /// only overrides have changed since. Without this flag, a cluster that has an even earlier version keeps it.
+    /// Number of the version to go back to. Default: that of a rollback in progress, or else the version that the
+    /// clusters ran before, also if only overrides have changed since. Without this flag, a cluster that has an even
+    /// earlier version keeps it.
     #[arg(long, value_name = "VERSION")]
     to: Option<u64>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.
@@ -96,7 +100,9 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
             create_run(hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {
-            print_line(&format!("{name} already goes back to version {index}"));
+            print_line(&format!(
+                "{name} already goes back to version {index}, and keeps its strategy; for another version, add --to"
+            ));
             name
         }
     };
@@ -105,7 +111,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
         decisions::expedite_rollback(hub, &run).await?;
         print_line("It skips all waiting times and approvals");
     }
-    report_start(hub, placement, &run, &flags).await;
+    report_start(hub, placement, &run, args).await;
     if !args.patience.wait {
         print_line(&format!("To follow it: windlass run watch {app}{flags}"));
     }
@@ -121,6 +127,7 @@ async fn create_run(
     let Rollback {
         run,
         from,
+        clusters,
         to,
         ends,
         undoes,
@@ -139,7 +146,7 @@ async fn create_run(
     let name = run.name_any();
     let way = match undoes {
         Some(undone) => format!("to the overrides that version {to} had before {undone}"),
-        None => format!("from version {from} to {to}"),
+        None => describe_way(&from, to, &clusters),
     };
     print_line(&format!(
         "{} {name} rolls placement {placement} back {way}, with strategy {}",
@@ -151,30 +158,45 @@ async fn create_run(
     Ok(name)
 }
 
+/// `from version 4 to 3 on member-7`.
+fn describe_way(from: &str, to: u64, clusters: &[String]) -> String {
+    match clusters {
+        [] => format!("to version {to}"),
+        _ => format!(
+            "from version {from} to {to} on {}",
+            text::some_of(clusters, NAMED)
+        ),
+    }
+}
+
 async fn print_version_names(hub: &Writer, placement: &ObjectKey, indexes: &[u64]) {
     for note in version_notes(hub, placement, indexes).await {
         print_line(&line(&note));
     }
 }
 
-/// Says whether gates apply to the run, and whether the placement is paused. The hub decides both in the run's first step.
-async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, flags: &str) {
+/// Says what the run waits for, and whether the placement is paused. The hub decides both in the run's first step.
+async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, args: &RollbackArgs) {
+    let (app, flags) = (args.of.word(), &args.of.at.suggested_flags());
     let may_pause = placement.annotations().contains_key(AUTO_RUN_RECORD);
     let was_paused = decisions::is_paused(placement);
-    if !may_pause
-        && !was_paused
-        && class_of(placement).is_none()
-        && dependencies_of(placement).next().is_none()
-    {
-        return;
-    }
     let has_begun = async || {
         let run = runs::read(hub, run).await.ok()?;
         (has_ended(&run) || is_under_way(&run) && view::of(&run).state != Phase::Starting)
             .then_some(run)
     };
     let begun = decisions::poll_for_confirmation(has_begun).await;
-    if let Some(message) = begun.and_then(|it| gated_run_message(&it, flags)) {
+    let gated = begun.as_ref().and_then(|it| gated_run_message(it, flags));
+    if let Some(tasks) = begun.filter(|_| !args.now).and_then(|it| open_tasks(&it)) {
+        // A run with gates may give a cluster a later version, and then skips nothing.
+        print_line(&match gated {
+            Some(_) => format!("It waits for {tasks}"),
+            None => {
+                format!("It waits for {tasks}. To skip that: windlass rollback {app} --now{flags}")
+            }
+        });
+    }
+    if let Some(message) = gated {
         print_line(&message);
         if was_paused {
             print_line(&format!(
@@ -188,6 +210,26 @@ async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, flag
     if may_pause && now.is_some_and(|it| decisions::is_paused(&it)) {
         print_line(&paused_message(&key, flags));
     }
+}
+
+/// The approvals and waiting times that are still ahead of a run, in words.
+fn open_tasks(run: &UpdateRun) -> Option<String> {
+    let view = Some(view::of(run)).filter(|it| !it.is_over())?;
+    let describe = |type_: TaskType, what: &str| {
+        let stages = view.stages.iter().filter(|stage| {
+            let mut own = stage.tasks.iter().filter(|it| it.type_ == type_);
+            own.any(|it| matches!(it.state, TaskState::Pending | TaskState::Waiting))
+        });
+        let names = Vec::from_iter(stages.map(|it| &it.name));
+        let noun = text::agree(names.len(), "stage", "stages");
+        (!names.is_empty()).then(|| format!("{what} of {noun} {}", text::some_of(&names, NAMED)))
+    };
+    let all = [
+        describe(TaskType::Approval, "the approval"),
+        describe(TaskType::TimedWait, "the waiting time"),
+    ];
+    let all = Vec::from_iter(all.into_iter().flatten());
+    (!all.is_empty()).then(|| all.join(", and for "))
 }
 
 fn gated_run_message(run: &UpdateRun, flags: &str) -> Option<String> {
@@ -249,7 +291,7 @@ async fn roll_back_rolling_update(
     decisions::roll_back(hub, placement, &rolling.target, why.unwrap_or_default()).await?;
     let way = match rolling.from == [to] {
         true => format!("to the overrides that version {to} had before"),
-        false => format!("from version {} to {to}", text::list(&rolling.from)),
+        false => describe_way(&text::list(&rolling.from), to, &rolling.clusters),
     };
     let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!("placement {key} rolls back {way}"));

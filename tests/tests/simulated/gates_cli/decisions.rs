@@ -78,6 +78,61 @@ pub fn rollback_holds_until_a_person_resumes(fixture: &Fixture) {
     }
 }
 
+pub fn rollback_in_progress_keeps_its_target(fixture: &Fixture) {
+    for app in &placed(fixture, "target") {
+        for version in 1..=3 {
+            app.write(version);
+            app.wait().unwrap();
+        }
+        app.class(SLOW);
+        contains(
+            &command(app, "rollback --to 1 --strategy slow"),
+            &[
+                "It waits for the approval of stage prod, and for the waiting time of stage canary",
+                &format!("To skip that: windlass rollback {} --now", app.name),
+            ],
+        );
+        runs(app, ["1", "3"]);
+        for words in ["rollback", "rollback --now --wait"] {
+            contains(&command(app, words), &["already goes back to version 1"]);
+        }
+        assert_eq!(app.running(), ["1", "1"]);
+        contains(
+            &command(app, "status"),
+            &["2 of 2 clusters have version 1", "(rollback to version 1)"],
+        );
+
+        // After its end, the next one goes further.
+        command(app, "rollback --now --wait");
+        assert_eq!(app.running(), ["0", "0"]);
+        contains(
+            &command(app, "status"),
+            &["2 of 2 clusters have version 0", "(rollback to version 0)"],
+        );
+    }
+}
+
+pub fn rollback_names_only_what_it_changes(fixture: &Fixture) {
+    for app in &placed(fixture, "canary") {
+        app.class(SLOW);
+        app.write(1);
+        runs(app, ["1", "0"]);
+        contains(
+            &command(app, "rollback --now --wait"),
+            &[
+                "from version 1 to 0 on member-1, with",
+                "2 of 2 clusters have version 0",
+            ],
+        );
+        app.until(
+            &format!("history {}", app.name),
+            "1 cluster updated, 1 unchanged",
+        );
+        let status = command(app, "status");
+        assert!(!status.contains("run retry"), "{status}");
+    }
+}
+
 pub fn aborted_run_is_retried_with_all_gates(fixture: &Fixture) {
     for app in &placed(fixture, "abort") {
         app.class(SLOW);

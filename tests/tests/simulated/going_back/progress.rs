@@ -9,7 +9,7 @@ use super::{
     until_indexes, until_versions,
 };
 
-const ALL_BACK: &str = "2 of 2 clusters rolled back.";
+const ALL_BACK: &str = "2 of 2 clusters have version 0.";
 
 /// The exit code and the output of a command.
 fn exit(app: App<'_>, command: &str) -> (u8, String) {
@@ -129,13 +129,13 @@ pub fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
         app.run("windlass rollback $NS --strategy approved")
             .unwrap();
         app.says("Stage prod waits for approval");
-        app.says("1 of 2 clusters rolled back, 1 waiting.");
+        app.says("1 of 2 clusters has version 0, 1 waiting.");
         expect(app, "windlass run list $NS | grep rollback", 0, " 1/2 ");
         expect(
             app,
             "windlass wait $NS --timeout 1s",
             3,
-            "1 of 2 clusters rolled back",
+            "1 of 2 clusters has version 0",
         );
         expect(
             app,
@@ -154,7 +154,7 @@ pub fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
                 app,
                 "windlass resume $NS >/dev/null && windlass wait $NS",
                 4,
-                "was not rolled out",
+                "Version 1 stays off the clusters; place a fix or a revert",
             );
         } else {
             expect(
@@ -200,8 +200,9 @@ pub fn aborted_run_counts_back_and_is_no_success(fleet: &Fleet) {
     push(app, "1");
     app.says("Stage prod waits for approval");
     app.run("windlass run abort $NS").unwrap();
-    until_rollback(app, "RolledBack", ALL_BACK);
-    expect(app, "windlass wait $NS", 4, ALL_BACK);
+    let all_back = "2 of 2 clusters have an earlier version.";
+    until_rollback(app, "RolledBack", all_back);
+    expect(app, "windlass wait $NS", 4, all_back);
     push(app, "0");
     app.wait();
     until_rollback(app, "", "");
@@ -259,7 +260,7 @@ pub fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
         app,
         "windlass rollback $NS --wait --timeout 1s",
         3,
-        "0 of 2 clusters rolled back",
+        "0 of 2 clusters have version ",
     );
     app.says("Blocked on");
     app.kubectl(
@@ -326,7 +327,7 @@ pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
     until_rollback(
         app,
         "ReadyWhereReachable",
-        "1 of 2 clusters rolled back, 1 unreachable.",
+        "1 of 2 clusters has version 0, 1 unreachable.",
     );
     expect(
         app,
@@ -357,14 +358,14 @@ pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
         app.wait();
         app.run("windlass rollback $NS --strategy approved")
             .unwrap();
-        until_rollback(app, "RollingBack", "1 of 2 clusters rolled back");
+        until_rollback(app, "RollingBack", "1 of 2 clusters has version 0");
         if has_fix {
             push(app, "2");
             app.says("version 2");
         }
         app.run("windlass run abort $NS").unwrap();
         until_indexes(app, "1 1");
-        until_rollback(app, "RollbackFailed", "0 of 2 clusters rolled back");
+        until_rollback(app, "RollbackFailed", "0 of 2 clusters have version ");
         if has_fix {
             app.says("RollbackFailed");
         } else {

@@ -26,6 +26,7 @@ use crate::planner::gates::auto_run_record::{
 };
 use crate::planner::gates::is_rollback;
 use crate::planner::output::RunsPlan;
+use crate::planner::rollback::is_users_rollback;
 use crate::planner::runs::grace;
 use crate::planner::stored::StoredBinding;
 use crate::removal::{is_selected, selected};
@@ -472,6 +473,30 @@ impl<'a> AutoRunProgress<'a> {
                 && self.is_for_latest(run)
         });
         failed.map_or_else(|| self.context.observed.key(), |run| ObjectKey::of(&**run))
+    }
+
+    /// Says that a user has taken the latest version off the clusters, if that is the last thing that has happened.
+    pub fn rolled_back_message(&self) -> Option<String> {
+        let mut runs = self.runs.iter();
+        let last = runs.rfind(|run| is_over(run) && !is_catch_up(run))?;
+        let bindings = &self.context.observed.bindings;
+        if !has_succeeded(last) || !is_users_rollback(last, bindings) {
+            return None;
+        }
+        let (name, index, latest) = (last.name_any(), index_used(last)?, self.latest.index);
+        let (target, rejected) = match index == latest {
+            true => (
+                "earlier overrides".to_owned(),
+                "The current overrides stay".to_owned(),
+            ),
+            false => (
+                format!("version {index}"),
+                format!("Version {latest} stays"),
+            ),
+        };
+        Some(format!(
+            "Update run {name} has rolled back to {target}. {rejected} off the clusters; place a fix or a revert"
+        ))
     }
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.

@@ -236,10 +236,27 @@ pub(in crate::planner) fn is_requested_rollback(run: &UpdateRun) -> bool {
 
 /// The reason with which the hub pauses a placement for a rollback.
 pub(in crate::planner) fn pause_reason(run: &UpdateRun) -> String {
-    format!(
-        "rollback to version {}",
-        runs::index_used(run).unwrap_or_default()
-    )
+    pause_reason_for(runs::index_used(run).unwrap_or_default())
+}
+
+fn pause_reason_for(index: u64) -> String {
+    format!("rollback to version {index}")
+}
+
+/// Whether the placement is paused for a rollback to another version than that of this run.
+pub(in crate::planner) fn is_paused_for_other_target(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+) -> bool {
+    let decided = &context.gates.decided;
+    let reason = decided.get(keys::PAUSE_REASON).unwrap_or_default();
+    let named = reason.rsplit(' ').next().and_then(|it| it.parse().ok());
+    decided.is_paused()
+        && named.is_some_and(|index| {
+            Some(index) != runs::index_used(run)
+                && (reason == pause_reason_for(index)
+                    || reason == crate::legacy::rollback_reason(index))
+        })
 }
 
 /// Whether the pause is the one that the hub has written for this very run. Whoever can imitate that can also resume.
