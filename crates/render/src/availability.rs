@@ -280,10 +280,31 @@ fn deployment_availability(live: &DynamicObject) -> Availability {
         let paused = is_held_by_pause(live).then(|| format!("it {PAUSED}"));
         let why = replica_failure_message(live).or(paused);
         let why = why.map_or(String::new(), |why| format!(": {why}"));
+        if let Some(rest) = unfinished_update(live, wanted).filter(|_| available >= wanted) {
+            return rest + &why;
+        }
         let replicas = text::part_are(available, wanted, "replica");
         let are = text::agree(updated, "is", "are");
         format!("{replicas} available, {updated} {are} up to date{why}")
     })
+}
+
+/// What a Deployment with enough available replicas still waits for. Its count of those includes the old ones.
+fn unfinished_update(live: &DynamicObject, wanted: i64) -> Option<String> {
+    let count = |name: &str| integer_or_zero(live, &format!("/status/{name}"));
+    let (updated, starting) = (count("updatedReplicas"), count("unavailableReplicas"));
+    let old = count("replicas").saturating_sub(updated);
+    let some = |number: i64, what: &str, state: &str| {
+        (number > 0).then(|| format!("{} {state}", text::count_are(number, what)))
+    };
+    let parts = [
+        some(starting, "new replica", "not available yet"),
+        some(old, "old replica", "still running"),
+        (updated < wanted)
+            .then(|| format!("{} up to date", text::part_are(updated, wanted, "replica"))),
+    ];
+    let parts = Vec::from_iter(parts.into_iter().flatten());
+    (!parts.is_empty()).then(|| parts.join(", "))
 }
 
 /// KubeFleet does not track ReplicaSets. Report only those that can't create their Pods.

@@ -29,6 +29,33 @@ fn deployment_is_available_when_all_replicas_are_updated_and_available() {
     }
 }
 
+#[test]
+fn deployment_whose_old_replicas_serve_says_what_it_waits_for() {
+    for ([wanted, all, updated, available], expected) in [
+        (
+            [1, 2, 1, 1],
+            "1 new replica is not available yet, 1 old replica is still running",
+        ),
+        ([1, 2, 1, 2], "1 old replica is still running"),
+        (
+            [4, 6, 2, 4],
+            "2 new replicas are not available yet, 4 old replicas are still running, 2 of 4 replicas are up to date",
+        ),
+        (
+            [2, 2, 2, 1],
+            "1 of 2 replicas are available, 2 are up to date",
+        ),
+    ] {
+        let live = json!({"metadata": {"generation": 1}, "spec": {"replicas": wanted},
+            "status": {"observedGeneration": 1, "replicas": all, "updatedReplicas": updated,
+                       "availableReplicas": available, "unavailableReplicas": all - available}});
+        assert_eq!(
+            judge(&id("apps", "Deployment"), &live),
+            Availability::NotYet(expected.to_owned())
+        );
+    }
+}
+
 /// The statuses are those that Kubernetes 1.34 writes when it rejects Pods.
 #[test]
 fn unavailable_workload_reports_why_its_pods_are_rejected() {
