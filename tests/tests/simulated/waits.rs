@@ -229,7 +229,7 @@ fn untracked_object_is_named_with_the_end_of_its_period(fleet: &Fleet) {
         0,
         &[],
     );
-    let cause = "at the latest, because the availability of Ingress orders/api can't be tracked";
+    let cause = "the availability of some can't be tracked; the first is Ingress orders/api";
     let command = format!("{} --timeout 4s", place(app, "2", &[INGRESS]));
     let output = expect(
         app,

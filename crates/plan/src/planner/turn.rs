@@ -70,19 +70,14 @@ fn describe_untracked<'a>(
     });
     let (until, cluster) = periods.max_by_key(|(until, it)| (*until, it.name))?;
     let available = find(cluster.conditions, Stage::Available.as_str());
-    let object = available.and_then(|it| quoted_object(&it.message));
+    let report = available.filter(|it| !it.message.is_empty());
     Some(format!(
-        "Waiting until {until:.0} at the latest, because the availability of {} can't be tracked; {} counts as \
-         available after {} s (unavailablePeriodSeconds)",
-        object.unwrap_or("some objects"),
+        "Waiting until {until:.0} at the latest, because some objects can't be tracked, so {} counts as available \
+         after {} s (unavailablePeriodSeconds){}",
         cluster.name,
-        period_of(&observed.placement).as_secs()
+        period_of(&observed.placement).as_secs(),
+        report.map_or_else(String::new, |it| format!(". It reports: {}", it.message))
     ))
-}
-
-/// Cuts the message of Available down to the object that it names, for display. KubeFleet's agent names none.
-fn quoted_object(message: &str) -> Option<&str> {
-    message.split_once("the first is ")?.1.split(';').next()
 }
 
 /// Describes the holds that have no condition of their own.
@@ -121,7 +116,7 @@ mod tests {
             json!({"metadata": {}, "spec": {"resourceSelectors": [], "strategy": strategy}});
         let placement = Arc::new(serde_json::from_value(placement).unwrap());
         let available = json!({"type": "Available", "status": "True", "reason": "R", "lastTransitionTime": at(0),
-            "message": "All objects are applied; the first is Ingress shop/web; ScaledToZero: Site shop/a"});
+            "message": "All objects are applied; the first is Ingress shop/web"});
         let conditions = [serde_json::from_value(available).unwrap()];
         let waiting = TurnCandidate {
             name: "c",
@@ -150,8 +145,9 @@ mod tests {
 
     #[test]
     fn period_of_untracked_objects_is_named_with_an_end_that_does_not_move() {
-        let expected = "Waiting until 1970-01-01T00:01:10Z at the latest, because the availability of Ingress shop/web \
-                        can't be tracked; b counts as available after 60 s (unavailablePeriodSeconds)";
+        let expected = "Waiting until 1970-01-01T00:01:10Z at the latest, because some objects can't be tracked, so b \
+                        counts as available after 60 s (unavailablePeriodSeconds). It reports: All objects are \
+                        applied; the first is Ingress shop/web";
         for (now, expected) in [(10, Some(expected)), (65, Some(expected)), (70, None)] {
             let message = wait("25%", now, &[60, 70], &[]).map(|it| it.message);
             assert_eq!(message.as_deref(), expected, "{now}");
