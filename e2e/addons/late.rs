@@ -53,7 +53,7 @@ pub fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
     ] {
         assert!(shown.contains(expected), "{expected}: {shown}");
     }
-    let listed = status(bed, &["addons"]);
+    let listed = status(bed, &["addons", "-o", "wide"]);
     let row = listed.lines().find(|line| line.starts_with("late "));
     assert!(row.is_some_and(|row| row.contains("Timeout")), "{listed}");
     let notes = || {

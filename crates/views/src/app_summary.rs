@@ -7,17 +7,23 @@ mod clusters;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::iter::repeat_n;
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
-use windlass_aggregator::readiness::State;
-use windlass_api::registry::reasons;
-use windlass_api::scoped::{Binding, Placement, UpdateRun};
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::class::GateReason;
+use windlass_api::conditions::placement_scheduled;
+use windlass_api::registry::{condition_types, reasons};
+use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 
+pub(crate) use self::addon::ADDON_DEAD_ENDS;
 pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
-use crate::overview::{Badge, CopyState, placement_badge};
+use crate::overview::{
+    Badge, ClusterContext, CopyState, Overview, PlacementWithEntries, placement_badge,
+};
 use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
 use crate::placement::{self, entries, rollback};
@@ -28,6 +34,15 @@ use crate::tone::Tone;
 
 /// How many different reasons for a lack of clusters are shown.
 const REASONS: usize = 3;
+/// Reasons of a wait that doesn't end by itself. Not every status has the condition ChangeRequired for them.
+const DEAD_ENDS: [&str; 6] = [
+    reasons::NO_CLUSTER_SELECTED,
+    reasons::NO_RESOURCE_SELECTED,
+    GateReason::ClassNotFound.as_str(),
+    GateReason::ClassUnreadable.as_str(),
+    GateReason::DependencyNotFound.as_str(),
+    GateReason::RunNotStarted.as_str(),
+];
 
 /// What a placement's status doesn't say about its clusters. A part that the user can't read is empty.
 #[derive(Default)]
@@ -46,7 +61,7 @@ pub struct AppSummary {
     pub is_abridged: bool,
 }
 
-/// The state of a placement as a whole.
+/// The state of a placement as a whole, in every view that names one.
 pub(crate) struct AppState<'a> {
     pub badge: Badge,
     /// The condition whose age is that of the state.
@@ -67,6 +82,7 @@ impl<'a> AppState<'a> {
             Some(reasons::ROLLBACK_FAILED) => Badge(Tone::Bad, "Rollback failed"),
             Some(_) => Badge(Tone::Waiting, "Rolled back"),
             None if silence.is_some() => CopyState::Unreachable.badge(),
+            None if badge.0 == Tone::Busy && is_dead_end(placement) => Badge(Tone::Bad, "Blocked"),
             None => badge,
         };
         let parts = waits_for
@@ -78,6 +94,24 @@ impl<'a> AppState<'a> {
             message: Vec::from_iter(parts).join(". "),
         }
     }
+}
+
+/// Whether the policy lacks clusters, or waiting doesn't help for another reason.
+pub(crate) fn is_dead_end(placement: &Placement) -> bool {
+    let status = placement.status.as_ref();
+    let Some(status) = status.filter(|_| placement.metadata.deletion_timestamp.is_none()) else {
+        return false;
+    };
+    let readiness =
+        Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
+    let conditions = status.conditions.iter().flatten();
+    let mut current =
+        conditions.filter(|it| it.observed_generation >= placement.metadata.generation);
+    DEAD_ENDS.contains(&readiness.reason.as_str())
+        || current.any(|it| {
+            it.type_ == placement_scheduled(Scope::of(placement)) && it.status == "False"
+                || it.type_ == condition_types::CHANGE_REQUIRED && it.status == "True"
+        })
 }
 
 /// The default text of `windlass status NAME`.
@@ -92,28 +126,55 @@ pub fn of_placement(
     if state.cause.is_some() {
         text += &format!(" for {}", placement::age_cell(state.cause, now));
     }
-    text += &format!("{}\n", extent(placement));
+    let (placed, context) = (with_entries(placement, evidence), ClusterContext::default());
+    let overview = placed.overview(&context);
+    text += &format!("{}\n", extent(&overview));
     text += &placement::warning_lines(placement);
     text += &note_lines(placement, &[&state.message], evidence);
-    let table = clusters::table(placement, evidence, now);
+    let table = clusters::table(&overview, evidence, now);
     AppSummary {
         text: text + &table.text,
         ..table
     }
 }
 
+fn with_entries(placement: &Placement, evidence: &ClusterEvidence) -> PlacementWithEntries {
+    let shared = Arc::new(placement.clone());
+    PlacementWithEntries::new(shared, &evidence.bindings, &evidence.runs)
+}
+
 /// Such as `; version 2, available on 3/4 clusters`.
-fn extent(placement: &Placement) -> String {
+fn extent(overview: &Overview<'_>) -> String {
+    let placement = overview.placement;
     if placement.metadata.deletion_timestamp.is_some() {
         return String::new();
     }
-    let versions = match placement::versions_cell(placement) {
+    let (shown, available) = (
+        placement::versions_cell(placement),
+        placement::available_cell(placement),
+    );
+    if let Some(progress) = shown.parse().ok().and_then(|it| progress(overview, it)) {
+        return format!("; {progress}, and the app is available on {available}");
+    }
+    let versions = match shown {
         none if none == "-" => String::new(),
         all if all.contains(',') => format!("versions {all}, "),
         one => format!("version {one}, "),
     };
-    let available = placement::available_cell(placement);
     format!("; {versions}available on {available} clusters")
+}
+
+/// How far a version has got. None unless a cluster runs another one, which also counts as available.
+fn progress(overview: &Overview<'_>, version: u64) -> Option<String> {
+    let staying = overview
+        .clusters
+        .iter()
+        .filter(|it| it.state != CopyState::Leaving);
+    let unlisted = repeat_n(overview.unlisted.version, overview.unlisted.count);
+    let all = Vec::from_iter(staying.map(|it| it.version).chain(unlisted));
+    let reached = all.iter().filter(|it| **it == Some(version)).count();
+    let has_others = all.iter().flatten().any(|it| *it != version);
+    has_others.then(|| format!("version {version} is on {reached}/{} clusters", all.len()))
 }
 
 /// A line for each message, note, gate and move, unless an earlier line has it.
@@ -133,7 +194,13 @@ fn note_lines(placement: &Placement, messages: &[&str], evidence: &ClusterEviden
     }
     if placement.metadata.deletion_timestamp.is_none() {
         lines.extend(unpicked_line(placement));
-        lines.extend(gates.text().into_iter().chain(evidence.replicas.sums()));
+        // The condition ReplicasDivided has the sums for the selected clusters.
+        lines.extend(
+            gates
+                .text()
+                .into_iter()
+                .chain(evidence.replicas.sums_with_leftovers()),
+        );
     }
     lines.retain(|it| !it.is_empty());
     lines.iter().map(|it| format!("  {}\n", line(it))).collect()

@@ -14,6 +14,7 @@ use windlass_api::{ObjectKey, Time, text};
 use windlass_plan::binding_status::workloads::may_run_more;
 use windlass_plan::images::{ImageQuery, depends_on_cluster};
 
+use crate::naming::app_word;
 use crate::placement::entries;
 use crate::placement::view::is_complete;
 use crate::running::{PodState, VersionWithState, by_cluster};
@@ -32,6 +33,9 @@ pub struct ImageSearch {
 
 #[derive(Serialize, Clone)]
 struct AppOnCluster {
+    /// What the text calls it.
+    #[serde(skip)]
+    app: String,
     placement: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     namespace: String,
@@ -90,6 +94,7 @@ impl ImageSearch {
     ) {
         let key = ObjectKey::of(placement);
         let on = |cluster: &str| AppOnCluster {
+            app: app_word(&placement.released),
             placement: key.name.clone(),
             namespace: key.namespace.clone(),
             cluster: cluster.to_owned(),
@@ -165,13 +170,7 @@ impl ImageSearch {
             .chunk_by(|a, b| !wide && is_alike(a, b))
             .map(|it| row(it, now));
         let heading = cells([
-            "PLACEMENT",
-            "IMAGE",
-            "VERSION",
-            "REVISION",
-            "PODS",
-            "AGE",
-            "CLUSTERS",
+            "APP", "IMAGE", "VERSION", "REVISION", "PODS", "AGE", "CLUSTERS",
         ]);
         let found = match (self.matches.is_empty(), self.unknown.is_empty()) {
             (true, true) => format!("no cluster runs {query}\n"),
@@ -182,16 +181,13 @@ impl ImageSearch {
     }
 
     fn unknown_text(&self, most: usize) -> String {
-        let mut clusters: BTreeMap<ObjectKey, Vec<&str>> = BTreeMap::new();
+        let mut clusters: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for place in &self.unknown {
-            clusters
-                .entry(place.key())
-                .or_default()
-                .push(&place.cluster);
+            clusters.entry(&place.app).or_default().push(&place.cluster);
         }
         let lines = clusters
             .iter()
-            .map(|(key, all)| format!("  {key} on {}\n", text::some_of(all, most)));
+            .map(|(app, all)| format!("  {app} on {}\n", text::some_of(all, most)));
         match clusters.is_empty() {
             true => String::new(),
             false => lines.fold(
@@ -211,7 +207,7 @@ fn row(alike: &[&ImageMatch], now: Timestamp) -> Vec<String> {
         ""
     };
     cells([
-        &first.place.key().to_string(),
+        &first.place.app,
         &line(&first.image),
         &first.index.to_string(),
         &line(first.name.label().as_deref().unwrap_or("-")),
@@ -240,10 +236,10 @@ mod tests {
     #[test]
     fn an_image_still_runs_where_its_successor_has_not_started() {
         let expected = "\
-PLACEMENT   IMAGE                  VERSION   REVISION   PODS             AGE   CLUSTERS
-web         canary.example/web:1   0         v1.0       started          5m    canary
-web         web:1                  0         v1.0       started          5m    east, north
-web         web:1                  0         v1.0       being replaced   -     west
+APP   IMAGE                  VERSION   REVISION   PODS             AGE   CLUSTERS
+web   canary.example/web:1   0         v1.0       started          5m    canary
+web   web:1                  0         v1.0       started          5m    east, north
+web   web:1                  0         v1.0       being replaced   -     west
 ";
         assert_eq!(search("web:1", 4), expected);
         let shared = search("db", 4);

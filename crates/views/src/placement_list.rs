@@ -10,6 +10,8 @@ use windlass_api::scoped::Placement;
 use windlass_api::text;
 
 use crate::app_summary::AppState;
+use crate::groups::table_with_details;
+use crate::naming::app_word;
 use crate::placement::{self, age_cell, available_cell, list_message, versions_cell};
 use crate::table::{by_key, cells, line, table};
 
@@ -34,14 +36,7 @@ fn revisions_cell(extension: &PlacementExtension) -> Option<String> {
 pub fn heading(wide: bool) -> Vec<String> {
     match wide {
         true => placement::heading(true),
-        false => cells([
-            "PLACEMENT",
-            "VERSION",
-            "AVAILABLE",
-            "STATE",
-            "AGE",
-            "MESSAGE",
-        ]),
+        false => cells(["APP", "VERSION", "AVAILABLE", "STATE", "AGE", "MESSAGE"]),
     }
 }
 
@@ -53,7 +48,7 @@ pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     }
     let state = AppState::of(placement);
     cells([
-        &ObjectKey::of(placement).to_string(),
+        &app_word(placement),
         &versions_cell(placement),
         &available_cell(placement),
         state.badge.1,
@@ -89,9 +84,11 @@ pub fn text(
     let rows = all
         .iter()
         .map(|(_, it, cell)| with(row(it, wide, now), cell.as_deref().unwrap_or("-")));
-    table(&Vec::from_iter(
-        once(with(heading(wide), "REVISION")).chain(rows),
-    ))
+    let rows = Vec::from_iter(once(with(heading(wide), "REVISION")).chain(rows));
+    match wide {
+        true => table(&rows),
+        false => table_with_details(rows),
+    }
 }
 
 #[cfg(test)]
@@ -106,7 +103,7 @@ mod tests {
     fn the_list_names_the_revisions_that_run_but_not_one_that_waits() {
         let (placements, mut waiting) = ([Placement::new("web", Default::default())], extension());
         waiting.versions[1].clusters = 0;
-        for (extension, expected) in [(extension(), "   3f2a9c1, v1.0 "), (waiting, "   v1.0 ")] {
+        for (extension, expected) in [(extension(), "   3f2a9c1, v1.0"), (waiting, "   v1.0")] {
             let found = text(&placements, &[extension], false, now());
             assert!(
                 found.contains("REVISION") && found.contains(expected),
@@ -114,6 +111,24 @@ mod tests {
             );
         }
         assert!(!text(&placements, &[Default::default()], false, now()).contains("REVISION"));
+    }
+
+    #[test]
+    fn an_addon_has_its_own_name_and_a_long_cause_is_below_its_row() {
+        let why = "x".repeat(100);
+        let ready = condition("Ready", "False", "ApplyFailed", &why);
+        let status = json!({"observedResourceIndex": "2", "conditions": [ready]});
+        let mut memo = placement("addon-memo", &status);
+        memo.metadata.labels =
+            Some([(windlass_api::labels::ADDON.to_owned(), "memo".to_owned())].into());
+        let expected = format!(
+            "\
+APP          VERSION   AVAILABLE   STATE     AGE
+addon/memo   2         0/0         Blocked   5m
+  {why}
+"
+        );
+        assert_eq!(text(&[memo], &[Default::default()], false, now()), expected);
     }
 
     #[test]
@@ -132,10 +147,10 @@ mod tests {
             with("c", "False", "ApplyFailed", "Blocked on east."),
         ];
         let expected = "\
-PLACEMENT   VERSION   AVAILABLE   STATE         AGE   MESSAGE
-c           2         0/0         Blocked       5m    Blocked on east.
-b           2         0/0         Progressing   5m    1 waits.
-a           2         0/0         Ready         5m
+APP   VERSION   AVAILABLE   STATE         AGE   MESSAGE
+c     2         0/0         Blocked       5m    Blocked on east.
+b     2         0/0         Progressing   5m    1 waits.
+a     2         0/0         Ready         5m
 ";
         let extensions = [(); 3].map(|()| PlacementExtension::default());
         assert_eq!(text(&placements, &extensions, false, now()), expected);

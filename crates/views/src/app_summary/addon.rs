@@ -11,12 +11,21 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::{find, is_true};
 
-use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines};
+use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
 use crate::addon::{clock, running_version};
-use crate::overview::Badge;
+use crate::groups::table_with_details;
+use crate::naming::addon_word;
+use crate::overview::{Badge, ClusterContext};
 use crate::placement::{age_cell, warning_lines};
-use crate::table::{age, cells, line, table};
+use crate::table::{age, cells, line};
 use crate::tone::Tone;
+
+/// What an Addon waits for in vain until a user acts.
+pub(crate) const ADDON_DEAD_ENDS: [&str; 3] = [
+    reasons::REPOSITORY_NOT_FOUND,
+    reasons::REPOSITORY_NOT_READY,
+    reasons::PLACEMENT_NOT_FOUND,
+];
 
 fn conditions(addon: &ExtendedAddon) -> &[Condition] {
     let status = addon.status.as_ref();
@@ -47,9 +56,9 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
         }
         reason if reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
         reason if reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
-        reason if reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
         _ if is_true(conditions(addon), condition_types::STALLED) => Badge(Tone::Bad, "Stalled"),
         reasons::PLACEMENT_FAILING => Badge(Tone::Bad, "Blocked"),
+        reason if ADDON_DEAD_ENDS.contains(&reason) => Badge(Tone::Bad, "Blocked"),
         _ => Badge(Tone::Busy, "Progressing"),
     }
 }
@@ -98,14 +107,16 @@ pub fn of_addon(
             is_abridged: false,
         };
     };
-    text += &format!("{}\n", extent(placement));
+    let (placed, context) = (with_entries(placement, evidence), ClusterContext::default());
+    let overview = placed.overview(&context);
+    text += &format!("{}\n", extent(&overview));
     text += &warning_lines(placement);
     text += &note_lines(
         placement,
         &[&message, &AppState::of(placement).message],
         evidence,
     );
-    let table = clusters::table(placement, evidence, now);
+    let table = clusters::table(&overview, evidence, now);
     AppSummary {
         text: text + &table.text,
         ..table
@@ -114,13 +125,13 @@ pub fn of_addon(
 
 #[must_use]
 pub fn addon_heading() -> Vec<String> {
-    cells(["ADDON", "CHART", "STATE", "AGE", "MESSAGE"])
+    cells(["APP", "CHART", "STATE", "AGE", "MESSAGE"])
 }
 
 #[must_use]
 pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
     cells([
-        &addon.name_any(),
+        &addon_word(&addon.name_any()),
         &chart(addon),
         addon_badge(addon).1,
         &age_cell(ready(addon), now),
@@ -138,5 +149,5 @@ pub fn addon_list(addons: &[ExtendedAddon], now: Timestamp) -> String {
     sorted.stable_sort_by_key(|it| addon_badge(it).0);
     let mut rows = vec![addon_heading()];
     rows.extend(sorted.into_iter().map(|it| addon_row(it, now)));
-    table(&rows)
+    table_with_details(rows)
 }

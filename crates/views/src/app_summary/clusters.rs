@@ -1,19 +1,15 @@
 //! The table of an app's clusters, with a row for each group. Problems come first.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_aggregator::is_change_pending;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::collections::CollectMap;
-use windlass_api::scoped::Placement;
 
 use super::{AppSummary, ClusterEvidence};
 use crate::groups::{self, Group, SharedText};
-use crate::overview::{
-    ClusterContext, ClusterCopyView, CopyState, PlacementWithEntries, UnlistedClusters,
-};
+use crate::overview::{ClusterCopyView, CopyState, Overview, UnlistedClusters};
 use crate::placement::{cluster_details, cluster_summary_condition};
 use crate::table::{age, cells, line};
 
@@ -42,14 +38,10 @@ struct GroupTable<'a> {
 }
 
 pub(super) fn table(
-    placement: &Placement,
+    overview: &Overview<'_>,
     evidence: &ClusterEvidence,
     now: Timestamp,
 ) -> AppSummary {
-    let shared = Arc::new(placement.clone());
-    let placed = PlacementWithEntries::new(shared, &evidence.bindings, &evidence.runs);
-    let context = ClusterContext::default();
-    let overview = placed.overview(&context);
     let table = GroupTable {
         by_name: overview
             .clusters

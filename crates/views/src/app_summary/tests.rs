@@ -76,7 +76,7 @@ fn problems_come_first_and_share_a_row_only_if_they_are_the_same() {
         ..ClusterEvidence::default()
     };
     let expected = "\
-web: Blocked for 5m; version 2, available on 35/40 clusters
+web: Blocked for 5m; version 2 is on 39/40 clusters, and the app is available on 35/40
   Blocked on 2 clusters.
 
 STATE         VERSION   AGE   COUNT   CLUSTERS                             DETAILS
@@ -124,6 +124,29 @@ fn a_closed_gate_is_named_once_without_its_reason() {
     let text = of_placement(&placement, &Default::default(), now()).text;
     for (words, count) in [("It opens", 1), ("No class", 1), ("Internal", 0), ("=", 0)] {
         assert_eq!(text.matches(words).count(), count, "{words}: {text}");
+    }
+}
+
+#[test]
+fn the_first_line_tells_the_latest_version_from_what_is_available() {
+    let frozen = condition("Ready", "False", "WindowClosed", "It opens at 9.");
+    for (updated, behind, expected) in [
+        (
+            0,
+            5,
+            "version 2 is on 0/5 clusters, and the app is available on 5/5",
+        ),
+        (
+            2,
+            3,
+            "version 2 is on 2/5 clusters, and the app is available on 5/5",
+        ),
+        (5, 0, "version 2, available on 5/5 clusters"),
+    ] {
+        let old = (0..behind).map(|it| entry(&format!("old-{it}"), "1", &[available()]));
+        let placement = fleet(&frozen, updated, old.collect());
+        let text = of_placement(&placement, &Default::default(), now()).text;
+        assert!(text.lines().next().unwrap().ends_with(expected), "{text}");
     }
 }
 

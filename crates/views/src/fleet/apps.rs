@@ -3,27 +3,21 @@
 use std::fmt;
 use std::sync::Arc;
 
-use kube_core::{Resource, ResourceExt};
+use kube_core::Resource;
 use serde::Serialize;
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::extension::Extended;
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::{Condition, ObjectKey, addon, labels};
+use windlass_api::{Condition, ObjectKey, addon};
 use windlass_status::conditions::find;
 
 use super::FleetObjects;
+use crate::app_summary::ADDON_DEAD_ENDS;
 use crate::naming;
 use crate::overview::PlacementWithEntries;
 use crate::placement::is_external;
-
-/// What an Addon waits for in vain until a user acts.
-const MISSING: [&str; 3] = [
-    reasons::REPOSITORY_NOT_FOUND,
-    reasons::REPOSITORY_NOT_READY,
-    reasons::PLACEMENT_NOT_FOUND,
-];
 
 #[derive(Serialize, Clone, Debug, PartialEq, Eq)]
 pub(super) struct AppIdentity {
@@ -52,8 +46,7 @@ impl AppIdentity {
 
     /// A placement that the hub has created for an Addon stands for that Addon.
     pub fn of(placement: &Placement) -> Self {
-        let addon = placement.labels().get(labels::ADDON);
-        match addon.filter(|_| placement.namespace().is_none()) {
+        match naming::owning_addon(placement) {
             Some(addon) => Self::of_addon(addon.clone()),
             None => Self::of_key(&ObjectKey::of(placement)),
         }
@@ -71,7 +64,7 @@ impl AppIdentity {
 impl fmt::Display for AppIdentity {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.kind == Addon::kind(&()) {
-            true => write!(out, "addon/{}", self.name),
+            true => out.write_str(&naming::addon_word(&self.name)),
             false => write!(
                 out,
                 "{}",
@@ -121,5 +114,5 @@ pub(super) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
     let conditions = addon_conditions(addon);
     let unrendered = find(conditions, condition_types::RENDERED).filter(|it| it.status == "False");
     let ready = find(conditions, condition_types::READY);
-    unrendered.or_else(|| ready.filter(|it| MISSING.contains(&&*it.reason)))
+    unrendered.or_else(|| ready.filter(|it| ADDON_DEAD_ENDS.contains(&&*it.reason)))
 }

@@ -1,31 +1,29 @@
-//! Which apps are unhealthy. The first matching row applies:
+//! Which apps are unhealthy, and why. The first matching line gives the cause. The app:
 //!
-//! | the app | state |
-//! |---|---|
-//! | is being deleted, and something holds that up | Deleting |
-//! | has failed or timed out on a cluster | Failed |
-//! | needs a user's action, other than the end of a pause | Stalled |
-//! | has an update run that is stuck, or that has failed to roll out the latest version | Stalled |
-//! | lacks clusters, objects, its class or a dependency, or a cluster blocks it | Blocked |
-//! | is on a cluster that doesn't answer | Unreachable |
+//! - is being deleted, and something holds that up
+//! - has failed or timed out on a cluster
+//! - needs a user's action, other than the end of a pause
+//! - has an update run that is stuck, or that has failed to roll out the latest version
+//! - lacks clusters, objects, its class or a dependency, or a cluster blocks it
+//! - is on a cluster that doesn't answer
 //!
 //! A rollout that progresses, or that waits for an approval, a window, a dependency or a run, is healthy.
 
 use kube_core::ResourceExt;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::placement_scheduled;
 use windlass_api::registry::{condition_types, reasons};
-use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, text};
 use windlass_status::conditions::{find, is_true};
 
 use super::apps::{self, AppIdentity};
 use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
-use crate::overview::{ClusterContext, CopyState, Overview};
+use crate::app_summary::{AppState, addon_badge, is_dead_end};
+use crate::overview::{Badge, ClusterContext, CopyState, Overview};
 use crate::placement::of_placement;
 use crate::run::{newest_first, view};
 use crate::tone::Tone;
@@ -37,34 +35,20 @@ const PAUSES: [&str; 2] = [
     GateReason::Paused.as_str(),
     GateReason::ClusterPaused.as_str(),
 ];
-/// Reasons of a wait that doesn't end by itself. Not every status has the condition ChangeRequired for them.
-const DEAD_ENDS: [&str; 6] = [
-    reasons::NO_CLUSTER_SELECTED,
-    reasons::NO_RESOURCE_SELECTED,
-    GateReason::ClassNotFound.as_str(),
-    GateReason::ClassUnreadable.as_str(),
-    GateReason::DependencyNotFound.as_str(),
-    GateReason::RunNotStarted.as_str(),
-];
-
-/// The worst comes first.
-#[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum AppTrouble {
-    Failed,
-    Stalled,
-    Blocked,
-    Deleting,
-    Unreachable,
-}
 
 #[derive(Serialize)]
 pub(super) struct UnhealthyApp {
     #[serde(flatten)]
     pub app: AppIdentity,
-    pub state: AppTrouble,
+    #[serde(serialize_with = "serialize_state")]
+    pub state: Badge,
     /// The clusters on which it has failed, or that don't answer.
     pub clusters: Vec<String>,
     pub message: String,
+}
+
+fn serialize_state<S: Serializer>(state: &Badge, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(state.1)
 }
 
 pub(super) fn find_unhealthy(
@@ -104,24 +88,21 @@ pub(super) fn find_unhealthy(
                 && !covered.contains(&addon.name_any())
         });
         if let Some(why) = apps::addon_fault(addon).or(stalled) {
-            add_addon(
-                &mut all,
-                AppIdentity::of_addon(addon.name_any()),
-                &why.message,
-            );
+            add_addon(&mut all, addon, &why.message);
         }
     }
-    all.stable_sort_by_key(|it| (it.state, text::natural(&it.app.to_string())));
+    all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.to_string())));
     all
 }
 
 /// An Addon has one row, even if its placement is unhealthy for another reason.
-fn add_addon(all: &mut Vec<UnhealthyApp>, app: AppIdentity, why: &str) {
+fn add_addon(all: &mut Vec<UnhealthyApp>, addon: &ExtendedAddon, why: &str) {
+    let app = AppIdentity::of_addon(addon.name_any());
     match all.iter_mut().find(|it| it.app == app) {
         Some(known) => known.message = format!("{}. {why}", known.message.trim_end_matches('.')),
         None => all.push(UnhealthyApp {
             app,
-            state: AppTrouble::Stalled,
+            state: addon_badge(addon),
             clusters: Vec::new(),
             message: why.to_owned(),
         }),
@@ -129,7 +110,15 @@ fn add_addon(all: &mut Vec<UnhealthyApp>, app: AppIdentity, why: &str) {
 }
 
 fn of_overview(overview: &Overview<'_>) -> Option<UnhealthyApp> {
-    let (state, message) = trouble(overview)?;
+    let message = trouble(overview)?;
+    // The placement's status learns of a silent cluster later than that of the cluster.
+    let is_silent = overview.states.contains_key(&CopyState::Unreachable);
+    let state = match AppState::of(overview.placement).badge {
+        Badge(_, word) if is_silent && word == State::Ready.as_str() => {
+            CopyState::Unreachable.badge()
+        }
+        badge => badge,
+    };
     let affected = overview
         .clusters
         .iter()
@@ -142,12 +131,12 @@ fn of_overview(overview: &Overview<'_>) -> Option<UnhealthyApp> {
     })
 }
 
-fn trouble(overview: &Overview<'_>) -> Option<(AppTrouble, String)> {
+fn trouble(overview: &Overview<'_>) -> Option<String> {
     let placement = overview.placement;
     if placement.metadata.deletion_timestamp.is_some() {
         let holds = [reasons::WAITING_FOR_CLUSTERS, reasons::DELETION_PROTECTED];
         let held = of_placement(placement).filter(|it| holds.contains(&&*it.reason))?;
-        return Some((AppTrouble::Deleting, held.message.clone()));
+        return Some(held.message.clone());
     }
     let readiness = match Readiness::reported(placement) {
         Some(reported) => reported,
@@ -162,40 +151,21 @@ fn trouble(overview: &Overview<'_>) -> Option<(AppTrouble, String)> {
             Some(why) if !readiness.is_blocked() => format!("Failed on {names}: {why}"),
             _ => readiness.message,
         };
-        return Some((AppTrouble::Failed, message));
+        return Some(message);
     }
     let reason = readiness.reason.as_str();
     if readiness.state == State::Stalled && !PAUSES.contains(&reason) {
-        return Some((AppTrouble::Stalled, readiness.message));
+        return Some(readiness.message);
     }
     if let Some(why) = failed_run(overview).filter(|_| readiness.state != State::Ready) {
-        return Some((AppTrouble::Stalled, why));
+        return Some(why);
     }
-    let is_stuck = DEAD_ENDS.contains(&reason) || needs_a_change(placement);
-    if is_stuck || readiness.is_blocked() && silent.is_empty() {
-        return Some((AppTrouble::Blocked, readiness.message));
+    if is_dead_end(placement) || readiness.is_blocked() {
+        return Some(readiness.message);
     }
-    let message = match readiness.is_blocked() {
-        true => readiness.message,
-        false => format!(
-            "{} {} not answer",
-            text::some_of(silent.iter().map(|it| it.name), NAMED),
-            text::agree(silent.len(), "does", "do")
-        ),
-    };
-    (!silent.is_empty()).then_some((AppTrouble::Unreachable, message))
-}
-
-/// Whether the policy lacks clusters, or the hub says that waiting doesn't help.
-fn needs_a_change(placement: &Placement) -> bool {
-    let conditions = placement.status.iter().flat_map(|it| &it.conditions);
-    let mut current = conditions
-        .flatten()
-        .filter(|it| it.observed_generation >= placement.metadata.generation);
-    current.any(|it| {
-        it.type_ == placement_scheduled(Scope::of(placement)) && it.status == "False"
-            || it.type_ == condition_types::CHANGE_REQUIRED && it.status == "True"
-    })
+    let names = text::some_of(silent.iter().map(|it| it.name), NAMED);
+    let verb = text::agree(silent.len(), "does", "do");
+    (!silent.is_empty()).then(|| format!("{names} {verb} not answer"))
 }
 
 /// The message of the newest run if it is stuck, or has failed and no newer version has come since.

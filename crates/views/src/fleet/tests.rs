@@ -2,6 +2,7 @@ use serde_json::{Value, json};
 use windlass_api::labels;
 
 use super::*;
+use crate::placement_list;
 use crate::testing::placements::{condition, placement};
 
 fn now() -> Timestamp {
@@ -68,19 +69,19 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
             stalls("Paused"),
             "Available WorkloadFailing",
             "Healthy",
-            Some("Failed"),
+            Some("Paused"),
         ),
         (
             waits("ImagePull"),
             "Available=False WorkloadFailing",
             "Healthy",
-            Some("Failed"),
+            Some("Blocked"),
         ),
         (
             stalls("Timeout"),
             "Available=False/Timeout",
             "Healthy",
-            Some("Failed"),
+            Some("Stalled"),
         ),
         (
             stalls("VersionNotRolledOut"),
@@ -112,6 +113,10 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
         };
         let found = json!(report(FleetSubject::Everything, true, &objects));
         assert_eq!(found["apps"][0]["state"].as_str(), expected, "{own}");
+        if let Some(state) = expected.filter(|_| health == "Healthy") {
+            let row = placement_list::row(&objects.placements[0].released, false, now());
+            assert_eq!(row[3], state, "the list of all apps, {own}");
+        }
     }
 }
 

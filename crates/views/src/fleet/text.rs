@@ -13,6 +13,8 @@ use super::cluster::{ClusterHealth, ClusterSummary, DeliveryMode};
 use super::copies::AppCopy;
 use super::problems::UnhealthyApp;
 use super::{FleetReport, FleetSubject, ReportContent};
+use crate::groups::table_with_details;
+use crate::naming::addon_word;
 use crate::table::{age, age_or_dash, cells, line, table};
 
 /// How many clusters a note names.
@@ -70,12 +72,9 @@ impl FleetReport {
                 once(of_cluster(cluster)).chain(apps).collect()
             }
             ReportContent::Lists { clusters, apps } => {
-                let apps = apps.iter().map(|it| {
-                    news(
-                        it.app.to_string(),
-                        &[&format!("{:?}", it.state), &it.message],
-                    )
-                });
+                let apps = apps
+                    .iter()
+                    .map(|it| news(it.app.to_string(), &[it.state.1, &it.message]));
                 clusters.iter().map(of_cluster).chain(apps).collect()
             }
         }
@@ -244,10 +243,10 @@ fn table_of<const N: usize>(
             row.remove(N - 2);
         }
     }
-    if all.len() > 1 {
-        table(&all)
-    } else {
-        String::new()
+    match (all.len() > 1, style.wide) {
+        (false, _) => String::new(),
+        (true, true) => table(&all),
+        (true, false) => table_with_details(all),
     }
 }
 
@@ -256,7 +255,7 @@ fn copies_table(apps: &[AppCopy], style: TextStyle<'_>) -> String {
         let [version, revision] = version_cells(copy);
         let images = copy.running.iter().flat_map(|it| &it.version.images);
         let images = Vec::from_iter(images.flatten().map(String::as_str)).join(",");
-        let addons = copy.addons.iter().map(|it| format!(", addon/{it}"));
+        let addons = copy.addons.iter().map(|it| format!(", {}", addon_word(it)));
         [
             copy.app.to_string() + &String::from_iter(addons),
             version,
@@ -291,7 +290,7 @@ fn apps_table(apps: &[UnhealthyApp], style: TextStyle<'_>) -> String {
     let rows = apps.iter().map(|it| {
         [
             it.app.to_string(),
-            format!("{:?}", it.state),
+            it.state.1.to_owned(),
             or_dash(&it.clusters.join(",")).to_owned(),
             it.message.clone(),
         ]

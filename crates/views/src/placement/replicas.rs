@@ -113,6 +113,13 @@ impl Replicas {
         self.0.iter().map(WorkloadReplicaCounts::text)
     }
 
+    /// Those of [`Self::sums`] that include clusters which have failed over or are no longer selected.
+    pub(crate) fn sums_with_leftovers(&self) -> impl Iterator<Item = String> {
+        let all = self.0.iter();
+        all.filter(|it| it.on_failed_clusters + it.on_deselected_clusters > 0)
+            .map(WorkloadReplicaCounts::text)
+    }
+
     /// The heading of the column. It names the workloads if there are several.
     #[must_use]
     pub fn heading(&self, title: &str) -> String {

@@ -92,7 +92,7 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
             ALL_BACK,
         ],
     );
-    expect(app, "windlass status | grep counted", 0, ALL_BACK);
+    expect(app, "windlass status | grep -A1 ^counted", 0, ALL_BACK);
     let json = app.run("windlass status $NS -o json").unwrap();
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!(json["rollback"]["reason"], "RolledBack");
