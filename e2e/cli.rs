@@ -201,6 +201,8 @@ fn shell_completion_suggests_commands_and_object_names(fleet: &Fleet) {
         ("leave m", "member-1 member-2"),
         ("run approve w", "web web-1"),
         ("pause cluster/m", "cluster/member-1 cluster/member-2"),
+        ("drain cluster/m", "cluster/member-1 cluster/member-2"),
+        ("status clusters", "clusters"),
         ("status -n web w", ""),
         (
             "join a --kubeconfig all.kubeconfig --member-context h",

@@ -1,6 +1,7 @@
 //! Flags that several commands share, and the parsers of their values.
 
 pub mod app;
+pub mod cluster;
 pub mod connection;
 pub mod global;
 pub mod hub_flags;

@@ -200,10 +200,7 @@ fn invalid_run_and_rollback_commands_are_rejected(fleet: &Fleet) {
             &["rollback", "web", "--to", "1", "--strategy", "nope"],
             "there is no ClusterStagedUpdateStrategy nope",
         ),
-        (
-            &["rollback", "nope"],
-            "there is no ClusterResourcePlacement nope",
-        ),
+        (&["rollback", "nope"], "there is no app nope"),
     ] {
         let said = refused(fleet, args);
         assert!(said.contains(expected), "{args:?}: {said}");

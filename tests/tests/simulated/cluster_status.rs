@@ -26,6 +26,7 @@ const STAGES: &str = "
 pub(crate) fn tests() -> Vec<Group> {
     let shared = scenarios! { set_up;
         a_cluster_shows_the_apps_of_all_namespaces_with_their_versions,
+        a_cluster_has_one_name_in_all_commands,
         a_tenant_is_told_what_it_cannot_see,
         cordoned_and_paused_clusters_are_listed_but_healthy,
         a_failing_app_comes_first_and_names_the_version_that_still_serves,
@@ -54,12 +55,50 @@ fn try_status(fleet: &Fleet, args: &str) -> Result<String, String> {
     App::new(fleet, "web").run(&format!("windlass status {args}"))
 }
 
-/// The row that starts with a name, with single spaces.
+/// The row that starts with a name, and the message below it, with single spaces.
 fn row(text: &str, name: &str) -> String {
-    let mut rows = text.lines().map(|it| Vec::from_iter(it.split_whitespace()));
+    let joined = text.replace("\n  ", " ");
+    let mut rows = joined
+        .lines()
+        .map(|it| Vec::from_iter(it.split_whitespace()));
     rows.find(|it| it.first() == Some(&name))
         .unwrap_or_default()
         .join(" ")
+}
+
+fn a_cluster_has_one_name_in_all_commands(fleet: &Fleet) {
+    let run = |command: &str| App::new(fleet, "web").run(&format!("windlass {command}"));
+    for command in [
+        "drain cluster/member-2 --dry-run",
+        "cordon cluster/member-2",
+        "uncordon membercluster/member-2",
+        "leave cluster/gone --ignore-not-found",
+        "diff web --cluster cluster/member-2",
+        "orphans --cluster cluster/member-2",
+    ] {
+        run(command).unwrap_or_else(|error| panic!("{command}: {error}"));
+    }
+    for (command, expected) in [
+        (
+            "pause member-2",
+            "member-2 is a cluster, not an app; use: windlass pause cluster/member-2",
+        ),
+        ("resume member-2", "windlass resume cluster/member-2"),
+        ("status member-2", "windlass status cluster/member-2"),
+        ("history member-2", "windlass status cluster/member-2"),
+        (
+            "status member-2 --unhealthy",
+            "windlass status --unhealthy cluster/member-2",
+        ),
+        ("pause typo", "there is no app typo"),
+        ("diff typo -n team", "there is no app team/typo"),
+        (
+            "status crp/member-2",
+            "there is no ClusterResourcePlacement member-2",
+        ),
+    ] {
+        has_all(&run(command).unwrap_err(), &[expected]);
+    }
 }
 
 fn a_cluster_shows_the_apps_of_all_namespaces_with_their_versions(fleet: &Fleet) {
@@ -163,6 +202,11 @@ fn a_failing_app_comes_first_and_names_the_version_that_still_serves(fleet: &Fle
         .unwrap();
     eventually("it is unhealthy", || {
         row(&status(fleet, "--unhealthy"), "zoo").contains("Deployment zoo/zoo")
+    });
+    eventually("both lists have the same state", || {
+        ["", "--unhealthy"]
+            .iter()
+            .all(|args| row(&status(fleet, args), "zoo").contains(" Blocked "))
     });
     let unhealthy: Value = status(fleet, "--unhealthy -o json").parse().unwrap();
     assert_eq!(unhealthy["apps"].as_array().unwrap().len(), 1);

@@ -288,7 +288,7 @@ fn status_command_shows_the_blocking_resource(fleet: &Fleet) {
     }
     let told = status(fleet, "hub", &["nope"]).unwrap_err();
     assert!(
-        told.contains("there is no ClusterResourcePlacement nope; to list the apps"),
+        told.contains("there is no app nope; to list the apps"),
         "{told}"
     );
 }

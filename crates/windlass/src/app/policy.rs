@@ -5,6 +5,7 @@ use windlass_api::class::CLASS;
 use windlass_api::registry::keys;
 
 use super::labels;
+use crate::flags::cluster;
 
 #[derive(clap::Args, Clone, Default)]
 pub struct PolicyFlags {
@@ -12,7 +13,8 @@ pub struct PolicyFlags {
     #[arg(long, value_name = "SELECTOR", value_parser = labels::parse_selector)]
     pub(super) clusters: Option<Value>,
     /// Use exactly these clusters, separated by commas.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', conflicts_with_all = ["clusters", "number_of_clusters"])]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = cluster::name_parser(),
+        conflicts_with_all = ["clusters", "number_of_clusters"])]
     pub(super) cluster_names: Vec<String>,
     /// Use only so many of the clusters.
     #[arg(long, value_name = "N")]

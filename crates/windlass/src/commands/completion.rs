@@ -111,6 +111,8 @@ pub fn complete_if_requested(command: fn() -> Command) {
 enum NameKind {
     Apps,
     AppsAndClusters,
+    /// Those, and the word `clusters`.
+    StatusSubjects,
     AppsAndRuns,
     Clusters,
     Strategies,
@@ -131,7 +133,8 @@ fn add_name_completers(command: Command) -> Command {
     };
     let complete = |arg: Arg| {
         let names = match (name.as_str(), arg.get_id().as_str()) {
-            (_, "what") | ("pause" | "resume", "placement") => NameKind::AppsAndClusters,
+            (_, "what") => NameKind::StatusSubjects,
+            ("pause" | "resume", "placement") => NameKind::AppsAndClusters,
             (_, "placement") => NameKind::Apps,
             (_, "cluster" | "without")
             | ("cordon" | "drain" | "leave" | "migrate" | "uncordon", "name") => NameKind::Clusters,
@@ -176,8 +179,10 @@ impl NameKind {
         };
         let only = |kind| vec![(kind, String::new())];
         match self {
-            Self::AppsAndClusters if prefix == CLUSTER => Self::Clusters.sources("", None),
-            Self::Apps | Self::AppsAndClusters | Self::AppsAndRuns => {
+            Self::AppsAndClusters | Self::StatusSubjects | Self::Clusters if prefix == CLUSTER => {
+                Self::Clusters.sources("", None)
+            }
+            Self::Apps | Self::AppsAndClusters | Self::StatusSubjects | Self::AppsAndRuns => {
                 let is_addon = addon_name(&word).is_some() || prefix.is_empty() && chosen.is_none();
                 let addons = is_addon.then(|| (ApiResource::erase::<Addon>(&()), String::new()));
                 let placements = locate(&PLACEMENTS)
@@ -191,9 +196,19 @@ impl NameKind {
                 let kind = ApiResource::erase::<UpdateStrategy>(&Scope::of_namespace(chosen));
                 vec![(kind, chosen.unwrap_or_default().to_owned())]
             }
+            Self::Clusters if !prefix.is_empty() => Vec::new(),
             Self::Clusters => only(ApiResource::erase::<MemberCluster>(&())),
             Self::Namespaces => only(ApiResource::erase::<Namespace>(&())),
             Self::Contexts => Vec::new(),
+        }
+    }
+
+    /// The candidates that are not the name of an object.
+    const fn fixed_words(self) -> &'static [&'static str] {
+        match self {
+            Self::AppsAndClusters => &[CLUSTER],
+            Self::StatusSubjects => &[CLUSTER, "clusters"],
+            _ => &[],
         }
     }
 
@@ -222,8 +237,7 @@ impl NameKind {
             return Ok(contexts.map(|context| context.name).collect());
         }
         let typed = words.last().and_then(|word| word.rsplit_once('/'));
-        let typed = typed
-            .filter(|_| matches!(self, Self::Apps | Self::AppsAndClusters | Self::AppsAndRuns));
+        let typed = typed.filter(|_| !matches!(self, Self::Strategies | Self::Namespaces));
         let prefix = typed
             .map(|(start, _)| format!("{start}/"))
             .unwrap_or_default();
@@ -234,8 +248,8 @@ impl NameKind {
         let list = async move {
             let client = windlass_client::connect(config).await?;
             let mut names = BTreeSet::new();
-            if self == Self::AppsAndClusters && prefix.is_empty() {
-                names.insert(CLUSTER.to_owned());
+            if prefix.is_empty() {
+                names.extend(self.fixed_words().iter().map(|it| (*it).to_owned()));
             }
             for (kind, namespace) in sources {
                 // The user may have the rights for only some of the kinds.
@@ -283,7 +297,7 @@ fn flag_value(words: &[String], flags: &[&str]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::NameKind::{Apps, AppsAndClusters, AppsAndRuns};
+    use super::NameKind::{Apps, AppsAndClusters, AppsAndRuns, Clusters};
 
     #[test]
     fn completion_offers_the_names_that_a_command_takes() {
@@ -295,6 +309,8 @@ mod tests {
             (Apps, "team/", None, "ResourcePlacement team"),
             (Apps, "addon/", None, "ResourcePlacement addon, Addon"),
             (AppsAndClusters, "cluster/", None, "MemberCluster"),
+            (Clusters, "cluster/", None, "MemberCluster"),
+            (Clusters, "crp/", None, ""),
             (
                 AppsAndRuns,
                 "",

@@ -5,11 +5,13 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_lifecycle::taint::cordon;
 
+use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
 pub struct CordonArgs {
-    /// Name of the cluster.
+    /// The cluster: NAME or cluster/NAME.
+    #[arg(value_parser = cluster::name_parser())]
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,

@@ -5,12 +5,14 @@ use std::time::Duration;
 use windlass_client::Failure;
 use windlass_lifecycle::drain::{self, DrainOptions};
 
+use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
 use crate::flags::values;
 
 #[derive(clap::Args)]
 pub struct DrainArgs {
-    /// Name of the cluster.
+    /// The cluster: NAME or cluster/NAME.
+    #[arg(value_parser = cluster::name_parser())]
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,

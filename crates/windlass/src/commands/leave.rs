@@ -7,12 +7,14 @@ use clap::builder::NonEmptyStringValueParser;
 use windlass_client::Failure;
 use windlass_lifecycle::leave::{self, LeaveOptions};
 
+use crate::flags::cluster;
 use crate::flags::connection::{self, HubConnectionFlags};
 use crate::flags::values;
 
 #[derive(clap::Args)]
 pub struct LeaveArgs {
-    /// Name of the cluster.
+    /// The cluster: NAME or cluster/NAME.
+    #[arg(value_parser = cluster::name_parser())]
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,

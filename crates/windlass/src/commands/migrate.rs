@@ -6,6 +6,7 @@ use windlass_api::member::Identity;
 use windlass_client::Failure;
 use windlass_lifecycle::migrate::{self, MigrateOptions, MigrationMode};
 
+use crate::flags::cluster;
 use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};
 use crate::flags::join::address::AddressFlags;
 use crate::flags::join::agent::AgentFlags;
@@ -14,7 +15,8 @@ use crate::flags::values;
 
 #[derive(clap::Args)]
 pub struct MigrateArgs {
-    /// Name of the cluster.
+    /// The cluster: NAME or cluster/NAME.
+    #[arg(value_parser = cluster::name_parser())]
     name: String,
     /// Who delivers to the cluster: the hub (push) or an agent on the cluster (pull).
     #[arg(long, env = "WINDLASS_TO", value_enum)]

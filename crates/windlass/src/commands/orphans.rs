@@ -18,6 +18,7 @@ use windlass_lifecycle::orphans::{
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
+use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
@@ -44,7 +45,7 @@ pub struct OrphansArgs {
 #[derive(clap::Args)]
 struct ListOrphansArgs {
     /// List only orphans on this cluster.
-    #[arg(long)]
+    #[arg(long, value_parser = cluster::name_parser())]
     cluster: Option<String>,
     #[command(flatten)]
     connection: ConnectionFlags,
@@ -82,7 +83,7 @@ struct OrphanRefArgs {
     /// The app that has left the objects, or the name of their AppliedWork, as listed.
     name: String,
     /// Cluster of the AppliedWork.
-    #[arg(long)]
+    #[arg(long, value_parser = cluster::name_parser())]
     cluster: String,
     /// How long to wait for the result: 120, 120s or 2m.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::parse_positive_duration)]

@@ -25,7 +25,7 @@ pub struct PauseArgs {
 
 pub async fn run(mut args: PauseArgs) -> Result<(), Failure> {
     let reason = args.reason.unwrap_or_default();
-    let (hub, placement) = match Pausable::read(&mut args.of, "windlass-pause").await? {
+    let (hub, placement) = match Pausable::read(&mut args.of, "pause", "windlass-pause").await? {
         (hub, Pausable::App(placement)) => (hub, *placement),
         (hub, Pausable::Cluster(cluster)) => return pause_cluster(&hub, &cluster, &reason).await,
     };

@@ -13,6 +13,7 @@ use windlass_hub::ApiFilter;
 use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
 
 use crate::flags::app::{self, AppName};
+use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
@@ -38,7 +39,7 @@ pub struct RecoverArgs {
     )]
     namespace: String,
     /// Only the versions that this cluster keeps.
-    #[arg(long)]
+    #[arg(long, value_parser = cluster::name_parser())]
     cluster: Option<String>,
     /// Which version to use. Without this flag, the command shows the differences and changes nothing.
     #[arg(long)]

@@ -27,7 +27,7 @@ pub struct ResumeArgs {
 
 pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
     let reason = args.reason.unwrap_or_default();
-    let (hub, placement) = match Pausable::read(&mut args.of, "windlass-resume").await? {
+    let (hub, placement) = match Pausable::read(&mut args.of, "resume", "windlass-resume").await? {
         (hub, Pausable::App(placement)) => (hub, *placement),
         (hub, Pausable::Cluster(cluster)) => return resume_cluster(&hub, &cluster, &reason).await,
     };

@@ -38,7 +38,7 @@ use windlass_views::{addon, app_summary, placement_list};
 use self::idle::PlacementCoverage;
 use self::target::{KindArgument, StatusTarget};
 use crate::exit::ExitError;
-use crate::flags::app::{App, AppName};
+use crate::flags::app::{App, AppName, missing as missing_app};
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
@@ -365,12 +365,10 @@ async fn show_placement(
     key: &ObjectKey,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let extended = read::placement(client, key).await?.ok_or_else(|| {
-        format!(
-            "there is no {}; to list the apps: windlass status; for another kind, use KIND.GROUP/NAME",
-            placement_text(key)
-        )
-    })?;
+    let Some(extended) = read::placement(client, key).await? else {
+        let word = args.what.as_deref().unwrap_or_default();
+        return Err(missing_app(client, key, word, "status").await.into());
+    };
     if args.watch {
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;

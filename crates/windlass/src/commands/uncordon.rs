@@ -4,11 +4,13 @@ use windlass_client::Failure;
 use windlass_client::kubernetes::connect;
 use windlass_lifecycle::taint::uncordon;
 
+use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
 pub struct UncordonArgs {
-    /// Name of the cluster.
+    /// The cluster: NAME or cluster/NAME.
+    #[arg(value_parser = cluster::name_parser())]
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,

@@ -11,12 +11,14 @@ use std::fmt;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
+use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
+use windlass_views::naming::placement_text;
 use windlass_views::reference::{PLACEMENTS, addon_name};
 
 use super::connection::ConnectionFlags;
@@ -168,6 +170,24 @@ impl App {
         };
         format!("{kind}/{key}")
     }
+}
+
+/// Says that the placement `key`, which the user has called `word`, doesn't exist. If that is the name of a cluster, it
+/// suggests `command` for the cluster.
+pub async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: &str) -> String {
+    let (flags, clusters) = (suggest::flags(), Api::<MemberCluster>::all(hub.clone()));
+    // A user who may not read clusters gets no such advice.
+    if word == key.name && matches!(clusters.get_metadata_opt(word).await, Ok(Some(_))) {
+        return format!(
+            "{word} is a cluster, not an app; use: windlass {command} cluster/{word}{flags}"
+        );
+    }
+    // An Addon may have the name in `crp/NAME`, and may exist without its placement.
+    let what = match key.namespace.is_empty() && word != key.name {
+        true => placement_text(key),
+        false => format!("app {key}"),
+    };
+    format!("there is no {what}; to list the apps: windlass status{flags}")
 }
 
 /// Whether a placement exists, as far as the user may know.

@@ -110,6 +110,7 @@ impl JoinArgs {
 
 /// Accepts a name that is valid both for a MemberCluster and as a label value.
 fn parse_cluster_name(text: &str) -> Result<String, String> {
+    let text = super::cluster::name_in(text);
     if text.len() < 64 && names::is_object_name(text) {
         return Ok(text.to_owned());
     }
@@ -128,7 +129,7 @@ mod tests {
 
     #[test]
     fn cluster_name_must_be_a_valid_name_and_label() {
-        for name in ["a", "member-1", "eu.west-1", &"a".repeat(63)] {
+        for name in ["a", "member-1", "eu.west-1", "cluster/a", &"a".repeat(63)] {
             assert!(parse_cluster_name(name).is_ok(), "{name}");
         }
         for name in [

@@ -3,12 +3,12 @@
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
-use windlass_api::names::is_object_name;
 use windlass_api::scoped::Placement;
 use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::Writer;
 
 use super::app::is_visible;
+use super::cluster;
 use super::placement::PlacementRefArgs;
 
 /// The help of that argument.
@@ -19,26 +19,16 @@ pub enum Pausable {
     Cluster(Box<MemberCluster>),
 }
 
-/// The kind and the name in `cluster/NAME`, or in another form that kubectl accepts for a MemberCluster.
-fn parse_cluster(word: &str) -> Option<(&str, &str)> {
-    let (written, name) = word.split_once('/')?;
-    let lower = written.to_ascii_lowercase();
-    let kind = lower
-        .strip_suffix(".cluster.kubernetes-fleet.io")
-        .unwrap_or(&lower);
-    let kinds = ["cluster", "clusters", "membercluster", "memberclusters"];
-    (kinds.contains(&kind) && is_object_name(name)).then_some((written, name))
-}
-
 impl Pausable {
     /// Connects to the hub, and reads what the argument names. Without such a cluster, `cluster/NAME` can also be a
-    /// ResourcePlacement in the namespace `cluster`.
+    /// ResourcePlacement in the namespace `cluster`. `command` is the one that the user has typed.
     pub async fn read(
         args: &mut PlacementRefArgs,
+        command: &str,
         field_manager: &'static str,
     ) -> Result<(Writer, Self), Failure> {
         let word = args.word().to_owned();
-        if let Some((kind, name)) = parse_cluster(&word) {
+        if let Some((kind, name)) = cluster::split_kind(&word) {
             let hub = args.at.connection.writer(field_manager).await?;
             let failure = match objects::get(&Api::<MemberCluster>::all(hub.client().clone()), name)
                 .await
@@ -58,31 +48,7 @@ impl Pausable {
                 return Err(failure);
             }
         }
-        let (hub, placement) = args.read(field_manager).await?;
+        let (hub, placement) = args.read_suggesting(command, field_manager).await?;
         Ok((hub, Self::App(Box::new(placement))))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cluster_is_named_by_its_kind() {
-        for (word, expected) in [
-            ("cluster/east", Some("east")),
-            ("clusters/east", Some("east")),
-            ("MemberCluster/east", Some("east")),
-            (
-                "memberclusters.cluster.kubernetes-fleet.io/east",
-                Some("east"),
-            ),
-            ("east", None),
-            ("crp/east", None),
-            ("cluster/", None),
-            ("cluster/team/east", None),
-        ] {
-            assert_eq!(parse_cluster(word).map(|it| it.1), expected, "{word}");
-        }
     }
 }

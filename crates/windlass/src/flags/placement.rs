@@ -2,7 +2,7 @@
 
 use windlass_api::scoped::Placement;
 use windlass_client::Failure;
-use windlass_client::rollback::read_placement;
+use windlass_client::objects::existing;
 use windlass_cluster::Writer;
 
 use super::app::{self, AppName};
@@ -32,10 +32,22 @@ impl PlacementRefArgs {
         &mut self,
         field_manager: &'static str,
     ) -> Result<(Writer, Placement), Failure> {
+        self.read_suggesting("status", field_manager).await
+    }
+
+    /// As [`Self::read`]. If the argument is the name of a cluster, the error suggests `command` for it.
+    pub async fn read_suggesting(
+        &mut self,
+        command: &str,
+        field_manager: &'static str,
+    ) -> Result<(Writer, Placement), Failure> {
         let name = AppName::parse(&self.placement, &self.at.namespace, &self.at.connection)?;
         let hub = self.at.connection.writer(field_manager).await?;
         let app = name.resolve(hub.client()).await?;
-        let placement = read_placement(&hub, &app.placement).await?;
+        let Some(placement) = existing(hub.client(), &app.placement).await? else {
+            let why = app::missing(hub.client(), &app.placement, &self.placement, command).await;
+            return Err(why.into());
+        };
         (self.placement, self.at.namespace) = (app.name, app.placement.namespace);
         Ok((hub, placement))
     }

@@ -5,12 +5,11 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_client::{Failure, objects};
 use windlass_views::fleet::FleetSubject;
-use windlass_views::naming::placement_text;
 
 use super::super::target::StatusTarget;
 use super::super::{StatusArgs, read};
 use crate::exit::ExitError;
-use crate::flags::reference;
+use crate::flags::{app, reference};
 
 /// Whether the first argument is `cluster` or `clusters`, with or without a name.
 pub fn has_cluster_word(args: &StatusArgs) -> bool {
@@ -59,8 +58,12 @@ pub async fn of_unhealthy(
         }
         StatusTarget::Placement(reference) => {
             let key = reference::resolve_key(&reference, &args.namespace, &args.connection)?;
-            let found = read::placement(client, &key).await?;
-            found.ok_or_else(|| format!("there is no {}", placement_text(&key)))?;
+            if read::placement(client, &key).await?.is_none() {
+                let word = args.what.as_deref().unwrap_or_default();
+                return Err(app::missing(client, &key, word, "status --unhealthy")
+                    .await
+                    .into());
+            }
             Ok(FleetSubject::Placement(key))
         }
         StatusTarget::Object(..) => Err(ExitError::usage(
