@@ -86,7 +86,7 @@ pub fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) {
         fleet,
         "windlass diff nothing",
         2,
-        &["there is no ClusterResourcePlacement nothing"],
+        &["there is no app nothing"],
     );
     prints(
         fleet,

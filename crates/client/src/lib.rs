@@ -32,6 +32,8 @@ pub mod runs;
 #[doc(hidden)]
 pub mod stdio;
 pub mod suggest;
+#[doc(hidden)]
+pub mod version_diff;
 
 use kube::Client;
 use kube::config::Kubeconfig;

@@ -5,28 +5,28 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::api::ListParams;
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, Client};
 use serde_json::json;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::{Binding, Placement, Snapshot};
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::comparison::{Compared, Comparison, Objects, reported};
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::objects::existing;
 use windlass_client::plan::{self, input};
+use windlass_client::version_diff;
 use windlass_cluster::{ApiError, clock, files};
 use windlass_hub::ApiFilter;
-use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Target;
 use windlass_member::preview::Question;
-use windlass_plan::content::{Content, hashes_of};
+use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::copies::copy_of;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::named_by;
-use windlass_plan::render::{self, Refusal};
+use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::manifest::Manifest;
@@ -44,18 +44,8 @@ pub async fn version_content(
     group: &Group,
     filter: &ApiFilter,
 ) -> Result<Content, Problem> {
-    let api: Api<Snapshot> = api_in(client.clone(), &placement.namespace);
-    let mut objects = Vec::new();
-    for part in group.objects() {
-        let part = api
-            .get(&part.name_any())
-            .await
-            .map_err(|error| problem_from_get_error("versions", error))?;
-        objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
-    }
-    let hashes = hashes_of(&objects);
-    let opened = render::open_stored(group, objects, &[], filter);
-    Ok(opened.into_content(placement.clone(), (index, group), hashes))
+    let content = version_diff::read_content(client, placement, index, group, filter).await;
+    content.map_err(|error| problem_from_get_error("versions", error))
 }
 
 fn problem_from_get_error(resource: &str, error: kube::Error) -> Problem {

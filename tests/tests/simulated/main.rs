@@ -76,6 +76,7 @@ mod syncs;
 mod tenants;
 mod tool_marks;
 mod tool_objects;
+mod version_diff;
 mod version_names;
 mod versions;
 mod waits;
@@ -153,6 +154,7 @@ fn main() -> std::process::ExitCode {
         tenants::tests(),
         tool_marks::tests(),
         tool_objects::tests(),
+        version_diff::tests(),
         version_names::tests(),
         versions::tests(),
         waits::tests(),

@@ -1,19 +1,15 @@
 //! The versions of a placement, and the differences between two of them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use serde_json::Value;
-use similar::TextDiff;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_api::version::VersionName;
+use windlass_client::version_diff::{DifferingObject, differing_objects, unified_diff};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_views::manifest::versions;
 
 use super::placement::Overview;
 
@@ -88,52 +84,33 @@ pub struct VersionObjectDiff {
 }
 
 pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<VersionObjectDiff> {
-    let mut pairs: BTreeMap<ManifestId, [Option<&Manifest>; 2]> = BTreeMap::new();
-    for (side, manifests) in [before, after].into_iter().enumerate() {
-        for manifest in manifests {
-            pairs.entry(manifest.id.any_version()).or_default()[side] = Some(manifest);
-        }
-    }
     let mut size = 0;
-    let change = |pair: [Option<&Manifest>; 2]| {
-        let (id, what) = match pair {
-            [Some(old), Some(new)] if old.object != new.object => (&new.id, "changed"),
-            [None, Some(new)] => (&new.id, "added"),
-            [Some(old), None] => (&old.id, "removed"),
-            _ => return None,
-        };
-        // Each side has its own identifier, because the API version may have changed.
-        let [old, new] =
-            pair.map(|side| side.map_or((id, &Value::Null), |side| (&side.id, &side.object)));
-        let diff = (size < LONGEST_PAGE).then(|| {
-            let ([before, _], [_, after]) =
-                (versions(old.0, old.1, new.1), versions(new.0, old.1, new.1));
-            format_unified_diff(&before, &after)
-        });
+    let change = |object: DifferingObject<'_>| {
+        let diff = (size < LONGEST_PAGE).then(|| cut(object.diff()));
         size += diff.as_ref().map_or(0, String::len);
-        Some(VersionObjectDiff {
-            id: id.clone(),
-            what,
+        VersionObjectDiff {
+            id: object.id.clone(),
+            what: object.what,
             diff,
-        })
+        }
     };
-    pairs.into_values().filter_map(change).collect()
+    let all = differing_objects(before, after);
+    all.into_iter().map(change).collect()
 }
 
 /// A unified diff without file names.
 pub fn format_unified_diff(before: &str, after: &str) -> String {
-    // After this timeout, the diff is still correct, but longer than necessary.
-    let diff = TextDiff::configure()
-        .timeout(Duration::from_millis(200))
-        .diff_lines(before, after);
-    let mut diff = diff.unified_diff().to_string();
+    cut(unified_diff(before, after))
+}
+
+fn cut(mut diff: String) -> String {
     text::cut_counted(&mut diff, LONGEST_TEXT);
     diff
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

@@ -1,7 +1,8 @@
-//! `windlass diff`: how the objects on the clusters differ from the hub's latest content.
+//! `windlass diff`: how the objects on the clusters differ from the hub's latest content, or one version from another.
 
 mod report;
 mod text;
+mod versions;
 
 use std::collections::BTreeMap;
 
@@ -11,6 +12,7 @@ use kube::ResourceExt;
 use prometheus::Registry;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
 use windlass_api::text::count;
 use windlass_client::comparison::{Compared, Comparison, Objects, own_credentials, reported};
 use windlass_client::kubernetes::ApiErrorContext;
@@ -27,6 +29,7 @@ use windlass_views::table::line;
 use self::report::DiffReport;
 use crate::exit::ExitError;
 use crate::flags::app::{self, AppName};
+use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
@@ -36,18 +39,25 @@ use crate::flags::selection::SelectionFlags;
   windlass diff web                       compare all clusters of app web
   windlass diff web --cluster member-1
   windlass diff web --member-context '{cluster}'     use your own contexts, for clusters with an agent
+  windlass diff web 3 4                   compare version 3 with version 4
+  windlass diff web 3                     compare version 3 with the latest
 
-Lines with - are on the cluster, and lines with + are on the hub. The command changes nothing.
+Lines with - are on the cluster or in FROM, and lines with + are on the hub or in TO. The command changes nothing.
 
 Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
 pub struct DiffArgs {
     #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
+    /// Instead of the clusters, compare this version with TO, before overrides. windlass history lists the numbers.
+    #[arg(conflicts_with_all = ["cluster", "member_kubeconfig", "member_context"])]
+    from: Option<u64>,
+    /// The version to compare FROM with. Default: the latest.
+    to: Option<u64>,
     /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     /// Compare only this cluster.
-    #[arg(long)]
+    #[arg(long, value_parser = cluster::name_parser())]
     cluster: Option<String>,
     /// Output format.
     #[arg(long, short, default_value = "table")]
@@ -84,11 +94,31 @@ async fn print_differences(args: &DiffArgs) -> Result<bool, Failure> {
     let files = args.connection.files();
     let hub = read_only_hub(&files, &Registry::new(), name.may_be_namespaced()).await?;
     let key = name.resolve(&hub).await?.placement;
-    let visible = read_visible_state(&hub, &key, args).await?;
+    let Some(placement) = existing(&hub, &key).await? else {
+        return Err(app::missing(&hub, &key, &args.placement, "status")
+            .await
+            .into());
+    };
+    let Some(from) = args.from else {
+        return compare_clusters(&hub, placement, args).await;
+    };
+    let diff = versions::read_diff(&hub, &key, from, args.to, &args.selection.filter()?).await?;
+    print_diff(&diff)?;
+    Ok(!diff.is_empty())
+}
+
+/// Prints how the clusters differ from the hub, and returns whether any does.
+async fn compare_clusters(
+    hub: &kube::Client,
+    placement: Placement,
+    args: &DiffArgs,
+) -> Result<bool, Failure> {
+    let (key, files) = (ObjectKey::of(&placement), args.connection.files());
+    let visible = read_visible_state(hub, placement, args).await?;
     let state = &visible.state;
     let targets = targets_by_cluster(&visible, args.cluster.as_deref())?;
     let own = args.members.credentials(&files, args.cluster.as_deref())?;
-    let members = Members::new(&hub, state.picture.clusters.clone())?;
+    let members = Members::new(hub, state.picture.clusters.clone())?;
     let members = members.with(own).await?;
     // A user who can't read the clusters on the hub can't use the hub's credentials either.
     let can_render = !tenant::may_be_overridden(state);
@@ -214,23 +244,23 @@ fn print_report(report: &DiffReport) -> Result<(), Failure> {
     for problem in report.problems() {
         eprintln!("windlass: {problem}");
     }
-    let text = report.diffs();
-    stdio::print(&match stdio::has_colour(&std::io::stdout()) {
-        true => text::colour_diff(&text),
-        false => text,
-    })
+    print_diff(&report.diffs())
+}
+
+fn print_diff(diff: &str) -> Result<(), Failure> {
+    match stdio::has_colour(&std::io::stdout()) {
+        true => stdio::print(&text::colour_diff(diff)),
+        false => stdio::print(diff),
+    }
 }
 
 async fn read_visible_state(
     hub: &kube::Client,
-    key: &ObjectKey,
+    placement: Placement,
     args: &DiffArgs,
 ) -> Result<Visible, Failure> {
-    let (name, flags) = (naming::placement_text(key), suggest::flags());
-    let placement = existing(hub, key).await?;
-    let placement = placement.ok_or_else(|| {
-        format!("there is no {name}; to list the placements: windlass status{flags}")
-    })?;
+    let key = ObjectKey::of(&placement);
+    let (name, flags) = (naming::placement_text(&key), suggest::flags());
     if placement.metadata.deletion_timestamp.is_some() {
         return Err(format!(
             "{name} is being deleted; to see what happens to its objects: windlass plan {key}{flags}"

@@ -61,15 +61,23 @@ fn format_reported_diff(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) 
     text
 }
 
-/// Names an object as `kubectl diff` does.
 fn header(cluster: &str, source: &str, id: &ManifestId) -> String {
+    header_in(
+        [format!("{source}/{cluster}"), format!("hub/{cluster}")],
+        id,
+    )
+}
+
+/// The lines before the diff of an object between two versions.
+pub fn version_header(versions: [u64; 2], id: &ManifestId) -> String {
+    header_in(versions.map(|it| format!("version-{it}")), id)
+}
+
+/// Names an object as `kubectl diff` does.
+fn header_in(folders: [String; 2], id: &ManifestId) -> String {
     let namespace = id.namespace.as_deref().unwrap_or_default();
     let name = line(&[&id.group, &id.version, &id.kind, namespace, &id.name].join("."));
-    let name = name.trim_start_matches('.');
-    let (old, new) = (
-        format!("{source}/{cluster}/{name}"),
-        format!("hub/{cluster}/{name}"),
-    );
+    let [old, new] = folders.map(|it| format!("{it}/{}", name.trim_start_matches('.')));
     format!("diff -u -N {old} {new}\n--- {old}\n+++ {new}\n")
 }
 
