@@ -39,7 +39,7 @@ fn set_up() -> Fleet {
         config[0]["users"][0]["user"]["as-groups"] = json!([group]);
         std::fs::write(fleet.kubeconfig(user), config[0].to_string()).unwrap();
     }
-    for example in &examples(PAGE)[..2] {
+    for example in &examples(PAGE)[..3] {
         succeed(&fleet, ADMINISTRATOR, &example.script);
     }
     eventually("the Role is in force", || {
@@ -77,7 +77,7 @@ fn image(fleet: &Fleet, deployment: &str) -> String {
 
 fn role_is_enough_for_the_life_of_an_app(fleet: &Fleet) {
     let examples = examples(PAGE);
-    succeed(fleet, TEAM, &examples[2].script);
+    succeed(fleet, TEAM, &examples[3].script);
     for (script, part, running) in [
         ("windlass wait quiz -n blue", "is ready", "nginx:1.28"),
         ("sed -i s/1.28/1.29/ quiz/app.yaml", "", "nginx:1.28"),
@@ -101,7 +101,7 @@ fn role_is_enough_for_the_life_of_an_app(fleet: &Fleet) {
             "nginx:1.28",
         ),
         ("windlass history quiz -n blue", "alice", "nginx:1.28"),
-        (examples[3].script.as_str(), "deleted", ""),
+        (examples[4].script.as_str(), "deleted", ""),
     ] {
         let printed = succeed(fleet, TEAM, script);
         assert!(printed.contains(part), "{script}: {printed}");

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use crate::kinds::{JsonObjectExt, text};
 use crate::refusal::StatusError;
-use crate::roles::groups;
 use crate::state::{RequestTarget, ServerState};
+use crate::user::RequestUser;
 
 const POLICIES: &str = "validatingadmissionpolicies.admissionregistration.k8s.io";
 const BINDINGS: &str = "validatingadmissionpolicybindings.admissionregistration.k8s.io";
@@ -21,7 +21,7 @@ const BINDINGS: &str = "validatingadmissionpolicybindings.admissionregistration.
 pub(crate) struct AdmissionRequest<'a> {
     /// `CREATE`, `UPDATE` or `DELETE`.
     pub(crate) operation: &'a str,
-    pub(crate) user: &'a str,
+    pub(crate) user: &'a RequestUser,
     pub(crate) object: &'a Value,
     pub(crate) old: &'a Value,
     pub(crate) options: Value,
@@ -110,7 +110,7 @@ fn denial_message(
     let mut context = Context::default().with_all();
     let request = json!({
         "operation": review.operation, "name": at.name, "namespace": at.namespace, "subResource": at.subresource,
-        "userInfo": { "username": review.user, "groups": groups(review.user) }, "options": review.options,
+        "userInfo": { "username": review.user.name, "groups": review.user.groups }, "options": review.options,
         "resource": { "group": at.kind.group, "version": at.version.name, "resource": at.kind.plural },
         "kind": { "group": at.kind.group, "version": at.version.name, "kind": at.kind.kind },
     });

@@ -180,6 +180,13 @@ pub(crate) fn impersonated_user(headers: &HeaderMap) -> Option<&str> {
     Some(header(headers, &name)).filter(|user| !user.is_empty())
 }
 
+/// Returns the groups in all Impersonate-Group headers.
+pub(crate) fn impersonated_groups(headers: &HeaderMap) -> Vec<String> {
+    let all = headers.get_all("impersonate-group").iter();
+    all.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned())
+        .collect()
+}
+
 /// Returns the initial of the request's Kubernetes verb, `x` for deletecollection, or `?` if there is no such verb.
 pub(crate) fn verb_letter(method: &Method, path: &Path, query: &Query) -> char {
     match (method.as_str(), path.name.is_empty()) {

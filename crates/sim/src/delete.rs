@@ -13,6 +13,7 @@ use crate::refusal::StatusError;
 use crate::selector::Selector;
 use crate::state::{CONTROLLER, RequestTarget, ServerState};
 use crate::store::{StoredValue, key, namespaced_name};
+use crate::user::RequestUser;
 
 /// The finalizer that keeps an object until its dependents are deleted.
 pub(crate) const FOREGROUND: &str = "foregroundDeletion";
@@ -44,7 +45,7 @@ const RETURNS_OBJECT: [&str; 15] = [
 /// The options of a delete request, and its user.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DeleteRequestOptions {
-    user: String,
+    user: RequestUser,
     policy: String,
     uid: String,
     version: String,
@@ -55,20 +56,20 @@ impl DeleteRequestOptions {
     /// A controller's deletion with background propagation: dependents are garbage-collected later.
     pub(crate) fn background() -> Self {
         Self {
-            user: CONTROLLER.to_owned(),
+            user: CONTROLLER.clone(),
             policy: "Background".to_owned(),
             ..Self::default()
         }
     }
 
-    pub(crate) fn of(query: &Query, options: &Value, user: &str) -> Self {
+    pub(crate) fn of(query: &Query, options: &Value, user: &RequestUser) -> Self {
         let word = |key: &str| match text(options, &format!("/{key}")) {
             "" => query.text(key).to_owned(),
             given => given.to_owned(),
         };
         let orphans = options["orphanDependents"].as_bool();
         Self {
-            user: user.to_owned(),
+            user: user.clone(),
             policy: match (&*word("propagationPolicy"), orphans) {
                 ("", Some(true)) => "Orphan".to_owned(),
                 (given, _) => given.to_owned(),

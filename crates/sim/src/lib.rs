@@ -13,7 +13,7 @@
 //! | `store`, `state`, `events` | store objects and their history |
 //! | [`builtin`], `types`, `decode`, `defaults`, `checks` | decode, default and validate built-in kinds |
 //! | `schema_check` | check manifests against the same schemas, for `windlass place` and `windlass plan` |
-//! | `roles`, `admission` | enforce RBAC and admission policies |
+//! | `user`, `roles`, `admission` | identify the sender, and enforce RBAC and admission policies |
 //! | `custom`, `structural` | serve and validate custom resources |
 //! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
 //! | `control`, `workloads`, `pods`, `crashes`, `accounts` | simulate the cluster's controllers |
@@ -66,6 +66,7 @@ mod structural;
 mod table;
 mod typed;
 mod types;
+mod user;
 mod watch;
 mod workloads;
 mod write;

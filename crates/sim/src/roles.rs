@@ -6,29 +6,14 @@ use crate::action::RequestAttributes;
 use crate::kinds::{JsonObjectExt, text};
 use crate::refusal::StatusError;
 use crate::state::ServerState;
+use crate::user::{MASTERS, RequestUser};
 
-const MASTERS: &str = "system:masters";
-const ACCOUNTS: &str = "system:serviceaccounts";
-/// The user in the kubeconfig that a server generates.
-pub(crate) const ADMIN: &str = "admin";
 /// Resources that every user may create, to ask about their own identity and permissions.
 const SELF_REVIEWS: [&str; 3] = [
     "selfsubjectaccessreviews",
     "selfsubjectreviews",
     "selfsubjectrulesreviews",
 ];
-
-pub(crate) fn groups(user: &str) -> Vec<String> {
-    let mut groups = vec!["system:authenticated".to_owned()];
-    if user == ADMIN {
-        groups.push(MASTERS.to_owned());
-    }
-    let account = user.strip_prefix("system:serviceaccount:");
-    if let Some((namespace, _)) = account.and_then(|account| account.split_once(':')) {
-        groups.extend([ACCOUNTS.to_owned(), format!("{ACCOUNTS}:{namespace}")]);
-    }
-    groups
-}
 
 fn allows(rule: &Value, action: &RequestAttributes) -> bool {
     let has = |field: &str, wanted: &str| {
@@ -46,28 +31,27 @@ fn allows(rule: &Value, action: &RequestAttributes) -> bool {
 }
 
 /// Whether a binding's subjects include the user or one of the user's groups.
-fn binds_user(binding: &Value, user: &str, groups: &[String]) -> bool {
+fn binds_user(binding: &Value, user: &RequestUser) -> bool {
     let mut subjects = binding["subjects"].items();
     subjects.any(|subject| {
         let name = text(subject, "/name");
         match text(subject, "/kind") {
-            "User" => name == user,
-            "Group" => groups.iter().any(|group| group == name),
+            "User" => name == user.name,
+            "Group" => user.groups.iter().any(|group| group == name),
             _ => {
                 let namespace = match text(subject, "/namespace") {
                     "" => text(binding, "/metadata/namespace"),
                     given => given,
                 };
-                user == format!("system:serviceaccount:{namespace}:{name}")
+                user.name == format!("system:serviceaccount:{namespace}:{name}")
             }
         }
     })
 }
 
 impl ServerState {
-    pub(crate) fn is_allowed(&self, user: &str, action: &RequestAttributes) -> bool {
-        let groups = groups(user);
-        if groups.iter().any(|group| group == MASTERS)
+    pub(crate) fn is_allowed(&self, user: &RequestUser, action: &RequestAttributes) -> bool {
+        if user.groups.iter().any(|group| group == MASTERS)
             || action.verb == "create" && SELF_REVIEWS.contains(&&*action.resource)
         {
             return true;
@@ -81,9 +65,7 @@ impl ServerState {
                 .list("rolebindings.rbac.authorization.k8s.io", &action.namespace)
         });
         let mut bindings = everywhere.chain(inside.into_iter().flatten());
-        bindings.any(|(_, binding)| {
-            binds_user(binding, user, &groups) && self.role_allows(binding, action)
-        })
+        bindings.any(|(_, binding)| binds_user(binding, user) && self.role_allows(binding, action))
     }
 
     fn role_allows(&self, binding: &Value, action: &RequestAttributes) -> bool {
@@ -106,12 +88,12 @@ impl ServerState {
     /// Returns a Forbidden error unless RBAC allows the action.
     pub(crate) fn authorize(
         &self,
-        user: &str,
+        user: &RequestUser,
         action: &RequestAttributes,
     ) -> Result<(), StatusError> {
         match self.is_allowed(user, action) {
             true => Ok(()),
-            false => Err(StatusError::denied_by_rbac(user, action)),
+            false => Err(StatusError::denied_by_rbac(&user.name, action)),
         }
     }
 }
@@ -163,7 +145,7 @@ mod tests {
             ("s", false),
         ] {
             assert_eq!(
-                binds_user(&binding, user, &groups(user)),
+                binds_user(&binding, &RequestUser::named(user)),
                 expected,
                 "{user}"
             );

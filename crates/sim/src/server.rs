@@ -22,17 +22,17 @@ use crate::call::{self, PatchType, Path, Query, ResponseFormat};
 use crate::control;
 use crate::delete::DeleteRequestOptions;
 use crate::discovery;
-use crate::kinds::{ServedVersion, text};
+use crate::kinds::{JsonObjectExt, ServedVersion, text};
 use crate::proto;
 use crate::read;
 use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
-use crate::roles::{ADMIN, groups};
 use crate::shared::ServerInner;
 use crate::state::{
     RequestTarget, ServerState, ServiceAccountToken, Workloads, WriteRequestOptions, WriteResponse,
 };
 use crate::store::VersionedStore;
+use crate::user::{ADMIN, RequestUser};
 use crate::watch::watch;
 
 /// The body of a response.
@@ -307,6 +307,24 @@ impl Server {
         }
     }
 
+    fn authenticate(&self, state: &ServerState, parts: &Parts) -> Result<RequestUser, StatusError> {
+        let name = match call::token(&parts.headers) {
+            Some(token) if token != self.shared.admin => state
+                .authenticate_token(token)
+                .ok_or_else(StatusError::unauthorized)?,
+            _ => ADMIN.to_owned(),
+        };
+        let groups = call::impersonated_groups(&parts.headers);
+        match call::impersonated_user(&parts.headers) {
+            Some(other) if name == ADMIN => Ok(RequestUser::impersonated(other, groups)),
+            Some(_) => Err(StatusError::unauthorized()),
+            None if groups.is_empty() => Ok(RequestUser::named(&name)),
+            None => Err(StatusError::bad_request(
+                "impersonating a group also needs a user",
+            )),
+        }
+    }
+
     #[allow(
         clippy::type_complexity,
         reason = "an answer is whole, or comes in lines"
@@ -320,17 +338,7 @@ impl Server {
         if !state.is_up {
             return Err(StatusError::unavailable());
         }
-        let user = match call::token(&parts.headers) {
-            Some(token) if token != self.shared.admin => state
-                .authenticate_token(token)
-                .ok_or_else(StatusError::unauthorized)?,
-            _ => ADMIN.to_owned(),
-        };
-        let user = match call::impersonated_user(&parts.headers) {
-            Some(other) if user == ADMIN => other.to_owned(),
-            Some(_) => return Err(StatusError::unauthorized()),
-            None => user,
-        };
+        let user = self.authenticate(&state, parts)?;
         let form = call::response_format(&parts.headers);
         let query = Query::parse(parts.uri.query().unwrap_or_default());
         let path = parts.uri.path();
@@ -511,7 +519,7 @@ fn decode_body(body: &Bytes) -> Result<Value, StatusError> {
 fn handle_virtual_resource(
     state: &mut ServerState,
     at: &RequestTarget<'_>,
-    user: &str,
+    user: &RequestUser,
     body: &Value,
 ) -> Result<Option<Value>, StatusError> {
     if at.subresource == "token" {
@@ -524,9 +532,15 @@ fn handle_virtual_resource(
     answer["status"] = match &*at.kind.kind {
         "SelfSubjectAccessReview" => json!({ "allowed": state.is_allowed(user, &asked) }),
         "SubjectAccessReview" | "LocalSubjectAccessReview" => {
-            json!({ "allowed": state.is_allowed(text(body, "/spec/user"), &asked) })
+            let mut subject = RequestUser::named(text(body, "/spec/user"));
+            subject
+                .groups
+                .extend(body["spec"]["groups"].strings().map(str::to_owned));
+            json!({ "allowed": state.is_allowed(&subject, &asked) })
         }
-        "SelfSubjectReview" => json!({ "userInfo": { "username": user, "groups": groups(user) } }),
+        "SelfSubjectReview" => {
+            json!({ "userInfo": { "username": user.name, "groups": user.groups } })
+        }
         _ => return Ok(None),
     };
     Ok(Some(answer))

@@ -1,7 +1,7 @@
 //! A server's in-memory state, and the steps that all writes share.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -18,6 +18,7 @@ use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
 use crate::served::RequestCounters;
 use crate::store::{StorageKey, StoredValue, VersionedStore, WatchSignals, key};
+use crate::user::RequestUser;
 use crate::{defaults, events};
 
 /// Built-in kinds that have `metadata.generation`.
@@ -129,7 +130,7 @@ pub(crate) struct RequestTarget<'a> {
 pub(crate) struct WriteRequestOptions<'a> {
     pub(crate) manager: &'a str,
     /// The authenticated or impersonated user.
-    pub(crate) user: &'a str,
+    pub(crate) user: &'a RequestUser,
     /// Whether the request has the `fieldManager` parameter.
     pub(crate) is_named: bool,
     pub(crate) dry_run: bool,
@@ -137,15 +138,16 @@ pub(crate) struct WriteRequestOptions<'a> {
     pub(crate) force: bool,
 }
 
-/// The user name of the simulated controllers.
-pub(crate) const CONTROLLER: &str = "system:kube-controller-manager";
+/// The user of the simulated controllers.
+pub(crate) static CONTROLLER: LazyLock<RequestUser> =
+    LazyLock::new(|| RequestUser::named("system:kube-controller-manager"));
 
 impl WriteRequestOptions<'_> {
     /// Returns the options for writes by the simulated controllers.
     pub(crate) fn controller() -> WriteRequestOptions<'static> {
         WriteRequestOptions {
             manager: "kube-controller-manager",
-            user: CONTROLLER,
+            user: &CONTROLLER,
             is_named: true,
             dry_run: false,
             validation: FieldValidation::Ignore,
