@@ -160,7 +160,7 @@ fn parse_documents(text: &str, largest: usize) -> Result<Vec<ParsedDocument>, Sy
 }
 
 fn count_line_breaks(text: &str) -> usize {
-    text.matches('\n').count()
+    syntax::line_breaks(text).count()
 }
 
 /// How many lines come before the content of a document.
@@ -169,7 +169,7 @@ fn count_preamble_lines(document: &str) -> usize {
         let rest = line.strip_prefix("---").unwrap_or(line).trim();
         rest.is_empty() || rest.starts_with('#')
     };
-    document.lines().take_while(is_empty).count()
+    syntax::lines(document).take_while(is_empty).count()
 }
 
 /// The JSON objects at the start of a text, and where they end. What follows is YAML, which may start with a brace, too.
@@ -436,6 +436,32 @@ mod tests {
                 assert!(error.why.contains(why), "{about}");
                 assert!(!error.why.contains("hidden"), "{about}");
             }
+        }
+    }
+
+    #[test]
+    fn lines_are_counted_as_an_editor_shows_them() {
+        for (text, expected) in [
+            (
+                "a: 1\rb: c: d\re: 2\r",
+                "line 2: mapping values are not allowed in this context at line 2 ",
+            ),
+            (
+                "a: 1\rb: 2\r\n---\nc:\r\td: 1\r",
+                "line 5: this line is indented with a tab",
+            ),
+            ("a: 1\rb: \"c\rd: 2\r", "line 2: "),
+            (
+                "a: 'x\u{2028} y'\nb: c: d\ne: 2\n",
+                "line 2: mapping values are not allowed in this context at line 2 ",
+            ),
+            (
+                "a: 1\n---\n# x\u{2029}\u{85}\nb: \"c\nd: 2\ne: 3\n",
+                "line 4: ",
+            ),
+        ] {
+            let error = values(text).unwrap_err();
+            assert!(error.starts_with(expected), "{text:?}: {error}");
         }
     }
 

@@ -7,6 +7,8 @@ use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
+use super::syntax::line_breaks;
+
 /// One step from a value to a part of it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FieldStep {
@@ -107,7 +109,7 @@ impl<'a> LineIndex<'a> {
         Self {
             text,
             first_line,
-            breaks: text.match_indices('\n').map(|it| it.0).collect(),
+            breaks: line_breaks(text).collect(),
         }
     }
 

@@ -16,6 +16,18 @@ impl fmt::Display for SyntaxError {
     }
 }
 
+/// The offsets at which lines end. As in an editor, that is at LF, CR LF, or CR alone.
+pub(super) fn line_breaks(text: &str) -> impl Iterator<Item = usize> {
+    let all = text.match_indices(['\n', '\r']).map(|it| it.0);
+    all.filter(|at| !text.get(*at..).is_some_and(|it| it.starts_with("\r\n")))
+}
+
+/// The lines between the [`line_breaks`].
+pub(super) fn lines(text: &str) -> impl Iterator<Item = &str> {
+    let text = text.strip_suffix('\r').unwrap_or(text);
+    text.lines().flat_map(|it| it.split('\r'))
+}
+
 /// A YAML document that the parser has rejected.
 pub(super) struct RejectedDocument<'a> {
     pub text: &'a str,
@@ -27,7 +39,9 @@ pub(super) struct RejectedDocument<'a> {
 impl RejectedDocument<'_> {
     /// `largest` is the limit for aliases.
     pub fn explain(&self, error: &yaml_serde::Error, largest: usize) -> SyntaxError {
-        let reported = error.location().map(|it| self.first_line + it.line() - 1);
+        let reported = error
+            .location()
+            .map(|it| self.line_in_editor(self.first_line + it.line() - 1));
         let reported = reported.unwrap_or_default().max(self.content_line);
         if let Some(why) = yaml::exceeded_limit(error, largest) {
             return SyntaxError {
@@ -46,14 +60,34 @@ impl RejectedDocument<'_> {
     }
 
     fn lines(&self) -> impl Iterator<Item = (usize, &str)> {
-        (self.first_line..).zip(self.text.lines())
+        (self.first_line..).zip(lines(self.text))
+    }
+
+    /// The parser also starts a new line after three Unicode characters.
+    fn line_in_editor(&self, parsed: usize) -> usize {
+        let mut extra = 0;
+        for (line, text) in self.lines() {
+            extra += text.matches(['\u{85}', '\u{2028}', '\u{2029}']).count();
+            if line + extra >= parsed {
+                return line.min(parsed);
+            }
+        }
+        parsed - extra
     }
 
     /// The parser counts the lines of the document. After as many empty lines as precede it, it counts those of the file.
     fn message_with_lines_of_file(&self, error: &yaml_serde::Error, largest: usize) -> String {
         let padded = "\n".repeat(self.first_line - 1) + self.text;
         let again = yaml::read(&padded, &Cell::new(largest)).err();
-        again.as_ref().unwrap_or(error).to_string()
+        let message = again.as_ref().unwrap_or(error).to_string();
+        let renumber = |part: &str| {
+            let (number, rest) = part.split_once(" column ")?;
+            let line = self.line_in_editor(number.parse().ok()?);
+            Some(format!("{line} column {rest}"))
+        };
+        let parts = message.split(" at line ");
+        Vec::from_iter(parts.map(|it| renumber(it).unwrap_or_else(|| it.to_owned())))
+            .join(" at line ")
     }
 
     /// The parser notices a missing colon or quote only on a later line, and gives a control character no line.
@@ -118,7 +152,7 @@ fn plain_cause(line: &str, message: &str) -> Option<&'static str> {
 /// Where a text had bytes of another encoding. Comments may have them, so these come last.
 pub(super) fn encoding_error(text: &str) -> SyntaxError {
     let before_each = || {
-        let lines = (1..).zip(text.lines());
+        let lines = (1..).zip(lines(text));
         lines.filter_map(|(line, text)| {
             Some((line, text.split_once(char::REPLACEMENT_CHARACTER)?.0))
         })
