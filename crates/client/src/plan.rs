@@ -21,6 +21,7 @@ mod switch;
 pub mod text;
 pub mod without;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::Client;
@@ -73,6 +74,9 @@ pub struct View {
     /// How the objects on each cluster change, if the files have objects of the app.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     changes: Vec<changes::ClusterChangeGroup>,
+    /// The overrides that apply to each cluster, if some clusters in `changes` are new.
+    #[serde(skip)]
+    override_names: BTreeMap<String, Vec<String>>,
     /// The objects that are deleted or recreated, and those that stay although the placement drops them.
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
@@ -221,6 +225,10 @@ impl View {
             true => changes::read(client, Arc::clone(&live)).await?,
             false => Vec::new(),
         };
+        let override_names = match changes.iter().any(|it| it.is_new) {
+            true => preview::override_names(&live),
+            false => BTreeMap::new(),
+        };
         let deletions = preview::deletions::read(client, live, others).await;
         let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
         Ok(Self {
@@ -231,6 +239,7 @@ impl View {
             switch_to_apply: Vec::new(),
             hooks: Vec::new(),
             changes,
+            override_names,
             deletions: deletions.objects,
             warnings: deletions.warnings,
             shortage: None,
@@ -282,6 +291,16 @@ impl View {
             + &changes
             + &text::format_hooks(&self.hooks)
             + &deletions::text(&self.deletions, all))
+    }
+
+    /// The whole manifests that each group of clusters gets. They have the values of Secrets.
+    #[doc(hidden)]
+    pub fn manifests_text(&self) -> Result<String, Failure> {
+        match (&self.preview.decided, &self.outline) {
+            (Some(decided), _) => Ok(text::manifests_section(decided)),
+            (_, Some(outline)) => outline::manifests_section(outline),
+            _ => Ok(String::new()),
+        }
     }
 
     /// Removes the manifests, which contain the values of Secrets.

@@ -79,6 +79,17 @@ impl<'a> LoadedAssignment<'a> {
         effect.unwrap_or(Effect::Nothing)
     }
 
+    /// The names of the overrides that apply to the cluster.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn override_names(&self) -> Vec<String> {
+        let cluster = Cluster {
+            name: self.cluster,
+            labels: &self.labels,
+        };
+        render::override_names(self.content, &self.overrides, cluster)
+    }
+
     /// Renders the cluster's manifests, with its share of divided replicas.
     ///
     /// # Errors

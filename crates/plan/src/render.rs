@@ -264,7 +264,8 @@ pub(crate) fn apply_overrides(
         scope,
         confinement,
     };
-    let rendered = render(&view, &parts).map_err(|errors| refusal_from_errors(&errors, &own))?;
+    let rendered = render(&view, &parts)
+        .map_err(|errors| refusal_from_errors(errors, &own, &content.placement.name))?;
     if rendered.iter().all(|part| *part == Rendered::Same) {
         return Ok(Arc::clone(manifests));
     }
@@ -300,14 +301,57 @@ fn merge_overrides<'a>(
     if own.is_empty() {
         return of_hub.map(Version::as_override).collect();
     }
+    let all = named_overrides(own, versions);
+    all.into_iter().map(|(_, it)| it).collect()
+}
+
+fn named_overrides<'a>(
+    own: &'a [AppOverride],
+    versions: &'a [Result<Version, Missing>],
+) -> Vec<(ObjectKey, Override<'a>)> {
+    let of_hub = versions.iter().flatten();
     let mut all = Vec::from_iter(own.iter().map(|it| (it.key(), it.as_override())));
     all.extend(of_hub.map(|it| (it.parent(), it.as_override())));
     all.stable_sort_by(|a, b| a.0.cmp(&b.0));
     all.dedup_by(|a, b| a.0 == b.0);
-    all.into_iter().map(|(_, it)| it).collect()
+    all
 }
 
-fn refusal_from_errors(errors: &[RenderError], own: &[AppOverride]) -> Refusal {
+/// The names of the overrides that select one of the objects, and have a rule for the cluster.
+pub(crate) fn override_names(
+    content: &Content,
+    versions: &[Result<Version, Missing>],
+    cluster: Cluster<'_>,
+) -> Vec<String> {
+    let own = Vec::from_iter(AppOverride::find_in_manifests(&content.manifests));
+    let objects = without_overrides(&content.manifests);
+    let applies = |one: &Override<'_>| {
+        let mut ids = objects
+            .iter()
+            .map(|it| windlass_render::ObjectId::of(&it.object));
+        one.is_for(placement_key(&content.placement)) && ids.any(|it| one.selects(&it))
+    };
+    let all = named_overrides(&own, versions).into_iter();
+    all.filter(|it| applies(&it.1))
+        .filter_map(|(key, one)| one.describe_for(&key.to_string(), cluster))
+        .collect()
+}
+
+/// Whether an envelope has a name that `windlass place` chooses, such as `web-part0`.
+fn is_named_by_place(envelope: &str, app: &str) -> bool {
+    let number = envelope
+        .strip_prefix(app)
+        .and_then(|it| it.strip_prefix("-part"));
+    number.is_some_and(|it| it.starts_with(|c: char| c.is_ascii_digit()))
+}
+
+fn refusal_from_errors(mut errors: Vec<RenderError>, own: &[AppOverride], app: &str) -> Refusal {
+    // The user has written files, and knows no such envelope.
+    for error in &mut errors {
+        error
+            .envelope
+            .take_if(|it| is_named_by_place(&it.name, app));
+    }
     let describe = |error: &RenderError| {
         let is_author = |it: &&AppOverride| error.by.as_ref() == Some(&it.as_override().name);
         let Some(author) = own.iter().find(is_author) else {

@@ -79,6 +79,8 @@ pub mod revision;
 mod scope;
 #[doc(hidden)]
 pub mod services;
+#[doc(hidden)]
+pub mod spelling;
 mod subject;
 #[doc(hidden)]
 pub mod succession;

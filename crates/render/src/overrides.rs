@@ -217,6 +217,20 @@ impl<'a> Override<'a> {
         self
     }
 
+    /// Its `name` if a rule matches the cluster. If only some of its rules match, their indexes follow.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn describe_for(&self, name: &str, cluster: Cluster<'_>) -> Option<String> {
+        let rules = self.rules.iter().enumerate();
+        let matching = rules.filter(|it| rule_matches(it.1, cluster).unwrap_or_default());
+        let indexes = Vec::from_iter(matching.map(|it| it.0.to_string()));
+        match indexes.len() {
+            0 => None,
+            all if all == self.rules.len() => Some(name.to_owned()),
+            _ => Some(format!("{name} (overrideRules[{}])", indexes.join(","))),
+        }
+    }
+
     /// Whether its author may have rights in only one namespace.
     #[doc(hidden)]
     #[must_use]

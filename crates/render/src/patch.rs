@@ -10,10 +10,12 @@ use windlass_api::overrides::{JsonPatchOperator, JsonPatchOverride, OverrideType
 use windlass_api::text;
 
 use crate::error::RenderError;
+use crate::fields::is_secret;
 use crate::object::ObjectId;
 use crate::overrides::{MatchedOverride, Override};
+use crate::spelling::closest;
 use crate::variables::substitute;
-use crate::{Part, Rendered, View, scope};
+use crate::{Part, Rendered, View, pointer, scope};
 
 /// Applies the overrides that select a manifest.
 pub fn render_part(
@@ -158,7 +160,17 @@ fn explain_patch_failure(path: &Pointer, op: JsonPatchOperator, object: &Value) 
                 JsonPatchOperator::Replace if last => "use op add",
                 JsonPatchOperator::Replace => "there is nothing to replace",
             };
-            return format!("the object has no {so_far}/{}; {hint}", token.encoded());
+            let missing = format!("the object has no {so_far}/{}", token.encoded());
+            // Whoever reads the message may have no right to read the Secret.
+            let keys = here.as_object().filter(|_| !is_secret(object));
+            let keys = keys.into_iter().flat_map(|it| it.keys());
+            return match closest(&key, keys.map(String::as_str)) {
+                Some(meant) => {
+                    let meant = pointer::child(&so_far, meant);
+                    format!("{missing}; did you mean {meant}? If not, {hint}")
+                }
+                None => format!("{missing}; {hint}"),
+            };
         };
         so_far = format!("{so_far}/{}", token.encoded());
         here = next;

@@ -85,7 +85,7 @@ impl PlanPrintOptions {
         for warning in warnings.iter().filter(|_| self.format == Format::Name) {
             stdio::print_line_to_stderr(&format!("warning: {}", line(warning)));
         }
-        let summary = self.summary(&plans, &warnings);
+        let summary = self.summary(&plans, &warnings)?;
         if let Some(first) = plans.first_mut() {
             first
                 .view
@@ -103,7 +103,7 @@ impl PlanPrintOptions {
         match self.format.to_common_output() {
             None => stdio::print(&(pull_request_comment(&plans, &warnings) + nothing))?,
             Some(output) => {
-                let text = match self.all || self.manifests || output.is_wide() {
+                let text = match self.all || output.is_wide() {
                     true => self.whole_text(&plans, &warnings)?,
                     false => summary,
                 };
@@ -132,15 +132,14 @@ impl PlanPrintOptions {
     }
 
     fn whole_text(self, plans: &[Plan], warnings: &[String]) -> Result<String, Failure> {
-        let all = self.all || self.format == Format::Wide;
         let texts = plans
             .iter()
-            .map(|it| it.view.text(&it.left_out, self.deletes, all));
+            .map(|it| it.view.text(&it.left_out, self.deletes, true));
         Ok(warning_lines(warnings) + &texts.collect::<Result<Vec<_>, _>>()?.join("\n"))
     }
 
     /// The warnings of all plans come first.
-    fn summary(self, plans: &[Plan], warnings: &[String]) -> String {
+    fn summary(self, plans: &[Plan], warnings: &[String]) -> Result<String, Failure> {
         let (mut warnings, mut texts) = (warnings.to_vec(), Vec::new());
         for plan in plans {
             let summary = plan.view.summary(&plan.left_out, self.deletes);
@@ -148,12 +147,15 @@ impl PlanPrintOptions {
                 1 => it,
                 _ => format!("{}: {it}", summary.placement),
             }));
-            texts.push(summary.text);
+            texts.push(match self.manifests && !self.deletes {
+                true => summary.text + &plan.view.manifests_text()?,
+                false => summary.text,
+            });
         }
         if !plans.is_empty() {
             texts.push(WIDE_HINT.to_owned());
         }
-        warning_lines(&warnings) + &texts.join("\n")
+        Ok(warning_lines(&warnings) + &texts.join("\n"))
     }
 }
 

@@ -22,7 +22,11 @@ pub fn text(outline: &Outline) -> Result<String, Failure> {
         [] => "\nCLUSTERS\nselected now: none\n".to_owned(),
         clusters => format!("\nCLUSTERS\nselected now: {}\n", names(clusters)),
     };
-    text += "\nMANIFESTS BEFORE OVERRIDES\n";
+    Ok(text + &manifests_section(outline)?)
+}
+
+pub fn manifests_section(outline: &Outline) -> Result<String, Failure> {
+    let mut text = "\nMANIFESTS BEFORE OVERRIDES\n".to_owned();
     for id in &outline.resources {
         text += &format!("  {}\n", line(&id_of(id).to_string()));
     }

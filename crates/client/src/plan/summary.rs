@@ -46,7 +46,7 @@ impl View {
         text += &self.version_line();
         text += &removals::section(&self.deletions);
         text += &switch::summary(&self.switch_to_apply);
-        text += &objects::section(&self.changes, preview.decided.as_ref());
+        text += &objects::section(self);
         text += &left_out::summary(left_out);
         text += &objects::hooks(&self.hooks);
         text += &self.clusters_section(deletes);
@@ -173,7 +173,7 @@ fn fault_warnings(decided: &Decided) -> Vec<String> {
             };
             let why = line(&format!("{what}: {}", fault.error));
             let clusters = variant.clusters.iter();
-            clusters.map(move |it| (it, SharedText::of(&why, it)))
+            clusters.map(move |it| (it, SharedText::of(&without_cluster(&why, it), it)))
         })
     });
     let describe = |it: groups::Group<SharedText>| {
@@ -181,6 +181,15 @@ fn fault_warnings(decided: &Decided) -> Vec<String> {
         format!("{clusters} can't get this version, because {why}")
     };
     groups::group(faults).into_iter().map(describe).collect()
+}
+
+/// Each error of a render names its cluster, but a warning already begins with the clusters.
+fn without_cluster(why: &str, cluster: &str) -> String {
+    let remove = |text: String, before: &str| {
+        let text = text.replace(&format!("{before}cluster {cluster}, "), before);
+        text.replace(&format!("{before}cluster {cluster}: "), before)
+    };
+    [": ", "; ", ", "].into_iter().fold(why.to_owned(), remove)
 }
 
 fn named_objects<'a>(ids: impl IntoIterator<Item = &'a ResourceIdentifier>) -> String {

@@ -82,13 +82,7 @@ fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all:
     let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
     text.push_str(&format_clusters(&decided.clusters, all));
-    text.push_str("\nMANIFESTS\n");
-    for variant in &decided.variants {
-        text.push_str(&of_variant(variant, &decided.clusters));
-    }
-    if decided.variants.is_empty() {
-        text.push_str("no cluster gets any manifests\n");
-    }
+    text.push_str(&manifests_section(decided));
     text.push_str("\nCHANGES\n");
     text.push_str(&warning_lines(&decided.idle_overrides));
     for pending in &decided.pending {
@@ -164,6 +158,17 @@ fn format_clusters(clusters: &[Cluster], all: bool) -> String {
             total - shown,
             text::agree(total - shown, "is", "are")
         );
+    }
+    text
+}
+
+pub(super) fn manifests_section(decided: &Decided) -> String {
+    let mut text = "\nMANIFESTS\n".to_owned();
+    for variant in &decided.variants {
+        text.push_str(&of_variant(variant, &decided.clusters));
+    }
+    if decided.variants.is_empty() {
+        text.push_str("no cluster gets any manifests\n");
     }
     text
 }

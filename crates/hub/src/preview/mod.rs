@@ -74,6 +74,8 @@ pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::stored::latest_objects;
 pub use self::timing::timing_warning_with_gates;
 pub use self::variants::Rendered;
+#[doc(hidden)]
+pub use self::variants::override_names;
 use windlass_plan::planner::observed_state::ObservedState;
 
 use crate::caches::overrides::without_effect::Meant;

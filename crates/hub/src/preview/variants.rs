@@ -12,6 +12,7 @@ use windlass_api::values;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::loaded::LoadedAssignment;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::record::REPLICAS;
 use windlass_plan::render;
 use windlass_plan::render::{Origin, Refusal};
@@ -69,17 +70,39 @@ pub(super) fn render_for_cluster(
     inputs: &RenderInputsByCluster<'_>,
     cluster: &str,
 ) -> Rendered {
+    let none = BTreeMap::new();
+    let labels = inputs.get(cluster).map_or(&none, |it| it);
+    let mut binding = binding_with_overrides(live, cluster);
+    REPLICAS.set(&mut binding, records.get(cluster));
+    let find = |key| live.picture.overrides.version(key);
+    LoadedAssignment::of(&binding, content, labels, &find).manifests(live.filter.confinement())
+}
+
+fn binding_with_overrides(live: &HubState, cluster: &str) -> Binding {
     let mut spec = BindingSpec {
         target_cluster: cluster.to_owned(),
         ..BindingSpec::default()
     };
     live.picture.overrides.lists(&spec).set(&mut spec);
-    let none = BTreeMap::new();
-    let labels = inputs.get(cluster).map_or(&none, |it| it);
-    let mut binding = Binding::new("", spec);
-    REPLICAS.set(&mut binding, records.get(cluster));
+    Binding::new("", spec)
+}
+
+/// The names of the overrides that apply to each selected cluster.
+#[must_use]
+pub fn override_names(live: &HubState) -> BTreeMap<String, Vec<String>> {
+    let Ok(selection) = &live.selection else {
+        return BTreeMap::new();
+    };
+    let (goal, inputs) = (DesiredPlacement::of(&live.picture), render_inputs(live));
+    let content = snapshot_content(live, &goal.latest, selection);
     let find = |key| live.picture.overrides.version(key);
-    LoadedAssignment::of(&binding, content, labels, &find).manifests(live.filter.confinement())
+    let names_for = |cluster: &String| {
+        let (binding, labels) = (binding_with_overrides(live, cluster), inputs.get(cluster)?);
+        let names = LoadedAssignment::of(&binding, &content, labels, &find).override_names();
+        Some((cluster.clone(), names))
+    };
+    let clusters = goal.schedule.selected.iter().map(|it| &it.cluster_name);
+    clusters.filter_map(names_for).collect_map()
 }
 
 /// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.

@@ -285,6 +285,19 @@ fn variables_are_substituted_in_patch_values_but_not_paths() {
 }
 
 #[test]
+fn patch_error_suggests_no_key_of_a_secret() {
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "web", "namespace": "app"},
+        "data": {"token": "eA=="}});
+    let selector = json!({"group": "", "version": "v1", "kind": "Secret", "name": "web"});
+    let rules = json!([everywhere(json!([{"op": "remove", "path": "/data/tokn"}]))]);
+    let errors = render_one(&secret, &[ro("o-0", selector, rules)]).unwrap_err();
+    assert_eq!(
+        errors[0].why,
+        "the object has no /data/tokn; there is nothing to remove"
+    );
+}
+
+#[test]
 fn patch_error_names_the_cluster_object_rule_and_path() {
     let rows = [
         (
@@ -296,6 +309,21 @@ fn patch_error_names_the_cluster_object_rule_and_path() {
             "replace",
             "/data/none",
             "the object has no /data/none; use op add",
+        ),
+        (
+            "replace",
+            "/data/lsit",
+            "the object has no /data/lsit; did you mean /data/list? If not, use op add",
+        ),
+        (
+            "remove",
+            "/data/List",
+            "the object has no /data/List; did you mean /data/list? If not, there is nothing to remove",
+        ),
+        (
+            "add",
+            "/date/b",
+            "the object has no /date; did you mean /data? If not, add it first, with its content",
         ),
         (
             "replace",

@@ -14,6 +14,7 @@ use windlass_client::stdio;
 use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
 use windlass_cluster::files::outline::{FieldPath, FieldStep};
 use windlass_render::app_overrides::is_override;
+use windlass_render::spelling::closest;
 use windlass_render::{ObjectId, pointer};
 use windlass_sim::schema_check::{FieldFault, FieldProblem, field_problems};
 use windlass_views::table::line;
@@ -140,14 +141,6 @@ pub fn first_few(mut all: Vec<String>, noun: &str) -> Vec<String> {
     all.truncate(LISTED);
     all.extend((more > 0).then(|| format!("and {}", text::count(more, &format!("more {noun}")))));
     all
-}
-
-/// The name that a misspelt one most likely stands for.
-fn closest<'a>(wrong: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    let wrong = wrong.to_lowercase();
-    let distances = names.map(|it| (strsim::osa_distance(&wrong, &it.to_lowercase()), it));
-    let (distance, name) = distances.min()?;
-    (distance <= (name.len() / 4).clamp(1, 3)).then_some(name)
 }
 
 /// The objects in the files that decide whether another one is wrong.

@@ -84,6 +84,50 @@ pub(super) fn objects_and_overrides_are_previewed_without_a_placement_in_the_fil
     );
 }
 
+pub(super) fn new_clusters_are_grouped_by_their_overrides(fleet: &Fleet) {
+    let app = App::new(fleet, "grouped");
+    let preview = |path: &str| {
+        let scaled = format!(
+            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
+              metadata: {{name: scaled, namespace: $NS}},
+              spec: {{resourceSelectors: [{{group: apps, version: v1, kind: Deployment, name: web}}],
+              policy: {{overrideRules: [{{jsonPatchOverrides: [{{op: replace, path: {path}, value: 3}}],
+                clusterSelector: {{clusterSelectorTerms: [{{labelSelector: {{matchLabels: {{env: prod}}}}}}]}}}}]}}}}}}"
+        );
+        let objects = [NAMESPACE, &deployment("web", "replicas: 1,", ""), &scaled];
+        app.try_place(&objects, "--dry-run").unwrap()
+    };
+    has_all(
+        &preview("/spec/replicas"),
+        &[
+            "on member-1:\n  add 2 objects, with override grouped/scaled\n",
+            "on member-2:\n  add 2 objects\n",
+        ],
+    );
+    has_all(
+        &preview("/spec/replica"),
+        &[
+            "of the app's files, Deployment grouped/web, overrideRules[0]",
+            "did you mean /spec/replicas?",
+        ],
+    );
+}
+
+pub(super) fn manifests_follow_the_short_preview(fleet: &Fleet) {
+    let app = App::new(fleet, "shown");
+    app.place(&[&config_map("a", "1")], "--clusters env=prod");
+    for (flags, is_wide) in [("", false), ("-o wide", true)] {
+        let text = app
+            .run(&format!("windlass plan $NS --manifests {flags}"))
+            .unwrap();
+        has_all(
+            &text,
+            &["\nMANIFESTS\non member-1:\n---\n", "kind: ConfigMap"],
+        );
+        assert_eq!(text.contains("STATUS AT THE END"), is_wide, "{text}");
+    }
+}
+
 pub(super) fn new_namespace_and_kind_are_previewed(fleet: &Fleet) {
     let app = App::new(fleet, "unborn");
     app.write(&[

@@ -9,6 +9,7 @@ use windlass_hub::preview::hooks::HookGroup;
 use windlass_views::groups::{self, Group, SharedText, counted};
 use windlass_views::table::line;
 
+use super::super::View;
 use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
 use super::{NAMED_OBJECTS, named_objects, titled};
 
@@ -36,28 +37,42 @@ impl ObjectNews {
         }
     }
 
-    fn new_on_cluster(objects: usize) -> Self {
+    fn new_on_cluster(objects: usize, overrides: &[String]) -> Self {
+        let with = match overrides {
+            [] => String::new(),
+            [only] => format!(", with override {only}"),
+            all => format!(", with overrides {}", all.join(", ")),
+        };
         Self {
-            title: SharedText::plain(&format!("add {}", count(objects, "object"))),
+            title: SharedText::plain(&line(&format!("add {}{with}", count(objects, "object")))),
             changed_lines: SharedText::default(),
         }
     }
 }
 
 /// Each change once, with all clusters that get it. The most widespread come first.
-fn distinct_changes(all: &[ClusterChangeGroup]) -> Vec<Group<ObjectNews>> {
+fn distinct_changes(view: &View) -> Vec<Group<ObjectNews>> {
     let mut news = Vec::new();
-    for group in all.iter().filter(|it| !it.clusters.is_empty()) {
+    let (new, existing): (Vec<&ClusterChangeGroup>, Vec<_>) =
+        view.changes.iter().partition(|it| it.is_new);
+    for group in new {
+        news.extend(group.clusters.chunks(1).map(|cluster| {
+            let overrides = view.override_names.get(&cluster[0]);
+            let overrides = overrides.map(Vec::as_slice).unwrap_or_default();
+            (
+                ObjectNews::new_on_cluster(group.objects.len(), overrides),
+                cluster,
+            )
+        }));
+    }
+    for group in existing {
         // Clusters with equal objects have none of their names in them.
         let own_name = match &group.clusters[..] {
             [only] => only.as_str(),
             _ => "",
         };
-        let changes = match group.is_new {
-            true => vec![ObjectNews::new_on_cluster(group.objects.len())],
-            false => Vec::from_iter(group.objects.iter().map(|it| ObjectNews::of(it, own_name))),
-        };
-        news.extend(changes.into_iter().map(|it| (it, &group.clusters)));
+        let changes = group.objects.iter().map(|it| ObjectNews::of(it, own_name));
+        news.extend(changes.map(|it| (it, &group.clusters[..])));
     }
     let each = news.iter();
     let each = each.flat_map(|(news, clusters)| clusters.iter().map(move |it| (it, news)));
@@ -73,8 +88,8 @@ fn distinct_changes(all: &[ClusterChangeGroup]) -> Vec<Group<ObjectNews>> {
     changes
 }
 
-pub(super) fn section(all: &[ClusterChangeGroup], decided: Option<&Decided>) -> String {
-    let changes = distinct_changes(all);
+pub(super) fn section(view: &View) -> String {
+    let changes = distinct_changes(view);
     let (shown, hidden) = changes.split_at(changes.len().min(CHANGES));
     let has_diff = |it: &&Group<ObjectNews>| it.news.changed_lines != SharedText::default();
     let room = DIFF_LINES / shown.iter().filter(has_diff).count().max(1);
@@ -102,8 +117,8 @@ pub(super) fn section(all: &[ClusterChangeGroup], decided: Option<&Decided>) -> 
         lines.push(format!("and {}", count(hidden.len(), "more change")));
     }
     // The diffs already show what overrides do to a change.
-    if all.iter().all(|it| it.is_new) {
-        lines.extend(decided.into_iter().flat_map(override_lines));
+    if view.changes.iter().all(|it| it.is_new) {
+        lines.extend(view.preview.decided.iter().flat_map(override_lines));
     }
     titled("OBJECTS", &lines)
 }

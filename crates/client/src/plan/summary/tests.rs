@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::json;
@@ -86,6 +87,7 @@ fn update(clusters: &[String]) -> View {
         switch_to_apply: Vec::new(),
         hooks: Vec::new(),
         changes: Vec::new(),
+        override_names: BTreeMap::new(),
         deletions: Vec::new(),
         warnings: Vec::new(),
         shortage: None,
@@ -166,7 +168,7 @@ fn a_cluster_that_cannot_be_updated_is_a_warning_and_has_its_own_row() {
             left_out: Vec::new(),
             manifests: None,
             fault: Some(Fault {
-                error: format!("{name} has no label region"),
+                error: format!("cluster {name}, Service a: {name} has no label region"),
                 error_in: Blame::Overrides,
             }),
         }));
@@ -178,7 +180,7 @@ fn a_cluster_that_cannot_be_updated_is_a_warning_and_has_its_own_row() {
     assert_eq!(
         found.warnings,
         [
-            "prod-7, prod-9 can't get this version, because the overrides can't be applied: <cluster> has no label region"
+            "prod-7, prod-9 can't get this version, because the overrides can't be applied: Service a: <cluster> has no label region"
         ]
     );
     let expected = "
@@ -188,6 +190,35 @@ kept         38      prod-1, prod-2, prod-3 and 35 more
 not picked   2       a, b                                 the policy prefers other clusters
 ";
     assert!(found.text.contains(expected), "{}", found.text);
+}
+
+#[test]
+fn new_clusters_share_a_line_only_if_they_have_the_same_overrides() {
+    let mut view = update(&prod(5));
+    for (cluster, overrides) in [
+        ("prod-1", &[][..]),
+        ("prod-2", &["shop/host"]),
+        ("prod-3", &["shop/host", "shop/replicas"]),
+        ("prod-4", &["shop/host", "shop/replicas"]),
+    ] {
+        let names = overrides.iter().map(ToString::to_string).collect();
+        view.override_names.insert(cluster.to_owned(), names);
+        view.changes.push(ClusterChangeGroup {
+            clusters: vec![cluster.to_owned()],
+            is_new: true,
+            objects: vec![changed("Deployment", String::new())],
+        });
+    }
+    let expected = "
+on prod-3, prod-4:
+  add 1 object, with overrides shop/host, shop/replicas
+on prod-1:
+  add 1 object
+on prod-2:
+  add 1 object, with override shop/host
+";
+    let text = view.summary(&[], false).text;
+    assert!(text.contains(expected), "{text}");
 }
 
 #[test]

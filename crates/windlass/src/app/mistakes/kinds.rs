@@ -4,8 +4,9 @@ use serde_json::Value;
 use windlass_addons::render::kinds::{KindVersion, kind_versions};
 use windlass_cluster::files::outline::{FieldPath, FieldStep};
 use windlass_render::ObjectId;
+use windlass_render::spelling::closest;
 
-use super::{FieldMistake, closest};
+use super::FieldMistake;
 
 /// The oldest minor version of Kubernetes that Windlass supports.
 const OLDEST: u64 = 30;
