@@ -5,6 +5,7 @@ mod hooks;
 mod labels;
 pub mod mistakes;
 pub mod name;
+pub mod namespaces;
 pub mod objects;
 pub mod overrides;
 pub mod placement;

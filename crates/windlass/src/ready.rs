@@ -8,6 +8,7 @@ mod assessment;
 pub mod dead_end;
 mod first_status;
 mod gates;
+pub mod namespaces;
 mod progress;
 mod replicas;
 pub mod rollback;
@@ -42,6 +43,7 @@ use windlass_views::table::line;
 
 use self::assessment::{Assessment, Assessor};
 use self::dead_end::{GracePeriod, IfMissing};
+use self::namespaces::NeededNamespaces;
 use self::progress::{PrintTime, ProgressLog, Urgency};
 use self::rollback::AcceptedRollbacks;
 use self::tolerance::{MaxUnreachable, UnreachableCount};
@@ -86,9 +88,11 @@ impl WaitFlags {
         hub: &Client,
         key: &ObjectKey,
         filter: &ApiFilter,
+        namespaces: NeededNamespaces,
     ) -> Result<String, Failure> {
         let criteria = ReadinessCriteria {
             if_missing: IfMissing::Fail,
+            namespaces: Some(&namespaces),
             ..self.criteria(filter, AcceptedRollbacks::None)
         };
         lease::warn_during(hub, wait_for_result(hub, key, criteria, self.timeout)).await
@@ -135,6 +139,7 @@ impl WaitFlags {
             tolerance: self.max_unreachable,
             rollbacks,
             if_missing: IfMissing::Wait,
+            namespaces: None,
         }
     }
 }
@@ -183,6 +188,8 @@ struct ReadinessCriteria<'a> {
     tolerance: MaxUnreachable,
     rollbacks: AcceptedRollbacks,
     if_missing: IfMissing,
+    /// Known only to the command that has read the files.
+    namespaces: Option<&'a NeededNamespaces>,
 }
 
 /// Updates the readiness in `last` until it is Ready or Stalled.

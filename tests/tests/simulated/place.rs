@@ -2,6 +2,7 @@
 
 mod folders;
 mod mistakes;
+mod namespaces;
 mod previews;
 mod renames;
 
@@ -25,6 +26,11 @@ pub(crate) fn tests() -> Vec<Group> {
         app_brings_its_own_reserved_namespace,
         mistakes::every_command_refuses_a_mistake_with_its_line,
         mistakes::unknown_field_gets_one_warning_in_every_format,
+        namespaces::created_namespace_stays_while_objects_are_in_it,
+        namespaces::refusal_advises_to_keep_a_namespace_that_is_in_use,
+        namespaces::missing_namespace_ends_the_wait_unless_another_app_may_bring_it,
+        previews::new_clusters_are_grouped_by_their_overrides,
+        previews::manifests_follow_the_short_preview,
         previews::objects_and_overrides_are_previewed_without_a_placement_in_the_files,
         previews::new_namespace_and_kind_are_previewed,
         previews::dry_run_shows_changes_and_deletions_as_a_comment,
@@ -181,7 +187,8 @@ fn dropping_a_workload_or_a_cluster_needs_prune(fleet: &Fleet) {
         &["drops Deployment pruned/web", "add --prune"],
     );
     has_all(
-        &app.try_place(&[&web], "").unwrap_err(),
+        &app.try_place(&[&web.replace("$NS", "default")], "")
+            .unwrap_err(),
         &["Namespace pruned (holds data)"],
     );
     has_all(

@@ -4,6 +4,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use kube::Client;
 use serde_json::{Value, json};
 use windlass_addons::manifests::{
     KindScope, check_identity_fields, crd_scopes, normalize_namespace,
@@ -23,6 +24,7 @@ use windlass_render::fields::{annotation, is_secret};
 use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 
 use super::mistakes::{Mistakes, fail_on_problems};
+use super::namespaces::{MissingNamespaces, bare_namespace};
 use super::placement::{PlacementFile, RequestedApp};
 use super::{argo_cd, hooks, overrides, secrets};
 
@@ -77,6 +79,8 @@ pub struct AppObjects {
     pub secret_sources: Vec<Value>,
     /// The reserved namespaces that objects are in.
     pub reserved: BTreeSet<String>,
+    pub missing_namespaces: MissingNamespaces,
+    /// Without those about missing Namespaces, which depend on the hub.
     pub warnings: Vec<String>,
 }
 
@@ -172,6 +176,7 @@ impl AppObjects {
             hub_namespace: None,
             secret_sources: Vec::new(),
             reserved: BTreeSet::new(),
+            missing_namespaces: MissingNamespaces::default(),
             warnings,
         };
         let own_overrides = Vec::from_iter(all.extract_if(.., |it| is_override(&it.value)));
@@ -188,6 +193,15 @@ impl AppObjects {
         }
         app.add_overrides(own_overrides, &rules)?;
         Ok(app)
+    }
+
+    /// Adds the Namespaces that `--create-namespace` has given the app earlier, if objects are still in them.
+    pub async fn keep_namespaces(&mut self, hub: &Client, prunes: bool) -> Result<(), Failure> {
+        let kept = self
+            .missing_namespaces
+            .keep_stored(hub, &self.key.name, prunes);
+        self.objects.extend(kept.await?);
+        Ok(())
     }
 
     fn add_objects(
@@ -297,8 +311,7 @@ impl AppObjects {
             .filter(is_reserved)
             .map(str::to_owned)
             .collect();
-        let namespace = |name: &&str| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
-        let mut missing = Vec::from_iter(used.difference(&placed).map(namespace));
+        let mut missing = Vec::from_iter(used.difference(&placed).copied().map(bare_namespace));
         missing.retain(|it| is_allowed_app_namespace(&ObjectId::of(it)));
         let is_selected =
             |it: &&Value| it["metadata"]["name"].as_str() == self.hub_namespace.as_deref();
@@ -309,11 +322,9 @@ impl AppObjects {
                 "the placement selects objects in {id} on the hub, which makes that Namespace part of the app; add it \
                  to the files, or add --create-namespace"
             ));
-        } else if !missing.is_empty() {
-            self.warnings.push(format!(
-                "the files lack the Namespace {}; unless the clusters have it, add --create-namespace",
-                text::some_of(missing.iter().map(|it| ObjectId::of(it).name), 5)
-            ));
+        } else {
+            let names = missing.iter().map(|it| ObjectId::of(it).name.to_owned());
+            self.missing_namespaces = MissingNamespaces::of(names.collect());
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ use windlass_views::naming::placement_text;
 use windlass_views::placement::is_external;
 
 use super::name::NameSources;
+use super::namespaces::{MissingNamespaces, bare_namespace};
 use super::objects::AppObjects;
 use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
@@ -31,6 +32,7 @@ pub struct AppVersion {
     /// The objects that create the selected Secrets on the hub.
     pub secret_sources: Vec<Value>,
     pub name: NameSources,
+    pub missing_namespaces: MissingNamespaces,
     list: AppEnvelopeList,
     file: Option<PlacementFile>,
     hub_namespace: Option<String>,
@@ -59,6 +61,7 @@ impl AppVersion {
             envelopes: Vec::new(),
             secret_sources: app.secret_sources,
             name: NameSources::default(),
+            missing_namespaces: app.missing_namespaces,
             list: AppEnvelopeList {
                 app: key.name.clone(),
                 digests: Default::default(),
@@ -103,7 +106,7 @@ impl AppVersion {
     /// The Namespace that the placement needs on the hub.
     pub fn hub_namespace(&self) -> Option<Value> {
         let name = self.namespace().or(self.hub_namespace.as_deref())?;
-        Some(json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))
+        Some(bare_namespace(name))
     }
 
     /// As [`Self::hub_namespace`], but none for a tenant, who may not write its Namespace.

@@ -42,6 +42,7 @@ use crate::flags::selection::SelectionFlags;
 use crate::plans::{Format, PlanPrintOptions};
 use crate::ready::WaitFlags;
 use crate::ready::dead_end::missing_clusters_warning;
+use crate::ready::namespaces::NeededNamespaces;
 
 const FIELD_MANAGER: &str = "windlass-place";
 
@@ -108,8 +109,12 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         .as_ref()
         .map_or(RequestedApp { name, namespace }, RequestedApp::from);
     let filter = args.selection.filter()?;
-    let app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
-    let about_files = app.warnings.clone();
+    let mut app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
+    if !args.print && !app.missing_namespaces.lacking.is_empty() {
+        let client = read_only_hub(&args.connection.files(), &Registry::new(), false).await?;
+        app.keep_namespaces(&client, args.prune).await?;
+    }
+    let about_files = [app.warnings.clone(), app.missing_namespaces.warnings()].concat();
     warn(&about_files);
     let mut version = AppVersion::of(app)?;
     version.name = NameSources::of(args.name.clone());
@@ -222,7 +227,7 @@ async fn place(
             let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
             losses.extend(dropped::describe_dropped_clusters(&plan.view));
         }
-        dropped::confirm(&losses).await?;
+        dropped::confirm(&losses, version).await?;
     }
     prerequisites::create_namespace(hub, version).await?;
     let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
@@ -249,7 +254,11 @@ async fn place(
         ));
         return Ok(());
     }
-    let ready = args.patience.wait_until_ready(client, key, filter).await?;
+    let needed = NeededNamespaces::of(version, existing.as_ref());
+    let ready = args
+        .patience
+        .wait_until_ready(client, key, filter, needed)
+        .await?;
     let is_ours = |it: Placement| version.is_listed_by(&it);
     if !objects::existing(client, key).await?.is_some_and(is_ours) {
         return Err(

@@ -258,9 +258,11 @@ impl PlanArgs {
             .into_app_manifests(&self.file)?
             .into_iter()
             .partition(|it| apps::is_packed(&it.value, asked));
-        let app = AppObjects::of(own, asked, &self.reading, filter)?;
+        let mut app = AppObjects::of(own, asked, &self.reading, filter)?;
+        app.keep_namespaces(client, self.prune).await?;
         let mut remarks = FileRemarks::of(&others)?;
         remarks.warnings.extend_from_slice(&app.warnings);
+        remarks.warnings.extend(app.missing_namespaces.warnings());
         let placement = existing(client, &app.key).await?;
         let version = AppVersion::of(app)?;
         let (manifest, _) = version.build_placement(placement.as_ref(), &PolicyFlags::default())?;

@@ -12,6 +12,7 @@ use windlass_api::scoped::Placement;
 use windlass_client::Failure;
 use windlass_hub::preview::{Proposal, tenant};
 
+use super::namespaces::NeededNamespaces;
 use super::rollback::RollbackFollower;
 use super::runs::{self, RunWatch};
 use super::{
@@ -38,6 +39,7 @@ pub(super) struct Assessor<'a> {
     criteria: ReadinessCriteria<'a>,
     follower: RollbackFollower,
     runs: RunWatch,
+    namespaces: Option<NeededNamespaces>,
     rechecks: u32,
     /// When to repeat the last assessment, even if nothing changes.
     pub pause: Duration,
@@ -56,6 +58,7 @@ impl<'a> Assessor<'a> {
             criteria,
             follower: RollbackFollower::Undecided,
             runs: RunWatch::new(hub.clone(), notifier),
+            namespaces: criteria.namespaces.cloned(),
             rechecks: 0,
             pause: Duration::MAX,
             is_quiet: false,
@@ -80,6 +83,10 @@ impl<'a> Assessor<'a> {
         {
             *message = failure;
             found.needs_change = true;
+        }
+        if let Some(namespaces) = &mut self.namespaces {
+            let message = &mut found.readiness.message;
+            found.needs_change |= namespaces.explain(self.hub, message, self.is_quiet).await;
         }
         Ok(found)
     }

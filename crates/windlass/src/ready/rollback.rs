@@ -70,6 +70,7 @@ impl RollbackWaitFlags {
             tolerance: self.max_unreachable,
             rollbacks: AcceptedRollbacks::All,
             if_missing: IfMissing::Wait,
+            namespaces: None,
         };
         let waited = super::wait_for_result(hub, key, criteria, self.timeout);
         lease::warn_during(hub, waited).await

@@ -113,7 +113,7 @@ pub fn describe_dropped_clusters(plan: &View) -> Option<String> {
 }
 
 /// Asks on the terminal. Without one, a loss is an error.
-pub async fn confirm(losses: &[String]) -> Result<(), Failure> {
+pub async fn confirm(losses: &[String], version: &AppVersion) -> Result<(), Failure> {
     if losses.is_empty() {
         return Ok(());
     }
@@ -121,9 +121,9 @@ pub async fn confirm(losses: &[String]) -> Result<(), Failure> {
     match stdio::ask_to_continue(&what).await? {
         Consent::Given => Ok(()),
         Consent::Refused => Err("nothing was changed".into()),
-        Consent::NoTerminal => Err(format!(
-            "{what}. Nothing was changed; if that is what you want, add --prune"
-        )
-        .into()),
+        Consent::NoTerminal => {
+            let advice = version.missing_namespaces.pruning_advice();
+            Err(format!("{what}. Nothing was changed; {advice}").into())
+        }
     }
 }
