@@ -44,7 +44,7 @@ pub fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
     let since = bed.status("late", "processingSince");
     assert!(!since.is_empty());
     let digest = bed.status("late", "processingDigest");
-    let shown = status(bed, &["addon/late"]);
+    let shown = status(bed, &["addon/late", "-o", "wide"]);
     for expected in [
         "Addon late: Failed; Ready=False (Timeout) for ",
         &since,
@@ -69,7 +69,7 @@ pub fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
     bed.says("late", "PlacementProgressing", "addon-late");
     assert!(!bed.is_stalled("late"));
     assert_eq!(bed.status("late", "processingSince"), since);
-    let shown = status(bed, &["addon", "late"]);
+    let shown = status(bed, &["addon", "late", "-o", "wide"]);
     assert!(
         shown.contains("times out:") && shown.contains(", in "),
         "{shown}"

@@ -190,7 +190,7 @@ fn automatic_runs_start_and_wait_for_their_checks(bed: &Bed) {
             !bed.names(scope.checks).is_empty()
                 && bed
                     .condition(&bed.only(scope.runs), "Progressing", "message")
-                    .contains("check errors")
+                    .contains(r#"check "errors""#)
         });
         let listed = bed.ask("viewer", &format!("get {}", scope.checks), "");
         assert!(listed.unwrap().contains("errors"));
