@@ -30,6 +30,7 @@ use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
 use crate::exit::ExitError;
 use crate::flags::app::AppName;
+use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::reference;
@@ -78,7 +79,8 @@ pub struct PlanArgs {
     #[arg(long, requires = "placement")]
     delete: bool,
     /// Preview what happens if this cluster fails; can be repeated. Without APP, this covers all apps.
-    #[arg(long, value_name = "CLUSTER", conflicts_with_all = ["delete", "manifests"])]
+    #[arg(long, value_name = "CLUSTER", value_parser = cluster::name_parser(),
+        conflicts_with_all = ["delete", "manifests"])]
     without: Vec<String>,
     #[command(flatten)]
     connection: ConnectionFlags,
