@@ -112,7 +112,7 @@ fn an_image_runs_until_its_successor_has_started(fleet: &Fleet) {
     );
     has_all(
         &app.run("windlass status").unwrap(),
-        &["VERSIONS", "one, two"],
+        &["REVISION", "one, two"],
     );
     has_all(
         &app.run("windlass status $NS").unwrap(),
