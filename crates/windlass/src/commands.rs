@@ -59,7 +59,7 @@ pub enum CliCommand {
     Dashboard(dashboard::DashboardArgs),
     /// Try Windlass with a hub, simulated clusters and two apps in one process.
     Demo(demo::DemoArgs),
-    /// Show how an app's objects on the clusters differ from those on the hub, or compare two versions.
+    /// Compare an app on the clusters with the hub, or compare two of its versions.
     Diff(diff::DiffArgs),
     /// Join the clusters that Cluster API, Argo CD, ClusterProfiles or a kubeconfig list.
     Discover(Box<discover::DiscoverArgs>),

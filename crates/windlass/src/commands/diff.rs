@@ -5,6 +5,7 @@ mod text;
 mod versions;
 
 use std::collections::BTreeMap;
+use std::io::IsTerminal;
 
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
@@ -59,9 +60,9 @@ pub struct DiffArgs {
     /// Compare only this cluster.
     #[arg(long, value_parser = cluster::name_parser())]
     cluster: Option<String>,
-    /// Output format.
-    #[arg(long, short, default_value = "table")]
-    output: DiffFormat,
+    /// Output format. Default: table on a terminal, and otherwise wide.
+    #[arg(long, short)]
+    output: Option<DiffFormat>,
     #[command(flatten)]
     members: MemberAccessFlags,
     #[command(flatten)]
@@ -77,6 +78,17 @@ enum DiffFormat {
     Table,
     /// The differences of each cluster.
     Wide,
+}
+
+impl DiffArgs {
+    /// Programs read a unified diff with one part for each cluster, so only people get groups.
+    fn format(&self) -> DiffFormat {
+        self.output
+            .unwrap_or(match std::io::stdout().is_terminal() {
+                true => DiffFormat::Table,
+                false => DiffFormat::Wide,
+            })
+    }
 }
 
 pub async fn run(args: DiffArgs) -> Result<(), Failure> {
@@ -152,7 +164,7 @@ async fn compare_clusters(
     );
     let reports = stream::iter(comparisons_from_status(state, unread));
     let printed =
-        print_comparisons(comparison.all(asked).chain(reports).boxed(), args.output).await;
+        print_comparisons(comparison.all(asked).chain(reports).boxed(), args.format()).await;
     printed.map_err(|error| match advice {
         Some(advice) => format!("{error}; {advice}").into(),
         None => error,
