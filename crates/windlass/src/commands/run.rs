@@ -25,6 +25,8 @@ use crate::terminal::follow::with_timeout;
 use crate::terminal::output::Output;
 
 const FIELD_MANAGER: &str = "windlass-run";
+/// How long the first output of a watch waits for objects that only add details.
+const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 pub struct RunArgs {

@@ -2,7 +2,6 @@
 //! sees the rest of the run.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use kube::runtime::watcher;
 use kube::{Client, ResourceExt};
@@ -16,10 +15,8 @@ use windlass_views::run::may_have_checks;
 use windlass_views::run::skip::Request;
 use windlass_views::table::line;
 
+use super::DETAILS_TIMEOUT;
 use super::subject::{CurrentRun, RunRefArgs};
-
-/// How long the first output of a watch waits for objects that only add details.
-pub const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 const READING: &str = "reading the metric checks";
 
 /// Reads the checks of a run, if it may have any.

@@ -15,7 +15,7 @@ use windlass_views::placement::gates::auto_run;
 use windlass_views::placement::is_external;
 use windlass_views::table::line;
 
-use super::checks::DETAILS_TIMEOUT;
+use super::DETAILS_TIMEOUT;
 
 /// Returns when a run is in progress, or none is due. Users who can't read the placement don't wait.
 pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {

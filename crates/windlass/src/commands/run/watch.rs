@@ -18,7 +18,7 @@ use windlass_views::run::text;
 use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
-use super::checks::{self, DETAILS_TIMEOUT};
+use super::{DETAILS_TIMEOUT, checks};
 use crate::terminal::follow::{self, FollowProgress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, ScreenContent};
