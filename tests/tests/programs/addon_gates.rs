@@ -35,6 +35,7 @@ pub(crate) fn tests() -> Vec<Group> {
         commands_take_an_addon,
         names::every_command_takes_the_name_of_an_addon,
         names::wait_is_about_the_latest_spec_of_an_addon,
+        names::an_addon_waits_for_a_paused_cluster_even_after_it_joins_again,
         names::wait_names_what_an_addon_lacks,
         names::a_placement_keeps_its_name_beside_an_addon,
         snapshot_has_the_chart_version_and_the_name_of_its_render,

@@ -11,6 +11,7 @@ const CLAIM_SPEC: &str =
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
         a_dry_run_names_the_data_that_goes_and_writes_nothing,
+        a_dry_run_names_what_another_tool_would_uninstall,
         a_drain_asks_only_on_a_terminal,
         a_namespace_stays_with_the_team_that_uses_it,
         an_operator_stays_with_the_resources_of_a_fixed_placement,
@@ -89,6 +90,20 @@ fn a_dry_run_names_the_data_that_goes_and_writes_nothing() {
     );
     let left = ["pvc data -n db", "pvc cache -n kept", "pvc data -n kept"];
     assert_eq!(left.map(|it| exists(&fleet, it)), [false, false, true]);
+}
+
+fn a_dry_run_names_what_another_tool_would_uninstall() {
+    let fleet = one_cluster("drain-applier");
+    fleet.apply(
+        "member-1",
+        &crd("HelmRelease", "helm.toolkit.fluxcd.io", &["v2"]),
+    );
+    let release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: pg, namespace: $NS}}";
+    App::new(&fleet, "db").place(&[release], "");
+    has_all(
+        &drain(&fleet, "--dry-run").unwrap(),
+        &["HelmRelease db/pg, with all that it has applied"],
+    );
 }
 
 fn a_drain_asks_only_on_a_terminal() {

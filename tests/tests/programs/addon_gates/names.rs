@@ -120,6 +120,20 @@ pub fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
     assert_eq!(bed.value("fresh"), "three");
 }
 
+pub fn an_addon_waits_for_a_paused_cluster_even_after_it_joins_again(bed: &Bed) {
+    bed.apply("still", "", "one", INLINE);
+    bed.runs("still", "one");
+    expect(bed, "windlass pause cluster/member-1", 0, &[]);
+    bed.fleet.join("member-1");
+    bed.apply("still", "", "two", INLINE);
+    let next_step = "windlass resume cluster/member-1";
+    bed.says("still", "ClusterPaused", next_step);
+    expect(bed, "windlass wait still --timeout 3", 3, &[next_step]);
+    assert_eq!(bed.value("still"), "one");
+    expect(bed, next_step, 0, &["is resumed"]);
+    bed.runs("still", "two");
+}
+
 pub fn wait_names_what_an_addon_lacks(bed: &Bed) {
     bed.apply("lonely", "", "one", "{ref: {name: nowhere}}");
     bed.says("lonely", "PlacementNotFound", "");
