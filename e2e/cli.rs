@@ -101,7 +101,7 @@ fn commands_select_clusters_by_kubeconfig_context(fleet: &Fleet) {
         ),
         ("status", 1, "has no kind MemberCluster"),
         ("status --context member-1", 1, "-f - --context member-1"),
-        ("--context hub", 2, "Commands:"),
+        ("--context hub", 2, "Deploy apps:"),
         ("wait rp/web --context hub", 2, "add -n NAMESPACE"),
         ("--context hub status", 0, "there are no placements"),
         ("run list --context hub", 0, "there are no update runs"),

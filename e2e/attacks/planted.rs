@@ -112,7 +112,7 @@ pub fn forged_snapshots_cannot_place_objects_outside_their_namespace(fleet: &Fle
                 &format!("resourcebindings {binding} -n shop"),
                 "{.status}",
             );
-            said.contains(&snapshot) && said.contains(words)
+            said.contains(&format!("Rolling out version {index}")) && said.contains(words)
         });
     }
     let kinds = "cm,clusterrolebindings,rolebindings,priorityclasses -A --field-selector=metadata.name=planted";

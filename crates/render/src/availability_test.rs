@@ -43,7 +43,7 @@ fn deployment_whose_old_replicas_serve_says_what_it_waits_for() {
         ),
         (
             [2, 2, 2, 1],
-            "1 of 2 replicas are available, 2 are up to date",
+            "1 of 2 replicas is available, 2 are up to date",
         ),
     ] {
         let live = json!({"metadata": {"generation": 1}, "spec": {"replicas": wanted},

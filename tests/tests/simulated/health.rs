@@ -226,9 +226,13 @@ fn status(fleet: &Fleet, cluster: &str, args: &[&str]) -> Result<String, String>
 
 fn status_command_shows_the_blocking_resource(fleet: &Fleet) {
     let shown = status(fleet, "hub", &["shop"]).unwrap();
-    let row = shown.lines().find(|line| line.starts_with("member-2"));
-    let row = row.unwrap_or_default();
-    assert!(row.contains(NO_SECRET) && row.contains("   in "), "{shown}");
+    let mut failed = shown.lines().skip_while(|line| !line.starts_with("Failed"));
+    let (row, why) = (failed.next().unwrap(), failed.next().unwrap());
+    assert!(row.ends_with("member-2"), "{shown}");
+    assert!(
+        why.contains(NO_SECRET) && why.contains("times out in "),
+        "{shown}"
+    );
     assert_eq!(
         status(fleet, "hub", &["crp/shop"]).unwrap().lines().count(),
         shown.lines().count()

@@ -66,7 +66,7 @@ fn pass(seconds: u64) {
 fn place_asks_git_about_the_files_of_the_app(fleet: &Fleet) {
     let app = App::new(fleet, "git");
     app.write(&[NAMESPACE, &config_map("a", "1")]);
-    let extra = app.text(&[&config_map("b", "1")]);
+    let extra = app.text(&[&config_map("b", "b")]);
     let hash = app.run(&format!(
         "{GIT}; git init -q origin; cd origin; mkdir 'a[1]' b; cp ../$NS.yaml 'a[1]'; echo '{extra}' >b/b.yml
          echo '*.json' >.gitignore; git remote add origin https://ci:secret@github.com/acme/shop.git

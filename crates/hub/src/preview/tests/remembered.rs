@@ -44,7 +44,7 @@ async fn unreadable_snapshot_fails_only_a_truncated_status() {
 
     let truncated = with_note(&omitted_note(2, "resource"));
     let expected = SelectError::Api {
-        message: "can't read the latest snapshot: no answer".to_owned(),
+        message: "can't read the latest version: no answer".to_owned(),
         retry: true,
     };
     assert_eq!(
