@@ -515,7 +515,7 @@ impl AutoRunPlanner<'_> {
     fn idle_note(&self, is_behind: bool) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
         let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
-            // Whoever has rejected a version wants no advice on how to get it again.
+            // Whoever has rejected a version most likely wants a fix, so a retry comes last.
             if let Some(message) = self.progress.rolled_back_message() {
                 return GateNote::new(GateReason::VersionNotRolledOut, &message);
             }

@@ -129,7 +129,7 @@ pub fn rollback_names_only_what_it_changes(fixture: &Fixture) {
             "1 cluster updated, 1 unchanged",
         );
         let status = command(app, "status");
-        assert!(!status.contains("run retry"), "{status}");
+        assert!(!status.contains("to try again"), "{status}");
     }
 }
 

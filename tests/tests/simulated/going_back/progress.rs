@@ -154,7 +154,7 @@ pub fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
                 app,
                 "windlass resume $NS >/dev/null && windlass wait $NS",
                 4,
-                "Version 1 stays off the clusters; place a fix or a revert",
+                "Version 1 stays off the clusters; place a fix or a revert. To undo the rollback: windlass run retry",
             );
         } else {
             expect(

@@ -495,7 +495,9 @@ impl<'a> AutoRunProgress<'a> {
             ),
         };
         Some(format!(
-            "Update run {name} has rolled back to {target}. {rejected} off the clusters; place a fix or a revert"
+            "Update run {name} has rolled back to {target}. {rejected} off the clusters; place a fix or a revert. To \
+             undo the rollback: windlass run retry {}",
+            self.retry_target()
         ))
     }
 
