@@ -74,7 +74,7 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
         "hub",
         r#"patch placementclass scaled --type=merge -p {"spec":{"replicas":null}}"#,
     );
-    app.reports("each cluster runs all its replicas");
+    app.reports("the placement has no class with spec.replicas");
     drop(fleet.settled(|_| true));
     app.runs([9, 3]);
     fleet.kubectl(
