@@ -319,7 +319,7 @@ pub fn versions_tab(route: &PageRoute, overview: &Overview<'_>, history: &[Versi
                 td { (of.clusters) }
                 td {
                     (or_dash(of.previous.map(|from| html! {
-                        a href=(PageRoute::placement(key, Tab::Diff { from, to: of.index })) { "Compare with v" (from) }
+                        a href=(PageRoute::placement(key, Tab::Diff { from, to: of.index })) { "Compare with version " (from) }
                     })))
                 }
             }
