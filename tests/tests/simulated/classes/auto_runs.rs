@@ -94,7 +94,7 @@ pub fn rolled_back_version_does_not_start_again(fleet: &Fleet) {
     app.wait_for_versions("1 1 1");
     let message = app.wait_for("AutoRun", "VersionNotRolledOut");
     assert!(
-        message.contains("has rolled back to version 0") && !message.contains("retry"),
+        message.contains("has rolled back to version 0") && message.contains("place a fix"),
         "{message}"
     );
     assert_eq!(app.results(), "0/False 0/True 0/True 1/True");
