@@ -3,6 +3,7 @@
 
 mod addon;
 mod clusters;
+mod since;
 #[cfg(test)]
 mod tests;
 
@@ -17,10 +18,12 @@ use windlass_api::class::GateReason;
 use windlass_api::conditions::placement_scheduled;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
-use windlass_api::{Condition, ObjectKey, text};
+use windlass_api::{ObjectKey, text};
+use windlass_status::conditions::find;
 
 pub(crate) use self::addon::ADDON_DEAD_ENDS;
 pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
+use self::since::Since;
 use crate::overview::{
     Badge, ClusterContext, CopyState, Overview, PlacementWithEntries, placement_badge,
 };
@@ -62,18 +65,16 @@ pub struct AppSummary {
 }
 
 /// The state of a placement as a whole, in every view that names one.
-pub(crate) struct AppState<'a> {
+pub(crate) struct AppState {
     pub badge: Badge,
-    /// The condition whose age is that of the state.
-    pub cause: Option<&'a Condition>,
+    pub since: Since,
     /// What the placement waits for; empty if nothing.
     pub message: String,
 }
 
-impl<'a> AppState<'a> {
-    pub fn of(placement: &'a Placement) -> Self {
-        let ((badge, waits_for), (_, cause)) =
-            (placement_badge(placement), placement::headline(placement));
+impl AppState {
+    pub fn of(placement: &Placement) -> Self {
+        let (badge, waits_for) = placement_badge(placement);
         let silence = entries(placement).iter().find_map(mark_of);
         // A status in KubeFleet's form stays ready while a cluster is silent.
         let silence = silence.filter(|_| badge.1 == State::Ready.as_str());
@@ -88,9 +89,13 @@ impl<'a> AppState<'a> {
         let parts = waits_for
             .into_iter()
             .chain(silence.map(|it| it.message.clone()));
+        // A status in KubeFleet's form has no condition Ready. Its last stage tells only since when it is ready.
+        let last_stage = || placement::of_placement(placement).filter(|it| it.status == "True");
+        let ready = find(placement::conditions(placement), condition_types::READY);
+        let ready = ready.or(silence).or_else(last_stage);
         Self {
             badge,
-            cause,
+            since: Since::of(&placement.metadata, badge, ready),
             message: Vec::from_iter(parts).join(". "),
         }
     }
@@ -122,10 +127,8 @@ pub fn of_placement(
     now: Timestamp,
 ) -> AppSummary {
     let state = AppState::of(placement);
-    let mut text = format!("{}: {}", ObjectKey::of(placement), state.badge.1);
-    if state.cause.is_some() {
-        text += &format!(" for {}", placement::age_cell(state.cause, now));
-    }
+    let (key, since) = (ObjectKey::of(placement), state.since.words(now));
+    let mut text = format!("{key}: {}{since}", state.badge.1);
     let (placed, context) = (with_entries(placement, evidence), ClusterContext::default());
     let overview = placed.overview(&context);
     text += &format!("{}\n", extent(&overview));

@@ -114,7 +114,7 @@ pub fn observed_index(placement: &Placement) -> Option<&str> {
     status.observed_resource_index.as_deref()
 }
 
-fn conditions(placement: &Placement) -> &[Condition] {
+pub(crate) fn conditions(placement: &Placement) -> &[Condition] {
     let status = placement.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
     conditions.unwrap_or_default()

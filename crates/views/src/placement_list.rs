@@ -12,7 +12,7 @@ use windlass_api::text;
 use crate::app_summary::AppState;
 use crate::groups::table_with_details;
 use crate::naming::app_word;
-use crate::placement::{self, age_cell, available_cell, list_message, versions_cell};
+use crate::placement::{self, available_cell, list_message, versions_cell};
 use crate::table::{by_key, cells, line, table};
 
 /// How many revisions a cell names.
@@ -52,7 +52,7 @@ pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
         &versions_cell(placement),
         &available_cell(placement),
         state.badge.1,
-        &age_cell(state.cause, now),
+        &state.since.cell(now),
         &list_message(placement, &state.message),
     ])
 }

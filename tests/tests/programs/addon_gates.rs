@@ -290,7 +290,7 @@ fn addon_shows_the_chart_version_that_runs(bed: &Bed) {
     assert_eq!(fleet.get("hub", "addon db", "{.status.version}"), "1.1.0");
     let status = windlass("status addon/db");
     assert!(
-        status.starts_with("Addon db: Rolled back for ") && status.contains(" 1.0.0; "),
+        status.starts_with("Addon db: Rolled back, not ready for ") && status.contains(" 1.0.0; "),
         "{status}"
     );
     let list = windlass("status addons");

@@ -11,12 +11,13 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::{find, is_true};
 
+use super::since::Since;
 use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
 use crate::addon::{clock, running_version};
 use crate::groups::table_with_details;
 use crate::naming::addon_word;
 use crate::overview::{Badge, ClusterContext};
-use crate::placement::{age_cell, warning_lines};
+use crate::placement::warning_lines;
 use crate::table::{age, cells, line};
 use crate::tone::Tone;
 
@@ -63,6 +64,10 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
     }
 }
 
+fn since(addon: &ExtendedAddon) -> Since {
+    Since::of(&addon.metadata, addon_badge(addon), ready(addon))
+}
+
 /// The chart, with the versions of it that clusters run.
 fn chart(addon: &ExtendedAddon) -> String {
     let versions = running_version(addon).unwrap_or_default();
@@ -95,9 +100,7 @@ pub fn of_addon(
     now: Timestamp,
 ) -> AppSummary {
     let mut text = format!("Addon {}: {}", addon.name_any(), addon_badge(addon).1);
-    if let Some(ready) = ready(addon) {
-        text += &format!(" for {}", age_cell(Some(ready), now));
-    }
+    text += &since(addon).words(now);
     text += &format!("; chart {}", chart(addon));
     let message = message(addon, now);
     let Some(placement) = placement else {
@@ -134,7 +137,7 @@ pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
         &addon_word(&addon.name_any()),
         &chart(addon),
         addon_badge(addon).1,
-        &age_cell(ready(addon), now),
+        &since(addon).cell(now),
         &message(addon, now),
     ])
 }

@@ -76,7 +76,7 @@ fn problems_come_first_and_share_a_row_only_if_they_are_the_same() {
         ..ClusterEvidence::default()
     };
     let expected = "\
-web: Blocked for 5m; version 2 is on 39/40 clusters, and the app is available on 35/40
+web: Blocked, not ready for 5m; version 2 is on 39/40 clusters, and the app is available on 35/40
   Blocked on 2 clusters.
 
 STATE         VERSION   AGE   COUNT   CLUSTERS                             DETAILS
@@ -157,17 +157,17 @@ fn an_addon_has_the_words_of_a_placement() {
         (
             "False",
             "PlacementProgressing",
-            "Progressing for 5m; chart web\n  why\n",
+            "Progressing, not ready for 5m; chart web\n  why\n",
         ),
         (
             "False",
             "RolledBack",
-            "Rolled back for 5m; chart web\n  why\n",
+            "Rolled back, not ready for 5m; chart web\n  why\n",
         ),
         (
             "False",
             "PlacementFailing",
-            "Blocked for 5m; chart web\n  why\n",
+            "Blocked, not ready for 5m; chart web\n  why\n",
         ),
     ] {
         let addon: ExtendedAddon = serde_json::from_value(json!({
@@ -178,5 +178,24 @@ fn an_addon_has_the_words_of_a_placement() {
         .unwrap();
         let found = of_addon(&addon, None, &Default::default(), now());
         assert_eq!(found.text, format!("Addon web: {expected}"));
+    }
+}
+
+#[test]
+fn the_first_line_gives_no_state_the_age_of_another() {
+    let mut deleted = fleet(&blocked(), 1, vec![]);
+    deleted.metadata.deletion_timestamp =
+        serde_json::from_value(json!("2026-01-01T00:04:30Z")).unwrap();
+    let mut recovered = condition("Ready", "True", "ResourceAvailable", "All is well");
+    recovered["lastTransitionTime"] = json!("2026-01-01T00:04:50Z");
+    for (placement, expected) in [
+        (fleet(&blocked(), 1, vec![]), "Blocked, not ready for 5m;"),
+        (fleet(&recovered, 1, vec![]), "Ready for 10s;"),
+        (deleted, "Deleting for 30s\n"),
+        // In KubeFleet's form, no condition has been False since the rollout began.
+        (crate::testing::placements::rolling(), "Progressing;"),
+    ] {
+        let text = of_placement(&placement, &Default::default(), now()).text;
+        assert!(text.starts_with(&format!("web: {expected}")), "{text}");
     }
 }

@@ -87,7 +87,7 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     has_all(
         &app.run("windlass status $NS").unwrap(),
         &[
-            "counted: Rolled back for ",
+            "counted: Rolled back, not ready for ",
             "version 0, available on 2/2",
             ALL_BACK,
         ],

@@ -29,7 +29,7 @@ fn expect_waits(fleet: &Fleet, placement: &str, flags: &str, limits: [&str; 2]) 
 
 fn expect_status(fleet: &Fleet) {
     let text = cli(fleet, "status shop");
-    assert_contains(&text, "shop: Unreachable for ");
+    assert_contains(&text, "shop: Unreachable, not ready for ");
     assert_contains(&text, "last report: ready");
     let text = cli(fleet, "status shop -o wide");
     assert_contains(&text, "available on 2/3, Unreachable");
@@ -110,7 +110,7 @@ fn in_kubefleet_form(fleet: &mut Fleet) {
     });
     assert_contains(
         &cli(fleet, "status own -n bare"),
-        "bare/own: Unreachable for ",
+        "bare/own: Unreachable, not ready for ",
     );
     expect_waits(fleet, "own -n bare", "", ["0", "1"]);
     fleet.kill_hub();

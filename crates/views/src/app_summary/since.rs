@@ -1,0 +1,51 @@
+//! Since when an app is ready, not ready, or being deleted.
+
+use jiff::Timestamp;
+use kube_core::ObjectMeta;
+use windlass_aggregator::readiness::State;
+use windlass_api::Condition;
+
+use crate::overview::Badge;
+use crate::table::age;
+
+/// A condition keeps its time while only its reason changes. So nothing records since when an app is in a state such
+/// as Blocked or Rolled back.
+#[derive(Clone, Copy)]
+pub(crate) enum Since {
+    /// The state itself has begun then.
+    State(Timestamp),
+    NotReady(Timestamp),
+    Unknown,
+}
+
+impl Since {
+    pub fn of(metadata: &ObjectMeta, badge: Badge, ready: Option<&Condition>) -> Self {
+        if let Some(deleted) = &metadata.deletion_timestamp {
+            return Self::State(deleted.0);
+        }
+        let Some(ready) = ready else {
+            return Self::Unknown;
+        };
+        match (badge.1 == State::Ready.as_str(), ready.status == "True") {
+            (true, true) => Self::State(ready.last_transition_time.0),
+            (false, false) => Self::NotReady(ready.last_transition_time.0),
+            _ => Self::Unknown,
+        }
+    }
+
+    /// What follows the state in a sentence.
+    pub fn words(self, now: Timestamp) -> String {
+        match self {
+            Self::State(time) => format!(" for {}", age(time, now)),
+            Self::NotReady(time) => format!(", not ready for {}", age(time, now)),
+            Self::Unknown => String::new(),
+        }
+    }
+
+    pub fn cell(self, now: Timestamp) -> String {
+        match self {
+            Self::State(time) | Self::NotReady(time) => age(time, now),
+            Self::Unknown => "-".to_owned(),
+        }
+    }
+}
