@@ -1,5 +1,7 @@
 //! Formats what the class and the dependencies of a placement would do.
 
+use std::fmt::Display;
+
 use serde::Serialize;
 use windlass_api::IntOrString;
 use windlass_api::run::{FailureThreshold, OnExceeded, StageTask, TaskType};
@@ -36,12 +38,29 @@ impl Gates {
 
     /// One line for each gate, and for the reason why no run starts.
     pub fn lines(&self) -> Vec<String> {
+        self.lines_with(|reason| format!(" ({reason})"))
+    }
+
+    /// As [`Self::lines`], without the reasons, which are for programs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn plain_lines(&self) -> Vec<String> {
+        self.lines_with(|_| String::new())
+    }
+
+    fn lines_with(&self, reason: fn(&dyn Display) -> String) -> Vec<String> {
         let forecast = &self.forecast;
         let problems = forecast.problems.iter();
-        let problems =
-            problems.map(|it| format!("No cluster is updated ({}): {}", it.reason, it.message));
+        let problems = problems.map(|it| {
+            format!(
+                "No cluster is updated{}: {}",
+                reason(&it.reason),
+                it.message
+            )
+        });
         let no_run = forecast.no_run.iter();
-        let no_run = no_run.map(|it| format!("No new run starts ({}): {}", it.reason, it.message));
+        let no_run =
+            no_run.map(|it| format!("No new run starts{}: {}", reason(&it.reason), it.message));
         let mut lines = self.waiting_lines(names);
         let after_class = usize::from(forecast.class.is_some());
         lines.splice(after_class..after_class, problems.map(|it| line(&it)));

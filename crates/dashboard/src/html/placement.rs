@@ -11,8 +11,8 @@ use windlass_views::tone::Tone;
 
 use super::names::{self, IMAGES_PER_ROW, version_bar};
 use super::parts::{
-    cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar,
-    status_text, table, table_footer, truncate_brief, truncate_long,
+    cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar, table,
+    table_footer, truncate_brief, truncate_long,
 };
 use super::{PageContent, grid};
 use crate::model::app::App;
@@ -110,25 +110,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                     } (wait_details(on))
                 }
             }
-            @for gate in overview.gates.decisions.iter().chain(&overview.gates.closed) {
-                p id={ "gate-" (gate.type_) } {
-                    (status_text(Tone::Waiting, &gate.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) {
-                        (truncate_long(&gate.message)) " "
-                    }
-                    span.muted { (relative_time(Some(gate.last_transition_time.0))) }
-                }
-            }
-            @for found in &overview.gates.moves {
-                p id={ "move-" (found.type_) } {
-                    (found.type_) " "
-                    (status_text(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) {
-                        (truncate_long(&found.message)) " "
-                    }
-                    @if found.status != "True" { span.muted { (relative_time(Some(found.last_transition_time.0))) } }
-                }
-            }
+            (gate_lines(overview))
             @if !overview.replicas.is_empty() {
                 div #replicas { @for sum in overview.replicas.sums() { p { (truncate_long(&sum)) } } }
             }
@@ -140,6 +122,30 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                 }
             }
             (names::versions_in_use(overview.names))
+        }
+    }
+}
+
+/// The decisions, closed gates and moves that the summary doesn't name. Their reasons are for programs.
+fn gate_lines(overview: &Overview<'_>) -> Markup {
+    let (gates, said) = (
+        &overview.gates,
+        overview.waits_for.as_deref().unwrap_or_default(),
+    );
+    let all = gates
+        .decisions
+        .iter()
+        .chain(&gates.closed)
+        .chain(&gates.moves);
+    html! {
+        @for gate in all.filter(|it| !said.contains(&it.message)) {
+            p id={ "gate-" (gate.type_) } {
+                (truncate_long(&gate.message)) " "
+                // A move stays True through its steps, so its time says nothing about the message.
+                @if gate.status != "True" || !gates.moves.contains(gate) {
+                    span.muted { (relative_time(Some(gate.last_transition_time.0))) }
+                }
+            }
         }
     }
 }

@@ -6,7 +6,7 @@ use windlass_api::Condition;
 use windlass_api::text::{count, list};
 use windlass_client::plan::{View, deletions, ending, gates, moves, text};
 use windlass_hub::preview::deletions::{Action, Deletion};
-use windlass_hub::preview::{Cluster, Decided, Fate};
+use windlass_hub::preview::{Cluster, Decided, Deleting, Fate};
 use windlass_plan::identifier::id_of;
 use windlass_views::tone::Tone;
 
@@ -56,9 +56,9 @@ fn plan_section(view: &View) -> Markup {
     html! {
         h2 { (preview.kind) " " (preview.name) " " span.tag { @if preview.exists { "exists" } @else { "would be new" } } }
         @for warning in &view.warnings { p.notice { (truncate_long(warning)) } }
-        @if let Some(scheduled) = &preview.scheduled { p { (condition(scheduled)) } }
+        @if let Some(scheduled) = &preview.scheduled { (condition(scheduled)) }
         @if !view.deletions.is_empty() { (deletions_section(&view.deletions)) }
-        @if let Some(deleting) = &preview.deleting { (code_block(ending::of(deleting))) }
+        @if let Some(deleting) = &preview.deleting { (deleting_section(deleting)) }
         @if !moves.is_empty() { (code_block(moves.trim())) }
         @if let Some(found) = &preview.decided {
             (decision_section(found, view.gates.as_ref()))
@@ -98,17 +98,22 @@ fn deletion(deletion: &Deletion) -> Markup {
     }
 }
 
+/// The message of a condition. Its type and its reason are for programs.
 fn condition(of: &Condition) -> Markup {
-    let badge = match of.status.as_str() {
-        "True" => Badge(Tone::Good, "True"),
-        "False" => Badge(Tone::Bad, "False"),
-        _ => Badge(Tone::Unknown, "Unknown"),
-    };
-    html! { (badge) " " (of.type_) small { (truncate_long(&of.message)) } }
+    html! { p.notice[of.status == "False"] { (truncate_long(&of.message)) } }
+}
+
+fn deleting_section(deleting: &Deleting) -> Markup {
+    let mut steps = deleting.clone();
+    let waits = steps.condition.take();
+    html! {
+        @if let Some(waits) = &waits { (condition(waits)) }
+        (code_block(ending::of(&steps)))
+    }
 }
 
 fn gates_section(found: &gates::Gates) -> Markup {
-    let lines = found.lines();
+    let lines = found.plain_lines();
     html! {
         @if !lines.is_empty() {
             h3 { "Gates" }
@@ -131,6 +136,8 @@ fn gates_section(found: &gates::Gates) -> Markup {
 
 fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
     let rollout = &decided.rollout;
+    let mut conditions = Vec::from_iter(&decided.conditions);
+    conditions.dedup_by_key(|it| it.message.clone());
     html! {
         p {
             (count(decided.resources.len(), "resource")) " in " (version(Some(decided.snapshot.index)))
@@ -153,7 +160,7 @@ fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
             (code_block(html! { @for variant in &decided.variants { (text::of_variant(variant, &decided.clusters)) } }))
         }
         h3 { "Status at the end" }
-        @for one in &decided.conditions { p { (condition(one)) } }
+        @for one in conditions { (condition(one)) }
         h3 { "Clusters" }
         (table("Clusters", &["Cluster", "Decision", "Affinity score", "Spread score", "Reason"], &html! {
             @for one in &decided.clusters { (cluster_row(one)) }
@@ -176,5 +183,19 @@ fn cluster_row(cluster: &Cluster) -> Markup {
             td { (or_dash(cluster.topology_spread_score)) }
             td { (truncate_long(&cluster.reason)) }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::testing::conditions;
+
+    #[test]
+    fn a_condition_shows_only_its_message() {
+        let mut all: Vec<Condition> =
+            serde_json::from_value(conditions("WindowOpen=False/WindowClosed")).unwrap();
+        all[0].message = "It waits".to_owned();
+        assert_eq!(condition(&all[0]).0, "<p class=\"notice\">It waits</p>");
     }
 }

@@ -272,15 +272,18 @@ fn dashboard_shows_the_run_and_its_gates(fleet: &Fleet) {
     let (_, form) = dashboard.http.get("/preview", &[]);
     let (_, token) = form.rsplit_once("name=\"form-token\" value=\"").unwrap();
     let (token, _) = token.split_once('"').unwrap();
+    let preview = |manifest: &str| {
+        let manifest = String::from_iter(manifest.bytes().map(|byte| format!("%{byte:02X}")));
+        let form = format!("form-token={token}&manifest={manifest}");
+        let own = ("sec-fetch-site", "same-origin");
+        dashboard.http.post("/preview", &[own], &form).1
+    };
     let manifest = external(fleet, "shown");
-    let manifest: String = manifest
-        .bytes()
-        .map(|byte| format!("%{byte:02X}"))
-        .collect();
-    let form = format!("form-token={token}&manifest={manifest}");
-    let (_, page) = dashboard
-        .http
-        .post("/preview", &[("sec-fetch-site", "same-origin")], &form);
+    let page = preview(&manifest.replace("windlass.dev/class: ", "windlass.dev/class: no-"));
+    assert!(page.contains("No cluster is updated: "), "{page}");
+    assert!(!page.contains("ClassNotFound"), "{page}");
+    let page = preview(&manifest);
+    assert!(!page.contains("PlacementScheduled"), "{page}");
     for words in [
         "Updates wait for the next window",
         "stage canary: member-1",
