@@ -262,8 +262,8 @@ fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
 /// The state for the first condition that is not True.
 fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed {
     let message = format!(
-        "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
-        first.status, first.reason
+        "ClusterResourcePlacement {name}: {}; see windlass status {name}",
+        describe_unfinished(first)
     );
     let fails = [
         Stage::Overridden.as_str(),
@@ -275,6 +275,23 @@ fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed 
         Placed::Failing(message)
     } else {
         Placed::Progressing(message)
+    }
+}
+
+/// What an unfinished step means. Its own message names clusters, so it would change as they finish.
+fn describe_unfinished(step: &Condition) -> &'static str {
+    let stage = Stage::parse(step.type_.trim_start_matches("ClusterResourcePlacement"));
+    match (stage, status(step) == Status::False) {
+        _ if is_timeout(step) => "A cluster has timed out",
+        (None, true) => "Not all clusters that the policy asks for are selected",
+        (None, false) => "The clusters are not selected yet",
+        (Some(Stage::RolloutStarted), _) => "The rollout has not reached all clusters yet",
+        (Some(Stage::Overridden), true) => "Overrides can't be applied for some clusters",
+        (Some(Stage::WorkSynchronized), true) => "The objects could not be sent to some clusters",
+        (Some(Stage::Applied), true) => "Some objects could not be applied",
+        (Some(Stage::Available), true) => "Some objects are not available yet",
+        (Some(Stage::DiffReported), true) => "Some differences could not be reported",
+        _ => "Some clusters have not reported yet",
     }
 }
 
@@ -365,7 +382,7 @@ mod tests {
                 "on its way",
                 placement("3", &[("Scheduled", "True", 2), ("Available", "False", 2)]),
                 Some((3, true)),
-                "Available is False, R",
+                "progressing: Some objects are not available yet; see",
             ),
             (
                 "about an older spec",
@@ -386,7 +403,7 @@ mod tests {
                 "refused somewhere",
                 placement("3", &[("Scheduled", "True", 2), ("Applied", "False", 2)]),
                 Some((3, true)),
-                "failing: Applied is False, R",
+                "failing: Some objects could not be applied",
             ),
             (
                 "no word",
@@ -471,6 +488,8 @@ mod tests {
         status.placement_statuses =
             serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
         let placed = cluster_refusal_state(&apart).unwrap();
-        assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
+        assert!(
+            matches!(placed, Placed::Failing(why) if why.contains("Overrides can't be applied"))
+        );
     }
 }

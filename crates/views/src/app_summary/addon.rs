@@ -13,7 +13,7 @@ use windlass_status::conditions::{find, is_true};
 
 use super::since::Since;
 use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
-use crate::addon::{clock, running_version};
+use crate::addon::{clock, plain_message, running_version};
 use crate::groups::table_with_details;
 use crate::naming::addon_word;
 use crate::overview::{Badge, ClusterContext};
@@ -77,13 +77,10 @@ fn chart(addon: &ExtendedAddon) -> String {
 /// Why the Addon is not ready, and when that times out; empty if it is ready.
 fn message(addon: &ExtendedAddon, now: Timestamp) -> String {
     let why = ready(addon).filter(|it| it.status != "True");
-    let why = why.map_or("", |it| &it.message);
-    let placement = addon.status.as_ref().and_then(|it| it.placement.as_deref());
-    let prefix = format!(
-        "ClusterResourcePlacement {}: ",
-        placement.unwrap_or_default()
-    );
-    let why = why.strip_prefix(&prefix).unwrap_or(why);
+    let why = plain_message(addon, why.map_or("", |it| &it.message));
+    // The reader of a status needs no advice to read it.
+    let hint = format!("; see windlass status {}", addon.name_any());
+    let why = why.strip_suffix(&hint).unwrap_or(&why);
     let deadline = clock(addon).and_then(|it| it.ends.deadline());
     line(&match deadline.filter(|it| *it > now) {
         Some(at) if !why.is_empty() => format!("{why} (times out in {})", age(now, at)),

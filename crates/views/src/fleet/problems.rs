@@ -22,6 +22,7 @@ use windlass_status::conditions::{find, is_true};
 use super::apps::{self, AppIdentity};
 use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
+use crate::addon::plain_message;
 use crate::app_summary::{AppState, addon_badge, is_dead_end};
 use crate::overview::{Badge, ClusterContext, CopyState, Overview};
 use crate::placement::of_placement;
@@ -88,7 +89,7 @@ pub(super) fn find_unhealthy(
                 && !covered.contains(&addon.name_any())
         });
         if let Some(why) = apps::addon_fault(addon).or(stalled) {
-            add_addon(&mut all, addon, &why.message);
+            add_addon(&mut all, addon, &plain_message(addon, &why.message));
         }
     }
     all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.to_string())));

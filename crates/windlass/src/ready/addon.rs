@@ -17,6 +17,7 @@ use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_status::conditions::{find, is_true};
+use windlass_views::addon::plain_message;
 use windlass_views::table::line;
 
 use super::progress::{PrintTime, ProgressLog, Urgency};
@@ -48,7 +49,8 @@ impl AddonProgress {
             return Self::Unseen;
         };
         let is_rendered = is_true(all, condition_types::RENDERED);
-        let held = |state| Self::Held(Readiness::new(state, &ready.reason, &ready.message));
+        let message = plain_message(addon, &ready.message);
+        let held = |state| Self::Held(Readiness::new(state, &ready.reason, &message));
         if is_true(all, State::Stalled.as_str()) && !(is_rendered && is_of_placement(ready)) {
             held(State::Stalled)
         } else if !is_rendered || ready.reason == reasons::PLACEMENT_NOT_FOUND {
@@ -58,7 +60,7 @@ impl AddonProgress {
         {
             Self::Settled
         } else {
-            Self::Rendered(ready.message.clone())
+            Self::Rendered(message)
         }
     }
 
@@ -196,6 +198,8 @@ mod tests {
 
     use super::*;
 
+    const MESSAGE: &str = "Not ready within 3s (spec.timeout): PlacementProgressing: Slow";
+
     /// An Addon of generation 2. `types` are its conditions that are True.
     fn progress(observed: i64, types: &str, reason: &str) -> AddonProgress {
         let conditions = ["Ready", "Rendered", "Stalled"].map(|type_| {
@@ -204,7 +208,7 @@ mod tests {
             } else {
                 "False"
             };
-            json!({ "type": type_, "status": status, "reason": reason, "message": "m",
+            json!({ "type": type_, "status": status, "reason": reason, "message": MESSAGE,
                     "lastTransitionTime": "2026-01-01T00:00:00Z" })
         });
         let addon = json!({
@@ -251,5 +255,14 @@ mod tests {
             };
             assert_eq!(found, expected, "{reason}");
         }
+    }
+
+    #[test]
+    fn a_timeout_is_explained_without_the_earlier_reason() {
+        let message = "Not ready within 3s (spec.timeout): Slow";
+        assert_eq!(
+            progress(2, "Rendered Stalled", "Timeout"),
+            AddonProgress::Held(Readiness::new(State::Stalled, "Timeout", message))
+        );
     }
 }
