@@ -101,6 +101,12 @@ impl AppState {
     }
 }
 
+/// The state of a placement as a whole, as [`AppState`] has it.
+#[must_use]
+pub fn app_badge(placement: &Placement) -> Badge {
+    AppState::of(placement).badge
+}
+
 /// Whether the policy lacks clusters, or waiting doesn't help for another reason.
 pub(crate) fn is_dead_end(placement: &Placement) -> bool {
     let status = placement.status.as_ref();

@@ -189,7 +189,8 @@ pub struct Overview<'a> {
     pub unlisted: UnlistedClusters,
     pub key: ObjectKey,
     pub kind: &'static str,
-    pub state: Badge,
+    /// What the hub's conditions say. It knows no rollback, so pages show `app_summary::app_badge`.
+    pub readiness: Badge,
     /// The condition that `windlass status` shows.
     pub summary: Option<ConditionView<'a>>,
     /// Why the placement is not ready on this cluster.
@@ -381,7 +382,7 @@ impl PlacementWithEntries {
             *versions.entry(version).or_default() += 1;
         }
         let summary = of_placement(placement);
-        let (state, waits_for) = placement_badge(placement);
+        let (readiness, waits_for) = placement_badge(placement);
         let [policy, strategy] = policy_and_strategy(placement);
         Overview {
             placement,
@@ -395,7 +396,7 @@ impl PlacementWithEntries {
             },
             key: ObjectKey::of(placement),
             kind: placement.kind_text(),
-            state,
+            readiness,
             summary: summary.map(ConditionView::of),
             waits_for,
             notes: notes(placement, summary),

@@ -11,7 +11,6 @@ use super::parts::{
     status_text, table_footer, table_with_heading_markup,
 };
 use super::{PageContent, news};
-use crate::model::Badge;
 use crate::model::app::{App, Approval};
 use crate::model::grid::{Cell, Cells, Column, Grid, MAX_COLUMNS, Row};
 use crate::model::news::Headline;
@@ -146,8 +145,8 @@ fn app_state(app: &App<'_>, cells: &Cells<'_>, route: &PageRoute) -> Markup {
         .rev()
         .filter(|it| it.remaining > 0);
     html! {
-        small { (Badge::from(overview.state)) }
-        @if app.is_paused() && overview.state.1 != "Paused" { small { (status_text(Tone::Waiting, "Paused")) } }
+        small { (app.state) }
+        @if app.is_paused() && app.state.1 != "Paused" { small { (status_text(Tone::Waiting, "Paused")) } }
         @if let Some(run) = &app.failed_run { small { a href=(PageRoute::run(run)) { "Its run fails" } } }
         @for run in app.stopped.iter().take(1) { small { a href=(PageRoute::run(run)) { "Its run is stopped" } } }
         @for one in app.approvals.iter().filter(|_| !is_in_cells) { small { (approval(one)) } }

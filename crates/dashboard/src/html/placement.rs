@@ -43,7 +43,7 @@ pub fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageCo
     ];
     let body = html! {
         div.heading {
-            h1 { (key) " " span role="status" { (Badge::from(overview.state)) } }
+            h1 { (key) " " span role="status" { (app.state) } }
             (actions(app))
         }
         @if !app.approvals.is_empty() { p #approvals { @for one in &app.approvals { (grid::approval(one)) " " } } }

@@ -6,16 +6,20 @@ use windlass_api::scoped::UpdateRun;
 use windlass_client::decisions::is_paused;
 use windlass_plan::planner::history::is_run_of;
 use windlass_status::decisions::paused_condition;
+use windlass_views::app_summary::app_badge;
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, view};
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
+use super::Badge;
 use super::placement::{ClusterContext, CopyState, Overview, PlacementWithEntries};
 use super::run::{grantable_approvals, newest_first};
 
 pub struct App<'a> {
     pub overview: Overview<'a>,
+    /// The word that `windlass status` has for it.
+    pub state: Badge,
     /// Newest first.
     pub runs: Vec<&'a UpdateRun>,
     pub approvals: Vec<Approval>,
@@ -50,12 +54,13 @@ impl<'a> App<'a> {
             if matches!(view.state, Phase::Stopping | Phase::Stopped) {
                 stopped.push(view.key());
             }
-            let counts = !view.ended || position == 0 && overview.state.0 != Tone::Good;
+            let counts = !view.ended || position == 0 && overview.readiness.0 != Tone::Good;
             if view.state.tone() == Tone::Bad && counts {
                 failed_run.get_or_insert_with(|| view.key());
             }
         }
         Self {
+            state: app_badge(overview.placement).into(),
             overview,
             runs,
             approvals,
@@ -84,8 +89,9 @@ impl<'a> App<'a> {
         failed.copied().unwrap_or_default()
     }
 
+    /// An app that is stalled still needs a person after its rollback.
     pub fn is_failing(&self) -> bool {
-        self.overview.state.0 == Tone::Bad
+        [self.state.0, self.overview.readiness.0].contains(&Tone::Bad)
             || self.failed_clusters() > 0
             || self.failed_run.is_some()
     }

@@ -272,19 +272,24 @@ pub struct PlacementRow<'a> {
 
 /// Builds the list of placements. Placements with failures come first.
 pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementRow<'a>> {
-    let overviews = apps.iter().map(|app| &app.overview);
-    let matching = overviews.filter(|overview| overview.key.to_string().contains(&route.search));
+    let matching = apps
+        .iter()
+        .filter(|app| app.overview.key.to_string().contains(&route.search));
     let mut lines: Vec<PlacementRow<'a>> = matching
-        .map(|overview| PlacementRow {
-            names: overview.names,
-            key: overview.key.clone(),
-            state: overview.state.into(),
-            waits_for: overview.waits_for.clone(),
-            since: overview.summary.as_ref().map(|summary| summary.since.0),
-            states: overview.states.clone(),
-            versions: overview.versions.clone(),
-            compared: overview.compared.clone(),
-        })
+        .map(
+            |App {
+                 overview, state, ..
+             }| PlacementRow {
+                names: overview.names,
+                key: overview.key.clone(),
+                state: *state,
+                waits_for: overview.waits_for.clone(),
+                since: overview.summary.as_ref().map(|summary| summary.since.0),
+                states: overview.states.clone(),
+                versions: overview.versions.clone(),
+                compared: overview.compared.clone(),
+            },
+        )
         .collect();
     lines.stable_sort_by_key(|line| {
         let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&CopyState::Failed);

@@ -139,10 +139,7 @@ fn failing(from: &Sources<'_>) -> Vec<Subject> {
 }
 
 fn unfinished(from: &Sources<'_>) -> Vec<Subject> {
-    let apps = from
-        .apps
-        .iter()
-        .filter(|app| app.overview.state.0 != Tone::Good);
+    let apps = from.apps.iter().filter(|app| app.state.0 != Tone::Good);
     let apps = Vec::from_iter(apps);
     let addons = addons_besides(&apps, from.addons, |it| addon_row(it).state.0 != Tone::Good);
     apps.iter()

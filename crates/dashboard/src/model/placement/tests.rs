@@ -6,6 +6,7 @@ use windlass_views::overview::placement_badge;
 
 use super::CopyState::*;
 use super::*;
+use crate::model::app::App;
 use crate::model::testing::{cluster, conditions, entry, object, placement};
 
 const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
@@ -135,8 +136,8 @@ fn placement_state_follows_conditions_generation_and_deletion() {
             ClusterContext::default(),
         );
         let overview = placed.overview(&context);
-        assert_eq!(overview.state.1, expected, "{words} {generation}");
         assert_eq!(overview.cluster_count(), usize::from(!is_deleted));
+        assert_eq!(App::of(overview).state.1, expected, "{words} {generation}");
     }
 }
 
@@ -233,5 +234,33 @@ fn ready_placement_shows_what_does_not_apply_of_its_class() {
             ..Placement::default()
         });
         assert_eq!((badge.1, why.is_some()), ("Ready", warns), "{words}");
+    }
+}
+
+#[test]
+fn an_app_has_the_state_that_the_status_command_names() {
+    let context = ClusterContext::default();
+    for (words, state, is_failing) in [
+        (
+            "Stalled RollbackComplete=True/RolledBack",
+            "Rolled back",
+            true,
+        ),
+        (
+            "Reconciling RollbackComplete=False/RollingBack",
+            "Rolling back",
+            false,
+        ),
+        (
+            "Stalled RollbackComplete=False/RollbackFailed",
+            "Rollback failed",
+            true,
+        ),
+        ("Reconciling ChangeRequired", "Blocked", true),
+    ] {
+        let own = placement("web", "1", &format!("{SCHEDULED} Ready=False {words}"), &[]);
+        let placed = PlacementWithEntries::new(own, &[], &[]);
+        let app = App::of(placed.overview(&context));
+        assert_eq!((app.state.1, app.is_failing()), (state, is_failing));
     }
 }
