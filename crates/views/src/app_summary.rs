@@ -21,7 +21,7 @@ use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_status::conditions::find;
 
-pub(crate) use self::addon::ADDON_DEAD_ENDS;
+pub(crate) use self::addon::addon_fault;
 pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
 use self::since::Since;
 use crate::overview::{

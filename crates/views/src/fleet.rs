@@ -27,6 +27,7 @@ use self::cluster::ClusterSummary;
 use self::copies::AppCopy;
 use self::problems::UnhealthyApp;
 pub use self::text::{TextStyle, held_clusters_note};
+use crate::naming::AppNames;
 use crate::overview::ClusterContext;
 
 /// What the user could read on the hub.
@@ -68,6 +69,8 @@ pub struct FleetQuery {
 pub struct FleetReport {
     #[serde(skip)]
     query: FleetQuery,
+    #[serde(skip)]
+    app_names: AppNames,
     #[serde(flatten)]
     content: ReportContent,
     warnings: Vec<String>,
@@ -91,9 +94,10 @@ impl FleetReport {
     #[must_use]
     pub fn new(query: &FleetQuery, objects: &FleetObjects, now: Timestamp) -> Self {
         let context = ClusterContext::of_clusters(&objects.clusters);
+        let app_names = AppNames::among(objects.placements.iter().map(|it| &it.released));
         let content = match &query.subject {
             FleetSubject::Cluster(name) => {
-                let mut apps = copies::on_cluster(name, objects, &context);
+                let mut apps = copies::on_cluster(name, objects, &context, &app_names);
                 let cluster = Box::new(ClusterSummary::named(name, objects, now));
                 apps.retain(|it| it.is_unhealthy() || !query.only_unhealthy);
                 ReportContent::Cluster { cluster, apps }
@@ -106,6 +110,7 @@ impl FleetReport {
         };
         Self {
             query: query.clone(),
+            app_names,
             content,
             warnings: objects.warnings.clone(),
         }

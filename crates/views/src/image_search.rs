@@ -14,7 +14,7 @@ use windlass_api::{ObjectKey, Time, text};
 use windlass_plan::binding_status::workloads::may_run_more;
 use windlass_plan::images::{ImageQuery, depends_on_cluster};
 
-use crate::naming::app_word;
+use crate::naming::AppNames;
 use crate::placement::entries;
 use crate::placement::view::is_complete;
 use crate::running::{PodState, VersionWithState, by_cluster};
@@ -29,6 +29,8 @@ pub struct ImageSearch {
     matches: Vec<ImageMatch>,
     /// Clusters for which the hub doesn't know all images.
     unknown: Vec<AppOnCluster>,
+    #[serde(skip)]
+    names: AppNames,
 }
 
 #[derive(Serialize, Clone)]
@@ -85,6 +87,14 @@ pub fn may_run(placement: &Extended<Placement>, query: &ImageQuery) -> bool {
 }
 
 impl ImageSearch {
+    #[must_use]
+    pub fn new(names: AppNames) -> Self {
+        Self {
+            names,
+            ..Self::default()
+        }
+    }
+
     /// Searches the clusters of one placement.
     pub fn add(
         &mut self,
@@ -93,8 +103,9 @@ impl ImageSearch {
         bindings: &[Extended<Binding>],
     ) {
         let key = ObjectKey::of(placement);
+        let app = self.names.of_placement(&placement.released);
         let on = |cluster: &str| AppOnCluster {
-            app: app_word(&placement.released),
+            app: app.clone(),
             placement: key.name.clone(),
             namespace: key.namespace.clone(),
             cluster: cluster.to_owned(),

@@ -1,5 +1,7 @@
 //! The names of objects in messages and in `--output name`.
 
+use std::collections::BTreeSet;
+
 use kube_core::{Resource, ResourceExt};
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, labels};
@@ -21,16 +23,44 @@ pub(crate) fn owning_addon(placement: &Placement) -> Option<&String> {
     addon.filter(|_| placement.namespace().is_none())
 }
 
-/// What lists call an Addon. Commands accept this form.
-pub(crate) fn addon_word(name: &str) -> String {
-    format!("addon/{name}")
+/// What lists call apps: the shortest names that commands take for them.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct AppNames {
+    /// The names of the ClusterResourcePlacements, which commands prefer to those of Addons.
+    taken: BTreeSet<String>,
 }
 
-/// What lists call the app of a placement. Commands accept this form.
-pub(crate) fn app_word(placement: &Placement) -> String {
+impl AppNames {
+    pub fn among<'a>(placements: impl IntoIterator<Item = &'a Placement>) -> Self {
+        let all = placements.into_iter().filter(|it| it.namespace().is_none());
+        Self {
+            taken: all.map(ResourceExt::name_any).collect(),
+        }
+    }
+
+    pub(crate) fn of_addon(&self, name: &str) -> String {
+        match self.taken.contains(name) {
+            true => format!("addon/{name}"),
+            false => name.to_owned(),
+        }
+    }
+
+    pub(crate) fn of_placement(&self, placement: &Placement) -> String {
+        match owning_addon(placement) {
+            Some(addon) => self.of_addon(addon),
+            None => ObjectKey::of(placement).to_string(),
+        }
+    }
+}
+
+/// As [`placement_text`], but the placement of an Addon stands for that Addon.
+#[doc(hidden)]
+#[must_use]
+pub fn app_text(placement: &Placement) -> String {
     match owning_addon(placement) {
-        Some(addon) => addon_word(addon),
-        None => ObjectKey::of(placement).to_string(),
+        Some(addon) => format!("Addon {addon}"),
+        None => placement_text(&ObjectKey::of(placement)),
     }
 }
 

@@ -3,17 +3,20 @@
 use std::iter::once;
 
 use jiff::Timestamp;
+use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::collections::StableSort;
 use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 
-use crate::app_summary::AppState;
+use crate::app_summary::{AppState, addon_fault};
 use crate::groups::table_with_details;
-use crate::naming::app_word;
+use crate::naming::{AppNames, owning_addon};
 use crate::placement::{self, available_cell, list_message, versions_cell};
 use crate::table::{by_key, cells, line, table};
+use crate::tone::Tone;
 
 /// How many revisions a cell names.
 const NAMED: usize = 2;
@@ -42,13 +45,21 @@ pub fn heading(wide: bool) -> Vec<String> {
 
 /// A placement's row. A wide one has its condition in place of its state.
 #[must_use]
-pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
-    if wide {
-        return placement::list_row(placement, true, now);
+pub fn row(placement: &Placement, names: &AppNames, wide: bool, now: Timestamp) -> Vec<String> {
+    match wide {
+        true => placement::list_row(placement, true, now),
+        false => row_in_state(placement, names, &AppState::of(placement), now),
     }
-    let state = AppState::of(placement);
+}
+
+fn row_in_state(
+    placement: &Placement,
+    names: &AppNames,
+    state: &AppState,
+    now: Timestamp,
+) -> Vec<String> {
     cells([
-        &app_word(placement),
+        &names.of_placement(placement),
         &versions_cell(placement),
         &available_cell(placement),
         state.badge.1,
@@ -57,24 +68,95 @@ pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     ])
 }
 
-/// A row for each placement. Problems come first, unless the table is wide. If any version has a revision, the column
-/// REVISION precedes the last one.
+/// A row of the list, with its place in the order.
+struct ListedApp {
+    urgency: Option<Tone>,
+    key: ObjectKey,
+    cells: Vec<String>,
+    revisions: Option<String>,
+}
+
+impl ListedApp {
+    fn of_placement(
+        placement: &Placement,
+        addons: &[ExtendedAddon],
+        names: &AppNames,
+        now: Timestamp,
+    ) -> Self {
+        let (mut key, mut state) = (ObjectKey::of(placement), AppState::of(placement));
+        if let Some(addon) = addons.iter().find(|it| is_owner(it, placement)) {
+            (key, state) = (
+                ObjectKey::cluster(addon.name_any()),
+                state.with_addon(addon, now),
+            );
+        }
+        Self {
+            urgency: Some(state.badge.0),
+            key,
+            cells: row_in_state(placement, names, &state, now),
+            revisions: None,
+        }
+    }
+
+    fn of_addon(addon: &ExtendedAddon, names: &AppNames, now: Timestamp) -> Self {
+        let (name, state) = (addon.name_any(), AppState::of_addon(addon, now));
+        let (word, age) = (names.of_addon(&name), state.since.cell(now));
+        Self {
+            urgency: Some(state.badge.0),
+            key: ObjectKey::cluster(name),
+            cells: cells([&word, "-", "-", state.badge.1, &age, &state.message]),
+            revisions: None,
+        }
+    }
+}
+
+fn is_owner(addon: &ExtendedAddon, placement: &Placement) -> bool {
+    owning_addon(placement).is_some_and(|it| Some(it) == addon.metadata.name.as_ref())
+}
+
+/// Whether no placement's row tells how an Addon is. One that it only refers to can't show its faults.
+fn needs_own_row(addon: &ExtendedAddon, placements: &[Placement]) -> bool {
+    let used = addon.status.as_ref().and_then(|it| it.placement.as_ref());
+    let is_used = |it: &Placement| it.namespace().is_none() && it.metadata.name.as_ref() == used;
+    let is_shown = |it| is_owner(addon, it) || is_used(it) && addon_fault(addon).is_none();
+    !placements.iter().any(is_shown)
+}
+
+/// A row for each app, problems first. A wide table has only the placements, by name. If any version has a revision,
+/// the column REVISION precedes the last one.
 #[must_use]
 pub fn text(
     placements: &[Placement],
     extensions: &[PlacementExtension],
+    addons: &[ExtendedAddon],
     wide: bool,
     now: Timestamp,
 ) -> String {
-    if placements.is_empty() {
+    let names = AppNames::among(placements);
+    let mut all = Vec::from_iter(placements.iter().zip(extensions).map(|(it, extension)| {
+        let revisions = revisions_cell(extension);
+        match wide {
+            true => ListedApp {
+                urgency: None,
+                key: ObjectKey::of(it),
+                cells: row(it, &names, true, now),
+                revisions,
+            },
+            false => ListedApp {
+                revisions,
+                ..ListedApp::of_placement(it, addons, &names, now)
+            },
+        }
+    }));
+    let apart = addons
+        .iter()
+        .filter(|it| !wide && needs_own_row(it, placements));
+    all.extend(apart.map(|it| ListedApp::of_addon(it, &names, now)));
+    if all.is_empty() {
         return "there are no placements\n".to_owned();
     }
-    let mut all = Vec::from_iter(placements.iter().zip(extensions).map(|(it, extension)| {
-        let urgency = (!wide).then(|| AppState::of(it).badge.0);
-        (urgency, it, revisions_cell(extension))
-    }));
-    all.stable_sort_by_key(|(urgency, it, _)| (*urgency, by_key(&ObjectKey::of(*it))));
-    let has_revisions = all.iter().any(|(_, _, cell)| cell.is_some());
+    all.stable_sort_by_key(|it| (it.urgency, by_key(&it.key)));
+    let has_revisions = all.iter().any(|it| it.revisions.is_some());
     let with = |mut row: Vec<String>, cell: &str| {
         if has_revisions {
             row.insert(row.len() - 1, cell.to_owned());
@@ -82,8 +164,8 @@ pub fn text(
         row
     };
     let rows = all
-        .iter()
-        .map(|(_, it, cell)| with(row(it, wide, now), cell.as_deref().unwrap_or("-")));
+        .into_iter()
+        .map(|it| with(it.cells, it.revisions.as_deref().unwrap_or("-")));
     let rows = Vec::from_iter(once(with(heading(wide), "REVISION")).chain(rows));
     match wide {
         true => table(&rows),
@@ -104,13 +186,13 @@ mod tests {
         let (placements, mut waiting) = ([Placement::new("web", Default::default())], extension());
         waiting.versions[1].clusters = 0;
         for (extension, expected) in [(extension(), "   3f2a9c1, v1.0"), (waiting, "   v1.0")] {
-            let found = text(&placements, &[extension], false, now());
+            let found = text(&placements, &[extension], &[], false, now());
             assert!(
                 found.contains("REVISION") && found.contains(expected),
                 "{found}"
             );
         }
-        assert!(!text(&placements, &[Default::default()], false, now()).contains("REVISION"));
+        assert!(!text(&placements, &[Default::default()], &[], false, now()).contains("REVISION"));
     }
 
     #[test]
@@ -123,12 +205,15 @@ mod tests {
             Some([(windlass_api::labels::ADDON.to_owned(), "memo".to_owned())].into());
         let expected = format!(
             "\
-APP          VERSION   AVAILABLE   STATE     AGE
-addon/memo   2         0/0         Blocked   5m
+APP    VERSION   AVAILABLE   STATE     AGE
+memo   2         0/0         Blocked   5m
   {why}
 "
         );
-        assert_eq!(text(&[memo], &[Default::default()], false, now()), expected);
+        assert_eq!(
+            text(&[memo], &[Default::default()], &[], false, now()),
+            expected
+        );
     }
 
     #[test]
@@ -153,6 +238,55 @@ b     2         0/0         Progressing   5m    1 waits.
 a     2         0/0         Ready         5m
 ";
         let extensions = [(); 3].map(|()| PlacementExtension::default());
-        assert_eq!(text(&placements, &extensions, false, now()), expected);
+        assert_eq!(text(&placements, &extensions, &[], false, now()), expected);
+    }
+
+    fn ready(name: &str, addon: Option<&str>) -> Placement {
+        let status = json!({"observedResourceIndex": "2", "conditions": [condition("Ready", "True", "Available", "")]});
+        let mut ready = placement(name, &status);
+        ready.metadata.labels =
+            addon.map(|it| [(windlass_api::labels::ADDON.to_owned(), it.to_owned())].into());
+        ready
+    }
+
+    fn unrendered(name: &str) -> ExtendedAddon {
+        let conditions = [
+            ("Ready", "False"),
+            ("Rendered", "False"),
+            ("Stalled", "True"),
+        ]
+        .map(|(type_, status)| condition(type_, status, "ChartRejected", "Bad chart"));
+        let spec =
+            json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n", "placement": {}});
+        let addon = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon",
+            "metadata": {"name": name}, "spec": spec, "status": {"conditions": conditions}});
+        serde_json::from_str(&addon.to_string()).unwrap()
+    }
+
+    #[test]
+    fn an_addon_whose_chart_does_not_render_is_stalled_with_or_without_a_placement() {
+        let (placements, addons) = (
+            [ready("addon-memo", Some("memo"))],
+            ["memo", "new"].map(unrendered),
+        );
+        let expected = "\
+APP    VERSION   AVAILABLE   STATE     AGE   MESSAGE
+memo   2         0/0         Stalled   5m    Bad chart
+new    -         -           Stalled   5m    Bad chart
+";
+        assert_eq!(
+            text(&placements, &[Default::default()], &addons, false, now()),
+            expected
+        );
+    }
+
+    #[test]
+    fn an_addon_has_a_prefix_if_its_name_means_a_placement() {
+        let placements = [ready("addon-memo", Some("memo")), ready("memo", None)];
+        let names = AppNames::among(&placements);
+        let found = placements
+            .each_ref()
+            .map(|it| row(it, &names, false, now()).remove(0));
+        assert_eq!(found, ["addon/memo", "memo"]);
     }
 }

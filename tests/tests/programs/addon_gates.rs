@@ -296,7 +296,7 @@ fn addon_shows_the_chart_version_that_runs(bed: &Bed) {
     let list = windlass("status addons");
     assert!(
         list.lines()
-            .any(|it| it.starts_with("addon/db ") && it.contains(" 1.0.0 ")),
+            .any(|it| it.starts_with("db ") && it.contains(" 1.0.0 ")),
         "{list}"
     );
     let log = || windlass("history addon/db");

@@ -15,14 +15,13 @@ use super::since::Since;
 use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
 use crate::addon::{clock, plain_message, running_version};
 use crate::groups::table_with_details;
-use crate::naming::addon_word;
 use crate::overview::{Badge, ClusterContext};
 use crate::placement::warning_lines;
 use crate::table::{age, cells, line};
 use crate::tone::Tone;
 
 /// What an Addon waits for in vain until a user acts.
-pub(crate) const ADDON_DEAD_ENDS: [&str; 3] = [
+const ADDON_DEAD_ENDS: [&str; 3] = [
     reasons::REPOSITORY_NOT_FOUND,
     reasons::REPOSITORY_NOT_READY,
     reasons::PLACEMENT_NOT_FOUND,
@@ -66,6 +65,42 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
 
 fn since(addon: &ExtendedAddon) -> Since {
     Since::of(&addon.metadata, addon_badge(addon), ready(addon))
+}
+
+/// Why an Addon's chart doesn't get to a placement. What the clusters already run may be healthy.
+pub(crate) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
+    let conditions = conditions(addon);
+    let unrendered = find(conditions, condition_types::RENDERED).filter(|it| it.status == "False");
+    let ready = find(conditions, condition_types::READY);
+    unrendered.or_else(|| ready.filter(|it| ADDON_DEAD_ENDS.contains(&&*it.reason)))
+}
+
+impl AppState {
+    pub fn of_addon(addon: &ExtendedAddon, now: Timestamp) -> Self {
+        Self {
+            badge: addon_badge(addon),
+            since: since(addon),
+            message: message(addon, now),
+        }
+    }
+
+    /// The state of an Addon whose placement has this one. The placement knows more about the rollout, but nothing
+    /// about a newer chart or the Addon's timeout.
+    pub fn with_addon(self, addon: &ExtendedAddon, now: Timestamp) -> Self {
+        let mut own = Self::of_addon(addon, now);
+        let is_worse = match self.badge.0 {
+            Tone::Bad => false,
+            Tone::Good => own.badge.0 != Tone::Good,
+            _ => own.badge.0 == Tone::Bad,
+        };
+        if !is_worse && addon_fault(addon).is_none() {
+            return self;
+        }
+        if self.badge.0 == Tone::Bad {
+            own.message = format!("{}. {}", own.message.trim_end_matches('.'), self.message);
+        }
+        own
+    }
 }
 
 /// The chart, with the versions of it that clusters run.
@@ -131,7 +166,7 @@ pub fn addon_heading() -> Vec<String> {
 #[must_use]
 pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
     cells([
-        &addon_word(&addon.name_any()),
+        &addon.name_any(),
         &chart(addon),
         addon_badge(addon).1,
         &since(addon).cell(now),

@@ -1,6 +1,5 @@
 //! Joins placements with their runs and Addons, and names them as users do.
 
-use std::fmt;
 use std::sync::Arc;
 
 use kube_core::Resource;
@@ -8,14 +7,11 @@ use serde::Serialize;
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::extension::Extended;
-use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, ObjectKey, addon};
-use windlass_status::conditions::find;
 
 use super::FleetObjects;
-use crate::app_summary::ADDON_DEAD_ENDS;
-use crate::naming;
+use crate::naming::{self, AppNames};
 use crate::overview::PlacementWithEntries;
 use crate::placement::is_external;
 
@@ -52,24 +48,22 @@ impl AppIdentity {
         }
     }
 
+    /// The name that commands accept.
+    pub fn word(&self, names: &AppNames) -> String {
+        match self.kind == Addon::kind(&()) {
+            true => names.of_addon(&self.name),
+            false => self.key().to_string(),
+        }
+    }
+
+    pub fn key(&self) -> ObjectKey {
+        ObjectKey::namespaced(&self.namespace, &self.name)
+    }
+
     pub fn object_name(&self) -> String {
         match self.kind == Addon::kind(&()) {
             true => naming::name(&self.kind, addon::GROUP, &self.name),
             false => naming::fleet_name(&self.kind, &self.name),
-        }
-    }
-}
-
-/// The name that commands accept.
-impl fmt::Display for AppIdentity {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.kind == Addon::kind(&()) {
-            true => out.write_str(&naming::addon_word(&self.name)),
-            false => write!(
-                out,
-                "{}",
-                ObjectKey::namespaced(&self.namespace, &self.name)
-            ),
         }
     }
 }
@@ -107,12 +101,4 @@ pub(super) fn addon_conditions(addon: &ExtendedAddon) -> &[Condition] {
     let status = addon.status.as_ref();
     let conditions = status.and_then(|it| it.conditions.as_deref());
     conditions.unwrap_or_default()
-}
-
-/// Why an Addon's chart doesn't get to a placement. What the clusters already run may be healthy.
-pub(super) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
-    let conditions = addon_conditions(addon);
-    let unrendered = find(conditions, condition_types::RENDERED).filter(|it| it.status == "False");
-    let ready = find(conditions, condition_types::READY);
-    unrendered.or_else(|| ready.filter(|it| ADDON_DEAD_ENDS.contains(&&*it.reason)))
 }

@@ -21,6 +21,8 @@ use windlass_status::conditions::find;
 
 use super::FleetObjects;
 use super::apps::{self, AppIdentity};
+use crate::app_summary::addon_fault;
+use crate::naming::AppNames;
 use crate::overview::{ClusterContext, ClusterCopyView, CopyState, Overview};
 use crate::placement::{cluster_summary_condition, entries};
 use crate::running::{self, ClusterRunning};
@@ -89,6 +91,7 @@ struct ViewedCluster<'a> {
     pause: Option<Pause>,
     objects: &'a FleetObjects,
     context: &'a ClusterContext,
+    names: &'a AppNames,
 }
 
 /// The apps on a cluster, problems first.
@@ -96,6 +99,7 @@ pub(super) fn on_cluster(
     name: &str,
     objects: &FleetObjects,
     context: &ClusterContext,
+    names: &AppNames,
 ) -> Vec<AppCopy> {
     let member = objects.clusters.iter().find(|it| it.name_any() == name);
     let cluster = ViewedCluster {
@@ -103,6 +107,7 @@ pub(super) fn on_cluster(
         pause: member.and_then(|it| Pause::of(&**it)),
         objects,
         context,
+        names,
     };
     let mut bindings: BTreeMap<ObjectKey, Vec<Extended<Binding>>> = BTreeMap::new();
     let all = objects.bindings.iter().map(Arc::as_ref);
@@ -124,7 +129,7 @@ pub(super) fn on_cluster(
         (
             it.state,
             it.message.is_empty(),
-            natural(&it.app.to_string()),
+            natural(&it.app.key().to_string()),
         )
     });
     all
@@ -156,12 +161,10 @@ impl ViewedCluster<'_> {
                 .filter(|_| bindings.is_empty() && here.state != CopyState::Compared),
         };
         let addons = apps::addons_of(&overview.key, self.objects);
-        let faults = addons.iter().filter_map(|addon| {
-            let why = &apps::addon_fault(addon)?.message;
-            Some(format!(
-                "Addon {} gets no new version: {why}",
-                addon.name_any()
-            ))
+        let faulty = addons.iter().filter(|it| addon_fault(it).is_some());
+        let faults = faulty.map(|addon| {
+            let name = self.names.of_addon(&addon.name_any());
+            format!("The Addon gets no new version; to see why: windlass status {name}")
         });
         let own = self.cause(&overview, here, &released);
         let messages = Vec::from_iter(own.into_iter().chain(faults));

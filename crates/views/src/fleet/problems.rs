@@ -23,7 +23,7 @@ use super::apps::{self, AppIdentity};
 use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
 use crate::addon::plain_message;
-use crate::app_summary::{AppState, addon_badge, is_dead_end};
+use crate::app_summary::{AppState, addon_badge, addon_fault, is_dead_end};
 use crate::overview::{Badge, ClusterContext, CopyState, Overview};
 use crate::placement::of_placement;
 use crate::run::{newest_first, view};
@@ -88,11 +88,11 @@ pub(super) fn find_unhealthy(
                 && !PAUSES.contains(&&*ready.reason)
                 && !covered.contains(&addon.name_any())
         });
-        if let Some(why) = apps::addon_fault(addon).or(stalled) {
+        if let Some(why) = addon_fault(addon).or(stalled) {
             add_addon(&mut all, addon, &plain_message(addon, &why.message));
         }
     }
-    all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.to_string())));
+    all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.key().to_string())));
     all
 }
 

@@ -114,7 +114,12 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
         let found = json!(report(FleetSubject::Everything, true, &objects));
         assert_eq!(found["apps"][0]["state"].as_str(), expected, "{own}");
         if let Some(state) = expected.filter(|_| health == "Healthy") {
-            let row = placement_list::row(&objects.placements[0].released, false, now());
+            let row = placement_list::row(
+                &objects.placements[0].released,
+                &AppNames::default(),
+                false,
+                now(),
+            );
             assert_eq!(row[3], state, "the list of all apps, {own}");
         }
     }
@@ -138,11 +143,7 @@ fn an_addon_is_unhealthy_if_its_chart_gets_nowhere() {
             ..FleetObjects::default()
         };
         let found = text(&report(FleetSubject::Everything, true, &objects));
-        assert_eq!(
-            found.contains("addon/dns"),
-            is_unhealthy,
-            "{words}: {found}"
-        );
+        assert_eq!(found.contains("\ndns "), is_unhealthy, "{words}: {found}");
     }
 }
 
@@ -231,7 +232,7 @@ fn an_addon_appears_on_a_cluster_under_its_own_name() {
         &objects,
     ));
     assert!(
-        found.ends_with("addon/dns   2         chart 1.1.0   Ready\n"),
+        found.ends_with("\ndns   2         chart 1.1.0   Ready\n"),
         "{found}"
     );
 }

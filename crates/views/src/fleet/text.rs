@@ -14,7 +14,7 @@ use super::copies::AppCopy;
 use super::problems::UnhealthyApp;
 use super::{FleetReport, FleetSubject, ReportContent};
 use crate::groups::table_with_details;
-use crate::naming::addon_word;
+use crate::naming::AppNames;
 use crate::table::{age, age_or_dash, cells, line, table};
 
 /// How many clusters a note names.
@@ -32,16 +32,22 @@ impl FleetReport {
     /// The warnings come first, because they limit all that follows.
     #[must_use]
     pub fn text(&self, style: TextStyle<'_>) -> String {
-        let warnings = self.warnings.iter();
+        let (warnings, names) = (self.warnings.iter(), &self.app_names);
         let mut parts = vec![String::from_iter(
             warnings.map(|it| format!("warning: {}\n", line(it))),
         )];
         match &self.content {
             ReportContent::Cluster { cluster, apps } => {
-                parts.extend([cluster_text(cluster, style), copies_table(apps, style)]);
+                parts.extend([
+                    cluster_text(cluster, style),
+                    copies_table(apps, names, style),
+                ]);
             }
             ReportContent::Lists { clusters, apps } => {
-                parts.extend([clusters_table(clusters, style), apps_table(apps, style)]);
+                parts.extend([
+                    clusters_table(clusters, style),
+                    apps_table(apps, names, style),
+                ]);
             }
         }
         parts.extend(self.empty_message().map(|it| it + "\n"));
@@ -67,14 +73,14 @@ impl FleetReport {
                     let version = it.version.map(|_| format!("version {number}"));
                     let state = it.state.badge().1;
                     let parts = [state, &version.unwrap_or_default(), &revision, &it.message];
-                    news(it.app.to_string(), &parts)
+                    news(it.app.word(&self.app_names), &parts)
                 });
                 once(of_cluster(cluster)).chain(apps).collect()
             }
             ReportContent::Lists { clusters, apps } => {
                 let apps = apps
                     .iter()
-                    .map(|it| news(it.app.to_string(), &[it.state.1, &it.message]));
+                    .map(|it| news(it.app.word(&self.app_names), &[it.state.1, &it.message]));
                 clusters.iter().map(of_cluster).chain(apps).collect()
             }
         }
@@ -250,14 +256,17 @@ fn table_of<const N: usize>(
     }
 }
 
-fn copies_table(apps: &[AppCopy], style: TextStyle<'_>) -> String {
+fn copies_table(apps: &[AppCopy], names: &AppNames, style: TextStyle<'_>) -> String {
     let rows = apps.iter().map(|copy| {
         let [version, revision] = version_cells(copy);
         let images = copy.running.iter().flat_map(|it| &it.version.images);
         let images = Vec::from_iter(images.flatten().map(String::as_str)).join(",");
-        let addons = copy.addons.iter().map(|it| format!(", {}", addon_word(it)));
+        let addons = copy
+            .addons
+            .iter()
+            .map(|it| format!(", {}", names.of_addon(it)));
         [
-            copy.app.to_string() + &String::from_iter(addons),
+            copy.app.word(names) + &String::from_iter(addons),
             version,
             revision,
             copy.state.badge().1.to_owned(),
@@ -286,10 +295,10 @@ fn clusters_table(clusters: &[ClusterSummary], style: TextStyle<'_>) -> String {
     table_of(heading, rows, style)
 }
 
-fn apps_table(apps: &[UnhealthyApp], style: TextStyle<'_>) -> String {
+fn apps_table(apps: &[UnhealthyApp], names: &AppNames, style: TextStyle<'_>) -> String {
     let rows = apps.iter().map(|it| {
         [
-            it.app.to_string(),
+            it.app.word(names),
             it.state.1.to_owned(),
             or_dash(&it.clusters.join(",")).to_owned(),
             it.message.clone(),

@@ -15,12 +15,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::api::ApiResource;
-use kube::{Api, Client};
-use windlass_api::ObjectKey;
+use kube::{Api, Client, ResourceExt};
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{connect, scoped_apis};
 use windlass_client::{Failure, api_failure, lease};
 use windlass_cluster::ApiError;
@@ -28,7 +28,7 @@ use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::images::ImageQuery;
-use windlass_views::naming::placement_text;
+use windlass_views::naming::{AppNames, placement_text};
 use windlass_views::object::Summary;
 use windlass_views::placement::{self, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
@@ -258,6 +258,20 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
         notes += &fleet::held_clusters_note(client).await;
         stopped = lease::warning(client, now()).await;
     }
+    let mut addons = Vec::new();
+    if args.output == Output::Table && args.namespace.is_empty() {
+        match read::addons(client).await {
+            Ok(found) => addons = found.objects,
+            Err(why)
+                if list
+                    .iter()
+                    .any(|it| it.labels().contains_key(labels::ADDON)) =>
+            {
+                notes += &format!("\nAddons have the states of their placements, because {why}\n");
+            }
+            Err(_) => {}
+        }
+    }
     // Without a hub, every row may be outdated.
     let stopped = stopped.trim_start();
     let views: Vec<_> = list
@@ -268,7 +282,7 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     print_list(
         args.output,
         &(stopped.to_owned()
-            + &placement_list::text(list, &extensions, args.output.is_wide(), now())),
+            + &placement_list::text(list, &extensions, &addons, args.output.is_wide(), now())),
         &notes,
         &views,
         list.iter().map(placement::name),
@@ -284,6 +298,9 @@ fn view_with_versions<'a>(
 }
 
 async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
+    // The watch itself reports what can't be read.
+    let known = list_placements::<Placement>(client, &args.namespace).await;
+    let names = AppNames::among(&known.unwrap_or_default().objects);
     let listing = WatchedList {
         kinds: list_watch::kinds_to_watch::<Placement>(&args.namespace),
         namespace: &args.namespace,
@@ -297,7 +314,7 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
             } = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
-                cells: placement_list::row(&placement, args.output.is_wide(), now),
+                cells: placement_list::row(&placement, &names, args.output.is_wide(), now),
                 view: serde_json::to_value(view_with_versions(&placement, &extension))?,
             }))
         },

@@ -117,6 +117,7 @@ pub fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
         4,
         &["Addon fresh is stalled", "role.yaml"],
     );
+    expect(bed, "windlass status | grep '^fresh '", 0, &[" Stalled "]);
     assert_eq!(bed.value("fresh"), "three");
 }
 

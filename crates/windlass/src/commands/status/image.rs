@@ -10,7 +10,7 @@ use windlass_cluster::cache::once::Found;
 use windlass_cluster::clock::now;
 use windlass_plan::images::ImageQuery;
 use windlass_views::image_search::{ImageSearch, may_run};
-use windlass_views::naming::fleet_name;
+use windlass_views::naming::{AppNames, fleet_name};
 
 use super::{StatusArgs, list_placements, missing, read, silence};
 
@@ -24,7 +24,7 @@ pub async fn show(client: &Client, query: &ImageQuery, args: &StatusArgs) -> Res
         placements.iter_mut().map(|it| &mut it.released).collect(),
     )
     .await;
-    let mut search = ImageSearch::default();
+    let mut search = ImageSearch::new(AppNames::among(placements.iter().map(|it| &it.released)));
     for placement in placements.iter().filter(|it| may_run(it, query)) {
         let bindings = read::bindings::<Extended<Binding>>(client, &placement.released).await;
         let bindings = bindings
