@@ -7,9 +7,11 @@ use kube_core::ResourceExt;
 use serde::{Serialize, Serializer};
 use windlass_api::ObjectKey;
 use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
 use windlass_api::extension::Extended;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
 use windlass_api::version::VersionName;
@@ -18,13 +20,15 @@ use windlass_plan::planner::retention;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
+use windlass_status::decisions::paused_condition;
 
 use super::FleetObjects;
 use super::apps::{self, AppIdentity};
 use crate::app_summary::addon_fault;
 use crate::naming::AppNames;
 use crate::overview::{ClusterContext, ClusterCopyView, CopyState, Overview};
-use crate::placement::{cluster_summary_condition, entries};
+use crate::placement::{cluster_summary_condition, entries, rollback};
+use crate::run::has_ended;
 use crate::running::{self, ClusterRunning};
 
 /// An app on a cluster.
@@ -88,7 +92,7 @@ impl AppCopy {
 /// The cluster that is looked at.
 struct ViewedCluster<'a> {
     name: &'a str,
-    pause: Option<Pause>,
+    is_paused: bool,
     objects: &'a FleetObjects,
     context: &'a ClusterContext,
     names: &'a AppNames,
@@ -104,7 +108,7 @@ pub(super) fn on_cluster(
     let member = objects.clusters.iter().find(|it| it.name_any() == name);
     let cluster = ViewedCluster {
         name,
-        pause: member.and_then(|it| Pause::of(&**it)),
+        is_paused: member.is_some_and(|it| Pause::of(&**it).is_some()),
         objects,
         context,
         names,
@@ -191,16 +195,16 @@ impl ViewedCluster<'_> {
         bindings: &[Arc<Binding>],
     ) -> Option<String> {
         let latest = overview.names.versions.last().map(|it| it.index);
+        let why = || match self.is_paused {
+            true => Some("the cluster is paused".to_owned()),
+            false => brief_hold(overview),
+        };
         let lag = |version: Option<u64>| {
             let what = match version.filter(|it| Some(*it) != here.version) {
                 Some(version) => format!("version {version}"),
                 None => "a change".to_owned(),
             };
-            let why = match &self.pause {
-                Some(pause) => Some(format!("the cluster is {pause}")),
-                None => overview.waits_for.clone().or_else(|| reported_cause(here)),
-            };
-            why.map(|why| format!("Waits for {what}: {why}"))
+            Some(with_cause(format!("Waits for {what}"), why()))
         };
         match here.state {
             CopyState::Failed | CopyState::Updating | CopyState::Unknown => reported_cause(here),
@@ -213,16 +217,74 @@ impl ViewedCluster<'_> {
                 let waits = bindings.iter().find_map(|it| wait_reason(it));
                 waits
                     .map(str::to_owned)
-                    .or_else(|| overview.waits_for.clone())
+                    .or_else(|| Some(with_cause("Waits for its removal".to_owned(), why())))
             }
             // A version that no run has begun to roll out is no target yet.
-            CopyState::Ready if overview.waits_for.is_some() && here.version < latest => {
-                let why = overview.waits_for.as_ref()?;
-                Some(format!("The hub has version {}: {why}", latest?))
-            }
+            CopyState::Ready if overview.waits_for.is_some() && here.version < latest => Some(
+                with_cause(format!("The hub has version {}", latest?), why()),
+            ),
             CopyState::Ready | CopyState::Compared => None,
         }
     }
+}
+
+fn with_cause(what: String, why: Option<String>) -> String {
+    match why {
+        Some(why) => format!("{what}: {why}"),
+        None => what,
+    }
+}
+
+/// What keeps a change of an app from a cluster, in a few words. The app's own message is about all its clusters.
+fn brief_hold(overview: &Overview<'_>) -> Option<String> {
+    let placement = overview.placement;
+    let why = match rollback::state(placement) {
+        Some(reasons::ROLLING_BACK) => "the app is rolling back",
+        Some(reasons::ROLLBACK_FAILED) => "the app's rollback has failed",
+        Some(_) => "the app is rolled back",
+        None if paused_condition(placement).is_some() => "the app is paused",
+        None => return brief_obstacle(overview),
+    };
+    Some(why.to_owned())
+}
+
+/// The cluster or the gate that the rollout waits for.
+fn brief_obstacle(overview: &Overview<'_>) -> Option<String> {
+    let blocker = overview.blocking_cluster();
+    if let Some(failed) = blocker.filter(|it| it.state == CopyState::Failed) {
+        return Some(format!("the app has failed on {}", failed.name));
+    }
+    let gate = overview.gates.closed.iter().find_map(|gate| {
+        Some(match GateReason::parse(&gate.reason)? {
+            // This message is short, and says when the wait ends.
+            GateReason::WindowClosed => gate.message.as_str(),
+            GateReason::VersionNotRolledOut => "its update run has not succeeded",
+            GateReason::RunNotStarted => "its update run can't start",
+            GateReason::ClassNotFound
+            | GateReason::ClassInvalid
+            | GateReason::ClassNotAllowed
+            | GateReason::ClassUnreadable => "the app's class can't be used",
+            GateReason::DependencyNotReady
+            | GateReason::DependencyNotFound
+            | GateReason::DependencyNotAllowed
+            | GateReason::DependencyCycle
+            | GateReason::DependencyFailed => "the rollout waits for a dependency",
+            _ => return None,
+        })
+    });
+    let other = || Some(format!("the rollout waits for {}", blocker?.name));
+    gate.map(str::to_owned)
+        .or_else(other)
+        .or_else(|| brief_run(overview))
+}
+
+/// Under External, only an update run changes a cluster.
+fn brief_run(overview: &Overview<'_>) -> Option<String> {
+    let why = match overview.runs.iter().find(|it| !has_ended(it)) {
+        Some(run) => format!("update run {} has not reached this cluster", run.name_any()),
+        None => "no update run is in progress".to_owned(),
+    };
+    (!overview.runs.is_empty()).then_some(why)
 }
 
 /// What a cluster says about an app that is not available there.

@@ -204,7 +204,7 @@ Cluster east: Healthy since 2026-01-01T00:00:00Z (10m)
 
 APP   VERSION   REVISION   STATE    MESSAGE
 web   2         -          Failed   about Available
-db    1         -          Behind   Waits for version 2: the cluster is paused by ann (new disks)
+db    1         -          Behind   Waits for version 2: the cluster is paused
 api   2         -          Ready
 ";
     let east = || FleetSubject::Cluster("east".to_owned());
@@ -247,4 +247,35 @@ fn nobody_is_told_that_all_is_healthy_without_seeing_all() {
         found(&objects),
         "warning: you may not list Addons\n\nNothing unhealthy was found, but see the warnings.\n"
     );
+}
+
+#[test]
+fn a_lagging_app_has_a_brief_cause_instead_of_its_whole_message() {
+    for (own, expected) in [
+        ("Ready=False/Progressing", ""),
+        ("Ready=False/Paused Paused", ": the app is paused"),
+        (
+            "Ready=False/Paused Paused RollbackComplete=False/RollingBack",
+            ": the app is rolling back",
+        ),
+        (
+            "Ready=False DependenciesReady=False/DependencyNotReady",
+            ": the rollout waits for a dependency",
+        ),
+        (
+            "Ready=False WindowOpen=False/WindowClosed",
+            ": about WindowOpen",
+        ),
+    ] {
+        let objects = FleetObjects {
+            placements: vec![app("web", own, "1", "Available")],
+            ..FleetObjects::default()
+        };
+        let east = FleetSubject::Cluster("east".to_owned());
+        let found = json!(report(east, false, &objects));
+        assert_eq!(
+            found["apps"][0]["message"],
+            format!("Waits for version 2{expected}")
+        );
+    }
 }
