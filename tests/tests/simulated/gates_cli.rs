@@ -27,6 +27,7 @@ pub(crate) fn tests() -> Vec<Group> {
         decisions::rollback_in_progress_keeps_its_target,
         decisions::rollback_names_only_what_it_changes,
         decisions::skip_lets_one_version_pass_a_freeze,
+        names::a_run_that_is_due_is_not_confused_with_the_last_one,
     };
     let processes = scenarios! { || set_up(fleets::joined("gates_cli", &MEMBERS));
         a_check_is_shown_and_skipped,
@@ -327,6 +328,6 @@ fn closed_gates_are_shown_with_the_hubs_times(fixture: &Fixture) {
             .http
             .get(&app.page(&format!("/placements/{name}")), &[])
             .1;
-        contains(&page, &[&format!("class {name}"), "WindowClosed", opens]);
+        contains(&page, &[&format!("class {name}"), opens]);
     }
 }

@@ -114,3 +114,20 @@ pub fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
     app.windlass(&format!("run approve crp/{name}")).unwrap();
     runs(app, ["1", "1"]);
 }
+
+pub fn a_run_that_is_due_is_not_confused_with_the_last_one(fixture: &mut Fixture) {
+    let first = placed(fixture, "due")[0].run(0);
+    fixture.fleet.kill_hub();
+    let [app, _] = &App::both(fixture, "due");
+    app.write(1);
+    // Like `windlass place`, this changes the placement's generation.
+    let patch = r#"patch crp due-crp --type merge -p {"spec":{"revisionHistoryLimit":7}}"#;
+    fixture.fleet.kubectl("hub", patch);
+    for words in ["run skip due-crp errors", "run retry due-crp"] {
+        let text = app.windlass(words).unwrap_err();
+        contains(&text, &["starts in a moment", "windlass run watch due-crp"]);
+        assert!(!text.contains(&first), "{text}");
+    }
+    assert_eq!(app.json("run show due-crp")["run"], first);
+    fixture.fleet.start_hub();
+}

@@ -17,6 +17,7 @@ use windlass_views::run::step::over;
 use windlass_views::run::view;
 use windlass_views::table::line;
 
+use super::due;
 use super::subject::{CurrentRun, RunOrApp, RunRefArgs};
 use crate::flags::placement::UNCONFIRMED;
 
@@ -61,7 +62,11 @@ pub async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
             run.spec.placement_name.clone(),
             Some(run),
         ),
-        RunOrApp::App(app) => (app.placement, app.name, None),
+        RunOrApp::App(app) => {
+            // A version that was just placed gets its own run, and has nothing to try again.
+            due::wait_briefly(&hub, &app, &of.at.suggested_flags()).await?;
+            (app.placement, app.name, None)
+        }
     };
     let placement = rollback::read_placement(&hub, &placement).await?;
     let run = retry::plan(&hub, &placement, first.as_deref()).await?;

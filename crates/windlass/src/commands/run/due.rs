@@ -1,5 +1,7 @@
 //! Waits for the automatic run of a version that was just placed. Until that exists, an app's last run is about the
-//! previous version, and a pipeline would take its result for that of its own.
+//! previous version, and a user or a pipeline would take it for their own.
+
+use std::time::Duration;
 
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
@@ -16,6 +18,28 @@ use windlass_views::placement::is_external;
 use windlass_views::table::line;
 
 use super::DETAILS_TIMEOUT;
+use crate::flags::app::App;
+use crate::terminal::follow::with_timeout;
+
+/// How long a command without `--timeout` waits for a run that is due.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Gives the hub a moment to start a run that is due. Fails if that still doesn't exist, or can't start.
+pub async fn wait_briefly(hub: &Writer, app: &App, flags: &str) -> Result<(), Failure> {
+    let placement = rollback::read_placement(hub, &app.placement).await;
+    if !placement.is_ok_and(|it| is_run_coming(&it)) {
+        return Ok(());
+    }
+    let waiting = wait_for_automatic_run(hub, &app.placement);
+    with_timeout(Some(PATIENCE), waiting, |_| starts_soon(&app.name, flags)).await
+}
+
+pub fn starts_soon(name: &str, flags: &str) -> String {
+    format!(
+        "the automatic update run of {name} starts in a moment; to wait for it and follow it: windlass run watch \
+         {name}{flags}"
+    )
+}
 
 /// Returns when a run is in progress, or none is due. Users who can't read the placement don't wait.
 pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {

@@ -128,7 +128,17 @@ impl RunRefArgs {
         which: CurrentRun,
     ) -> Result<UpdateRun, Failure> {
         let (name, flags) = (&app.name, self.at.suggested_flags());
-        let all = rollback::list_runs(hub, &app.placement).await?;
+        let mut all = rollback::list_runs(hub, &app.placement).await?;
+        if which.among(all.clone()).iter().all(has_ended) {
+            match due::wait_briefly(hub, app, &flags).await {
+                // The last run can still be looked at while no hub runs.
+                Err(why) if which == CurrentRun::Latest && !all.is_empty() => {
+                    eprintln!("windlass: this is an earlier run; {why}");
+                }
+                waited => waited?,
+            }
+            all = rollback::list_runs(hub, &app.placement).await?;
+        }
         let last = all.last().map(describe);
         let several = match <[UpdateRun; 1]>::try_from(which.among(all)) {
             Ok([run]) => return Ok(run),
@@ -160,10 +170,7 @@ fn explain_lack_of_runs(placement: &Placement, name: &str, flags: &str) -> Strin
              {name}{flags}; to go back: windlass rollback {name}{flags}"
         )
     } else if due::is_run_coming(placement) {
-        format!(
-            "the automatic update run of {name} starts in a moment; to wait for it and follow it: windlass run watch \
-             {name}{flags}"
-        )
+        due::starts_soon(name, flags)
     } else {
         format!("{name} has no update run yet; to see why: windlass status {name}{flags}")
     }
