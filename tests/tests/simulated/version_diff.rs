@@ -31,7 +31,8 @@ fn two_versions_are_compared_without_the_values_of_secrets(fleet: &Fleet) {
         ("2", 0, &[]),
         ("1 1", 0, &[]),
         ("1 7", 2, &["no version 7; the hub has 0, 1"]),
-        ("latest", 2, &["invalid value 'latest'"]),
+        ("v0 v1", 1, &[header]),
+        ("3f2a9c1", 2, &["'3f2a9c1'", "windlass history APP"]),
         ("0 1 --cluster member-1", 2, &["cannot be used with"]),
     ] {
         let command = format!("windlass diff $NS {args} 2>&1; echo exit $?");

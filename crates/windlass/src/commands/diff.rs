@@ -34,6 +34,7 @@ use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
+use crate::flags::values;
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
@@ -50,9 +51,10 @@ pub struct DiffArgs {
     #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
     /// Instead of the clusters, compare this version with TO, before overrides. windlass history lists the numbers.
-    #[arg(conflicts_with_all = ["cluster", "member_kubeconfig", "member_context"])]
+    #[arg(conflicts_with_all = ["cluster", "member_kubeconfig", "member_context"], value_parser = values::parse_version)]
     from: Option<u64>,
     /// The version to compare FROM with. Default: the latest.
+    #[arg(value_parser = values::parse_version)]
     to: Option<u64>,
     /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]

@@ -21,6 +21,7 @@ use windlass_views::run::{has_ended, is_under_way, view};
 use windlass_views::table::line;
 
 use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
+use crate::flags::values;
 use crate::ready::rollback::RollbackWaitFlags;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
@@ -34,7 +35,7 @@ pub struct RollbackArgs {
     /// Number of the version to go back to. Default: that of a rollback in progress, or else the version that the
     /// clusters ran before, also if only overrides have changed since. Without this flag, a cluster that has an even
     /// earlier version keeps it.
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", value_parser = values::parse_version)]
     to: Option<u64>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.
     #[arg(long)]

@@ -29,6 +29,18 @@ pub fn parse_positive_duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "use a duration such as 60, 60s, 5m or 1h30m".to_owned())
 }
 
+/// Parses the number of a version: `3` or `v3`.
+///
+/// # Errors
+/// The text is something else, such as a commit.
+pub fn parse_version(text: &str) -> Result<u64, String> {
+    let number = text.strip_prefix('v').unwrap_or(text).parse();
+    number.map_err(|_| {
+        "use the number of a version, such as 3 or v3; to list the numbers with their revisions: windlass history APP"
+            .to_owned()
+    })
+}
+
 /// Parses a boolean as Go does.
 ///
 /// # Errors
@@ -58,6 +70,15 @@ pub fn parse_listen_address(text: &str) -> Result<Option<SocketAddr>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_version_is_a_number_with_or_without_a_v() {
+        assert_eq!(["0", "v12"].map(parse_version), [Ok(0), Ok(12)]);
+        for text in ["", "v", "vv1", "v1.2", "-1", "3f2a9c1"] {
+            let error = parse_version(text).unwrap_err();
+            assert!(error.contains("windlass history APP"), "{text}: {error}");
+        }
+    }
 
     #[test]
     fn booleans_are_parsed_as_in_go() {
