@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use clap::error::ErrorKind;
 use clap::{Arg, Command};
 
 /// Commands or flags that belong together.
@@ -153,6 +154,27 @@ pub fn arrange(cli: Command) -> Command {
             None => command,
         }
     })
+}
+
+/// The error for a word that users try in order to remove an app. By its spelling, clap would suggest `leave`.
+pub fn removal_advice(word: &str) -> Option<clap::Error> {
+    ["remove", "delete", "rm", "uninstall"]
+        .contains(&word)
+        .then(|| {
+            let message = format!(
+                "there is no command '{word}'
+
+To remove an app, delete its placement or Addon. That deletes it on all clusters, with its data.
+  preview it:             windlass plan NAME --delete
+  an app:                 kubectl delete crp NAME
+  an app in a namespace:  kubectl delete rp NAME -n NAMESPACE
+  an Addon:               kubectl delete addon NAME
+
+To remove a cluster from the fleet: windlass leave CLUSTER
+"
+            );
+            clap::Error::raw(ErrorKind::InvalidSubcommand, message)
+        })
 }
 
 fn list_commands(cli: &Command) -> String {

@@ -113,6 +113,12 @@ fn parse() -> Cli {
     if !is_plugin || args.get(1).is_some_and(|command| command == "hub") {
         args = serve::kubefleet_flags::normalize_args(args.into_iter());
     }
+    if let Some(error) = args
+        .get(1)
+        .and_then(|it| help::removal_advice(it.to_str()?))
+    {
+        error.exit();
+    }
     let matches = command().get_matches_from(args);
     flags::hub_flags::remember(&matches);
     Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
