@@ -18,6 +18,7 @@ use windlass_views::naming::run_text;
 use windlass_views::run::is_under_way;
 use windlass_views::table::line;
 
+use crate::kubernetes::connect::TENANT_HINT;
 use crate::{Failure, api_failure, checks, objects};
 
 /// Reads an update run by key.
@@ -38,11 +39,12 @@ fn namespace_hint(namespace: &str) -> &'static str {
     }
 }
 
-/// Like [`api_failure`], with a hint for users who have permissions in only one namespace.
+/// Like [`api_failure`], with a hint for users who have permissions in only one namespace. The hint comes first,
+/// because the server's message is long.
 pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
     let why = api_failure(doing, error);
     match error {
-        ApiError::Rejected(_) => format!("{why}{}", namespace_hint(namespace)).into(),
+        ApiError::Rejected(_) if namespace.is_empty() => format!("{TENANT_HINT}; {why}").into(),
         _ => why,
     }
 }
@@ -301,7 +303,7 @@ mod tests {
         ] {
             let text = super::refused("reading the runs", error, namespace).to_string();
             assert_eq!(
-                text.ends_with("(for a StagedUpdateRun, add -n NAMESPACE)"),
+                text.starts_with("if your rights are for one namespace, add -n NAMESPACE; "),
                 expected,
                 "{text}"
             );

@@ -27,6 +27,7 @@ use windlass_api::class::GateReason;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
+use windlass_client::runs::refused;
 use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
@@ -208,7 +209,12 @@ async fn wait_until_ready_or_stalled(
         wait::notify_on_change(&notifier),
     );
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-    wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
+    let doing = "watching the placement";
+    let synced = wait::for_cache_sync(&cache, doing, until, None).await;
+    synced.map_err(|why| match cache.failure() {
+        Some(error @ ApiError::Rejected(_)) => refused(doing, &error, &key.namespace),
+        _ => why,
+    })?;
     let mut assessor = Assessor::new(hub, criteria, notifier);
     let (mut log, mut warned) = (ProgressLog::new(clock::monotonic()), BTreeSet::new());
     let mut grace = GracePeriod::default();

@@ -32,6 +32,17 @@ spec:
   resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
 ";
 
+const TENANT: &str = r"
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: ann, namespace: team}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: ann, namespace: team},
+ rules: [{apiGroups: [placement.kubernetes-fleet.io], resources: ['*'], verbs: [get, list, watch]}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: ann, namespace: team},
+ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ann},
+ subjects: [{kind: ServiceAccount, name: ann, namespace: team}]}
+";
+
 const OLD_LEASE: &str = r"
 apiVersion: coordination.k8s.io/v1
 kind: Lease
@@ -44,6 +55,8 @@ pub(crate) fn tests() -> Vec<Group> {
         scenarios! { set_up;
             every_command_accepts_every_form_of_placement_name,
             commands_fail_on_a_mistyped_name,
+            a_mistake_is_answered_with_what_to_type_instead,
+            a_tenant_without_a_namespace_gets_the_hint_first,
             cordon_keeps_new_placements_away_and_leaves_the_others,
             hub_without_leader_election_is_not_reported_as_stopped,
             unreadable_object_is_reported_and_never_treated_as_absent,
@@ -195,6 +208,54 @@ fn commands_fail_on_a_mistyped_name(fleet: &Fleet) {
         ("leave typo --ignore-not-found", 0),
     ] {
         expect(fleet, command, code, &["typo"]);
+    }
+}
+
+fn a_mistake_is_answered_with_what_to_type_instead(fleet: &Fleet) {
+    for (command, code, part) in [
+        ("status wbe", 1, "there is no app wbe; did you mean web?"),
+        (
+            "status app",
+            1,
+            "services/app, team/app? To choose a namespace, use -n",
+        ),
+        ("history web -n team", 1, "did you mean crp/web?"),
+        (
+            "history cluster/member-1",
+            1,
+            "use: windlass status cluster/member-1",
+        ),
+        ("rollback web --to 3f2a9c1", 2, "windlass history APP"),
+        ("remove web", 2, "kubectl delete crp NAME"),
+        (
+            "-n team delete app",
+            2,
+            "kubectl delete rp NAME -n NAMESPACE",
+        ),
+        ("staus web", 2, "'status'"),
+    ] {
+        expect(fleet, command, code, &[part]);
+    }
+}
+
+fn a_tenant_without_a_namespace_gets_the_hint_first(fleet: &Fleet) {
+    fleet.apply("hub", TENANT);
+    let account = fleet.account_of("hub", "team", "ann");
+    let flag = format!("--kubeconfig {}", account.display());
+    for command in ["status", "plan", "history", "wait", "run show"] {
+        let text = expect(fleet, &format!("{command} app {flag}"), 1, &[]);
+        let hint = "windlass: if your rights are for one namespace, add -n NAMESPACE; ";
+        assert!(text.starts_with(hint), "{command}: {text}");
+        assert!(!text.contains("connecting"), "{command}: {text}");
+    }
+    for (command, part) in [
+        ("status apps -n team", "did you mean team/app?"),
+        (
+            "history cluster/member-1",
+            "windlass status cluster/member-1",
+        ),
+    ] {
+        expect(fleet, &format!("{command} {flag}"), 1, &[part]);
     }
 }
 

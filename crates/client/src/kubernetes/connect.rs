@@ -10,6 +10,9 @@ use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer};
 
 use crate::{Failure, api_failure, connect, suggest};
 
+/// The likeliest cause if the hub refuses a request without a namespace.
+pub(crate) const TENANT_HINT: &str = "if your rights are for one namespace, add -n NAMESPACE";
+
 /// Connects, and checks that the server is a hub.
 pub async fn hub(files: Files, field_manager: &'static str) -> Result<Writer, Failure> {
     let client = connect(files.read()?).await?;
@@ -27,11 +30,10 @@ pub async fn require_hub_for(
     match check_hub_kinds(client).await {
         Ok(()) => Ok(()),
         Err((_, ApiError::Rejected(_))) if is_namespaced => Ok(()),
-        Err((_, error @ ApiError::Rejected(_))) => Err(format!(
-            "{}; if your rights are for one namespace, add -n NAMESPACE",
-            connection_error(kubeconfig, &error)
-        )
-        .into()),
+        Err((_, error @ ApiError::Rejected(_))) => {
+            let why = hub_error("reading the whole fleet on", kubeconfig, &error);
+            Err(format!("{TENANT_HINT}; {why}").into())
+        }
         Err((kind, error)) => Err(not_a_hub_error(kubeconfig, kind, &error)),
     }
 }
@@ -53,7 +55,7 @@ pub fn not_a_hub_error(kubeconfig: &Files, kind: &str, error: &ApiError) -> Fail
             suggest::install_crds()
         )
         .into(),
-        error => connection_error(kubeconfig, error),
+        error => hub_error("connecting to", kubeconfig, error),
     }
 }
 
@@ -69,15 +71,15 @@ where
         .map_err(ApiError::from_kube)
 }
 
-/// Explains a failed connection. It names the server, which may not be the one that the user expects.
-fn connection_error(kubeconfig: &Files, error: &ApiError) -> Failure {
+/// Explains a failed first request. It names the server, which may not be the one that the user expects.
+fn hub_error(doing: &str, kubeconfig: &Files, error: &ApiError) -> Failure {
     let server = kubeconfig
         .read()
         .ok()
         .and_then(|read| server(&read))
         .unwrap_or_else(|| "its server".to_owned());
     api_failure(
-        &format!("connecting to the hub at {server} ({kubeconfig})"),
+        &format!("{doing} the hub at {server} ({kubeconfig})"),
         error,
     )
 }

@@ -6,27 +6,35 @@
 //! | `addon/web` | the Addon, or else the ResourcePlacement in the namespace `addon` |
 //! | any other | the placement, as in [`windlass_views::reference`] |
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use kube::{Api, Client};
-use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, text};
+use windlass_client::kubernetes::scoped_apis;
 use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
+use windlass_render::spelling::closest;
 use windlass_views::naming::placement_text;
 use windlass_views::reference::{PLACEMENTS, addon_name};
 
 use super::connection::ConnectionFlags;
-use super::reference;
+use super::{cluster, reference};
 use crate::exit::ExitError;
 
 /// The help of an argument that names an app.
 pub const HELP: &str = "The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon";
+
+/// How many apps an error suggests.
+const SUGGESTED: usize = 3;
+/// The kind in `addon/NAME`.
+const ADDON: &str = "addon";
 
 /// The name of an app, before the hub is asked what has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,13 +181,16 @@ impl App {
 }
 
 /// Says that the placement `key`, which the user has called `word`, doesn't exist. If that is the name of a cluster, it
-/// suggests `command` for the cluster.
+/// suggests `command` for the cluster, and otherwise an app with a similar name.
 pub async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: &str) -> String {
     let (flags, clusters) = (suggest::flags(), Api::<MemberCluster>::all(hub.clone()));
     // A user who may not read clusters gets no such advice.
-    if word == key.name && matches!(clusters.get_metadata_opt(word).await, Ok(Some(_))) {
+    if cluster::split_kind(word).is_some()
+        || word == key.name && matches!(clusters.get_metadata_opt(word).await, Ok(Some(_)))
+    {
+        let name = cluster::name_in(word);
         return format!(
-            "{word} is a cluster, not an app; use: windlass {command} cluster/{word}{flags}"
+            "{word} is a cluster, not an app; use: windlass {command} cluster/{name}{flags}"
         );
     }
     // An Addon may have the name in `crp/NAME`, and may exist without its placement.
@@ -187,7 +198,54 @@ pub async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: &str) -
         true => placement_text(key),
         false => format!("app {key}"),
     };
-    format!("there is no {what}; to list the apps: windlass status{flags}")
+    // The placement of an Addon has a name that the user has not typed.
+    let advice = match word.rsplit('/').next() == Some(key.name.as_str()) {
+        true => suggest_app(key, &visible_apps(hub, &key.namespace).await),
+        false => None,
+    };
+    let advice = advice.unwrap_or_else(|| format!("to list the apps: windlass status{flags}"));
+    format!("there is no {what}; {advice}")
+}
+
+/// The apps that the user may list. An Addon has the namespace `addon`, so that its key reads as its name.
+async fn visible_apps(hub: &Client, namespace: &str) -> BTreeSet<ObjectKey> {
+    let mut apps = BTreeSet::new();
+    // A tenant may list only its own namespace.
+    for namespace in BTreeSet::from(["", namespace]) {
+        for (_, api) in scoped_apis::<Placement>(hub, namespace) {
+            for found in objects::list_metadata(&api).await.unwrap_or_default() {
+                let namespace = found.metadata.namespace.unwrap_or_default();
+                let name = found.metadata.name.unwrap_or_default();
+                apps.insert(ObjectKey::namespaced(&namespace, &name));
+            }
+        }
+    }
+    let addons = objects::list_metadata(&Api::<Addon>::all(hub.clone())).await;
+    for found in addons.unwrap_or_default() {
+        let name = found.metadata.name.unwrap_or_default();
+        apps.insert(ObjectKey::namespaced(ADDON, &name));
+    }
+    apps
+}
+
+/// Names the apps that the user may have meant by `key`: those with its name elsewhere, or else with the closest name.
+fn suggest_app(key: &ObjectKey, apps: &BTreeSet<ObjectKey>) -> Option<String> {
+    let name = closest(&key.name, apps.iter().map(|it| it.name.as_str()))?;
+    let meant = Vec::from_iter(apps.iter().filter(|it| it.name == name));
+    let words = meant.iter().map(|it| match it.namespace.as_str() {
+        // With -n, a name alone would mean a ResourcePlacement again.
+        "" if !key.namespace.is_empty() => format!("crp/{name}"),
+        _ => it.to_string(),
+    });
+    let is_elsewhere =
+        |it: &&&ObjectKey| !["", ADDON, key.namespace.as_str()].contains(&it.namespace.as_str());
+    let flag = match Vec::from_iter(meant.iter().filter(is_elsewhere)).as_slice() {
+        [] => String::new(),
+        [one] => format!(" To choose its namespace, use -n {}", one.namespace),
+        _ => " To choose a namespace, use -n NAMESPACE".to_owned(),
+    };
+    let words = text::some_of(words, SUGGESTED);
+    Some(format!("did you mean {words}?{flag}"))
 }
 
 /// Whether a placement exists, as far as the user may know.
@@ -203,5 +261,38 @@ async fn read_addon(hub: &Client, name: &str) -> Result<Option<Addon>, ApiError>
         // A hub without the kind has no Addons.
         Err(ApiError::NotFound(_)) => Ok(None),
         other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_app_suggests_the_closest_name_and_its_namespace() {
+        let key = |word: &str| {
+            let (namespace, name) = word.split_once('/').unwrap_or(("", word));
+            ObjectKey::namespaced(namespace, name)
+        };
+        let apps = ["ledger", "blue/quiz", "a/web", "b/web", "addon/logs"];
+        let apps = BTreeSet::from(apps.map(key));
+        for (word, expected) in [
+            ("ledgr", Some("ledger?")),
+            ("blue/ledger", Some("crp/ledger?")),
+            (
+                "quiz",
+                Some("blue/quiz? To choose its namespace, use -n blue"),
+            ),
+            ("blue/quizz", Some("blue/quiz?")),
+            (
+                "web",
+                Some("a/web, b/web? To choose a namespace, use -n NAMESPACE"),
+            ),
+            ("log", Some("addon/logs?")),
+            ("shop", None),
+        ] {
+            let expected = expected.map(|it| format!("did you mean {it}"));
+            assert_eq!(suggest_app(&key(word), &apps), expected, "{word}");
+        }
     }
 }

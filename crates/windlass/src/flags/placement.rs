@@ -1,11 +1,13 @@
 //! The argument of commands that read the placement of an app, or decide about it.
 
 use windlass_api::scoped::Placement;
-use windlass_client::Failure;
-use windlass_client::objects::existing;
-use windlass_cluster::Writer;
+use windlass_client::runs::refused;
+use windlass_client::{Failure, objects};
+use windlass_cluster::{ApiError, Writer};
+use windlass_hub::caches::scoped::api_in;
 
 use super::app::{self, AppName};
+use super::cluster;
 use super::namespace::HubNamespaceFlags;
 
 /// What a command says if the hub has not confirmed a decision.
@@ -44,8 +46,15 @@ impl PlacementRefArgs {
         let name = AppName::parse(&self.placement, &self.at.namespace, &self.at.connection)?;
         let hub = self.at.connection.writer(field_manager).await?;
         let app = name.resolve(hub.client()).await?;
-        let Some(placement) = existing(hub.client(), &app.placement).await? else {
-            let why = app::missing(hub.client(), &app.placement, &self.placement, command).await;
+        let key = &app.placement;
+        let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
+        let found = match objects::get(&api, &key.name).await {
+            // A tenant who names a cluster doesn't mean the namespace `cluster`.
+            Err(ApiError::Rejected(_)) if cluster::split_kind(&self.placement).is_some() => None,
+            found => found.map_err(|it| refused("reading the placement", &it, &key.namespace))?,
+        };
+        let Some(placement) = found else {
+            let why = app::missing(hub.client(), key, &self.placement, command).await;
             return Err(why.into());
         };
         (self.placement, self.at.namespace) = (app.name, app.placement.namespace);
