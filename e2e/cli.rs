@@ -92,12 +92,12 @@ fn commands_select_clusters_by_kubeconfig_context(fleet: &Fleet) {
         (
             "join member-1 --hub-context hub --member-context member-1",
             0,
-            "is in place",
+            "has joined the fleet",
         ),
         (
             "join member-2 --context hub --member-context member-2",
             0,
-            "is in place",
+            "has joined the fleet",
         ),
         ("status", 1, "has no kind MemberCluster"),
         ("status --context member-1", 1, "-f - --context member-1"),

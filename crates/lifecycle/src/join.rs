@@ -165,7 +165,7 @@ async fn join_push(
         joining.print_line(&marks::restored_labels_message(name, &former));
     }
     joining.print_line(&format!(
-        "hub: MemberCluster {name} is in place; watch it with: windlass status cluster/{name} --watch{}",
+        "{name} has joined the fleet; to see when the hub reaches it: windlass status cluster/{name} --watch{}",
         suggest::flags()
     ));
     warn_if_replaced(name, &candidate);

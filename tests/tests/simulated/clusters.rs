@@ -358,6 +358,7 @@ fn purge_deletes_created_objects_and_keeps_adopted_ones(fleet: &Fleet) {
         let said = fleet.leave("member-1", &["--purge", "--timeout", "8"]);
         let said = said.unwrap_err();
         assert!(said.contains("has not left within 8 s: "), "{said}");
+        assert!(!said.contains("releasing"), "{said}");
         said.contains("holds ConfigMap foreign")
     });
     fleet.kubectl("member-1", "delete cm foreign -n app");
@@ -463,10 +464,7 @@ fn join_waits_for_a_cluster_that_is_still_leaving(fleet: &Fleet) {
         });
         patch(released);
         let said = joined.join().unwrap().unwrap();
-        assert!(
-            said.contains("MemberCluster member-1 is in place"),
-            "{said}"
-        );
+        assert!(said.contains("member-1 has joined the fleet"), "{said}");
     });
     assert_ne!(fleet.get("hub", "cluster member-1", "{.metadata.uid}"), uid);
     eventually("what was left is taken over", || {

@@ -216,9 +216,13 @@ impl Members {
             }
             self.world.triggers.leaving(&name, &self.world.bindings);
         } else {
+            let doing = match cluster.annotations().get(labels::PURGE) {
+                Some(value) if value == "true" => "deleting",
+                _ => "releasing",
+            };
             let message = match problem {
                 None => format!(
-                    "Leaving: releasing the resources of {}",
+                    "Leaving: {doing} the resources of {}",
                     describe_placements(bindings)
                 ),
                 Some(problem) => format!(
