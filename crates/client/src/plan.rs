@@ -81,12 +81,29 @@ pub struct View {
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
     pub warnings: Vec<String>,
-    /// Why the policy finds too few clusters.
     #[serde(skip)]
-    shortage: Option<String>,
+    scheduling: SchedulingProblems,
     /// The placement after the proposed change.
     #[serde(skip)]
     placement: Arc<Placement>,
+}
+
+/// What the condition Scheduled reports, apart from its count of clusters.
+#[derive(Default)]
+struct SchedulingProblems {
+    /// Why the policy finds too few clusters.
+    shortage: Option<String>,
+    notes: Vec<String>,
+}
+
+impl SchedulingProblems {
+    fn of(live: &HubState) -> Self {
+        let goal = DesiredPlacement::of(&live.picture);
+        Self {
+            shortage: ClusterShortage::of(&live.picture, &goal.schedule).map(|it| it.cause),
+            notes: preview::scheduling_notes(live, &goal),
+        }
+    }
 }
 
 impl View {
@@ -110,6 +127,8 @@ impl View {
     ) -> Result<Self, Failure> {
         let (mut proposal, mut warnings) =
             build_proposal(client, input.subject, set, &filter).await?;
+        let is_only_asked =
+            input.deletes && proposal.placement.metadata.deletion_timestamp.is_none();
         if input.deletes {
             let since = &mut proposal.placement.metadata.deletion_timestamp;
             since.get_or_insert(Time(clock::now()));
@@ -147,6 +166,9 @@ impl View {
             }
         };
         view.warnings.splice(..0, warnings);
+        if is_only_asked {
+            deletions::word_as_preview(&mut view.deletions);
+        }
         Ok(view)
     }
 
@@ -201,11 +223,13 @@ impl View {
             None => Vec::new(),
         };
         let hooks = preview::hooks::preview_hooks(&live);
-        let shortage =
-            ClusterShortage::of(&live.picture, &DesiredPlacement::of(&live.picture).schedule);
+        let scheduling = preview
+            .decided
+            .as_ref()
+            .map(|_| SchedulingProblems::of(&live));
         let mut view = Self::with_deletions(client, live, others, preview).await?;
         view.hooks = hooks;
-        view.shortage = shortage.map(|it| it.cause);
+        view.scheduling = scheduling.unwrap_or_default();
         view.warnings.splice(..0, warning);
         view.switch_to_apply = switch_to_apply;
         view.gates = gates;
@@ -242,7 +266,7 @@ impl View {
             override_names,
             deletions: deletions.objects,
             warnings: deletions.warnings,
-            shortage: None,
+            scheduling: SchedulingProblems::default(),
             placement,
         })
     }

@@ -118,7 +118,7 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     place(fleet, "shop", "", FIRST, &envelope);
     let command = "plan shop --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
     let wide = &format!("{command} -o wide");
-    assert_has(&cli(fleet, wide), &["This deletes no claim"]);
+    assert_has(&cli(fleet, wide), &["This would delete no claim"]);
 
     create_claim(fleet, "member-1", "shop");
     let text = cli(fleet, wide);
@@ -128,7 +128,7 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
         "windlass.dev/delete-retained",
     ];
     assert_has(&text, &parts);
-    assert!(!text.contains("deletes no claim"), "{text}");
+    assert!(!text.contains("delete no claim"), "{text}");
     let entry = planned(fleet, command);
     let until: Timestamp = entry["retainedUntil"].as_str().unwrap().parse().unwrap();
     let left = until.duration_since(windlass_tests::time::now());

@@ -82,10 +82,10 @@ fn an_app_fits_on_one_screen_from_its_first_preview_to_its_deletion(fleet: &Flee
     let data = "PersistentVolumeClaim shop/data   holds data";
     for (command, part) in [
         (preview, "+      - image: example/app:2"),
-        ("plan $NS --delete", "would be deleted"),
+        ("plan $NS --delete", "its placement would be deleted"),
     ] {
         let text = screen(app, command, &[part, data, ALL]);
-        assert!(text.starts_with("warning: This deletes"), "{text}");
+        assert!(text.starts_with("warning: This would delete"), "{text}");
     }
 }
 

@@ -3,6 +3,7 @@
 use windlass_api::text::list;
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_plan::identifier::id_of;
+use windlass_render::deletion::Cause;
 use windlass_views::table::{cells, line, table};
 
 use super::text::names;
@@ -33,19 +34,29 @@ pub(crate) fn text(deletions: &[Deletion], all: bool) -> String {
     format!("\nDELETIONS\n{}{}\n", table(&rows), summary(deletions))
 }
 
+/// The hub's code words the cause as a fact, but nobody has deleted the placement yet.
+pub(crate) fn word_as_preview(deletions: &mut [Deletion]) {
+    let fact = Cause::PlacementDeleted.to_string();
+    for Deletion { effect, .. } in deletions {
+        if let Some(rest) = effect.message.strip_prefix(&fact) {
+            effect.message = format!("its placement would be deleted{rest}");
+        }
+    }
+}
+
 /// Says whether data is lost.
 pub fn summary(deletions: &[Deletion]) -> &'static str {
     let deletes = |one: &Deletion| matches!(one.effect.action, Action::Delete | Action::Recreate);
     if deletions.iter().any(|one| one.effect.loses_data()) {
-        "This deletes objects that hold data. The hub can't restore that data."
+        "This would delete objects that hold data. The hub can't restore that data."
     } else if deletions
         .iter()
         .any(|one| one.effect.action == Action::Retain)
     {
-        "This deletes objects that hold data when their retention ends. After that, the hub can't restore that data."
+        "This would delete objects that hold data when their retention ends. After that, the hub can't restore that data."
     } else if deletions.iter().any(deletes) {
-        "This deletes no claim, volume, Namespace or CustomResourceDefinition."
+        "This would delete no claim, volume, Namespace or CustomResourceDefinition."
     } else {
-        "This deletes no object now."
+        "This would delete no object now."
     }
 }

@@ -18,7 +18,7 @@ use windlass_plan::identifier::id_of;
 use windlass_views::groups::{self, SharedText, counted};
 use windlass_views::table::line;
 
-use super::{View, deletions, left_out, moves, switch};
+use super::{SchedulingProblems, View, deletions, left_out, moves, switch};
 
 /// How many objects a line names.
 const NAMED_OBJECTS: usize = 3;
@@ -142,23 +142,16 @@ impl View {
         all
     }
 
-    /// The problems in the condition Scheduled. The first part of its message only counts the clusters.
+    /// The problems in the condition Scheduled.
     fn scheduling_problems(&self) -> Vec<String> {
         let Some(scheduled) = &self.preview.scheduled else {
             return Vec::new();
         };
-        let shortage = self
-            .shortage
-            .as_ref()
-            .filter(|_| self.preview.decided.is_some());
+        let SchedulingProblems { shortage, notes } = &self.scheduling;
         if scheduled.status != "True" && shortage.is_none() {
             return vec![scheduled.message.clone()];
         }
-        let notes = scheduled
-            .message
-            .split_once("; ")
-            .map(|(_, it)| it.to_owned());
-        shortage.cloned().into_iter().chain(notes).collect()
+        shortage.iter().chain(notes).cloned().collect()
     }
 }
 

@@ -55,7 +55,7 @@ pub(crate) fn format_deletion_preview(
 ) -> String {
     let text = heading(preview, "would be deleted", warnings);
     match deletions.is_empty() && warnings.is_empty() {
-        true => text + "no object is deleted on any cluster\n",
+        true => text + "no object would be deleted on any cluster\n",
         false => text,
     }
 }

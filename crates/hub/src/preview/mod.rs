@@ -355,12 +355,9 @@ fn fill_preview(
 ) -> (Forecast, Moves) {
     let goal = DesiredPlacement::of(&live.picture);
     let (_, reason) = verdict(&goal.schedule);
-    let mut messages = vec![goal.schedule.message.clone()];
-    messages.extend(selection.idle.iter().cloned());
-    messages.extend(live.picture.idle_ignore_rules());
     let content = variants::snapshot_content(live, &goal.latest, selection);
-    messages.extend(rejection_messages(&content));
-    messages.extend(goal.schedule.trouble.iter().cloned());
+    let mut messages = vec![goal.schedule.message.clone()];
+    messages.extend(notes(live, selection, &content, &goal.schedule));
     let scheduling = Scheduling::Decided {
         fulfilled: goal.schedule.fulfilled,
         reason: reason.as_str(),
@@ -385,6 +382,30 @@ fn fill_preview(
         rollout: simulated.rollout,
     });
     (simulated.forecast, simulated.moves)
+}
+
+/// The problems that the message of the condition Scheduled has after its count of clusters.
+#[doc(hidden)]
+#[must_use]
+pub fn scheduling_notes(live: &HubState, goal: &DesiredPlacement) -> Vec<String> {
+    let Ok(selection) = &live.selection else {
+        return Vec::new();
+    };
+    let content = variants::snapshot_content(live, &goal.latest, selection);
+    notes(live, selection, &content, &goal.schedule)
+}
+
+fn notes(
+    live: &HubState,
+    selection: &Selection,
+    content: &Content,
+    schedule: &Schedule,
+) -> Vec<String> {
+    let mut notes = Vec::from_iter(selection.idle.iter().cloned());
+    notes.extend(live.picture.idle_ignore_rules());
+    notes.extend(rejection_messages(content));
+    notes.extend(schedule.trouble.iter().cloned());
+    notes
 }
 
 /// Simulates the change. Returns its forecast, and the selected clusters and their manifests at the end.

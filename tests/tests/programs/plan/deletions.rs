@@ -101,7 +101,7 @@ fn plan_shows_handovers_when_a_placement_is_split(fleet: &Fleet) {
     let old = placement("shop", "shop", "NamespaceOnly", BOTH);
     let path = file(fleet, "narrow.yaml", &old);
     let text = plan(fleet, &["-f", path.to_str().unwrap()]).unwrap();
-    let expected = "warning: This deletes objects that hold data.";
+    let expected = "warning: This would delete objects that hold data.";
     assert!(text.starts_with(expected), "{text}");
     let expected = "
 DELETIONS
@@ -116,7 +116,7 @@ DELETIONS
 ACTION   OBJECT                            DATA         CLUSTERS             WHY
 delete   PersistentVolumeClaim shop/data   holds data   member-1, member-2   it was deleted on the hub, or is no longer selected
 delete   ConfigMap shop/c                  -            member-1, member-2   it was deleted on the hub, or is no longer selected
-This deletes objects that hold data. The hub can't restore that data.";
+This would delete objects that hold data. The hub can't restore that data.";
     assert!(text.contains(expected), "{text}");
 
     let new = "

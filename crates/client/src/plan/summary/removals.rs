@@ -84,7 +84,7 @@ fn cause_lines(all: &[&Deletion]) -> Vec<String> {
 /// The end of the preview of a deletion. A loss of data is among the warnings instead.
 pub(super) fn outcome(view: &View) -> String {
     match &view.deletions[..] {
-        [] if view.warnings.is_empty() => "no object is deleted on any cluster\n".to_owned(),
+        [] if view.warnings.is_empty() => "no object would be deleted on any cluster\n".to_owned(),
         all if all.is_empty() || all.iter().any(loses_data) => String::new(),
         all => format!("{}\n", deletions::summary(all)),
     }

@@ -90,7 +90,7 @@ fn update(clusters: &[String]) -> View {
         override_names: BTreeMap::new(),
         deletions: Vec::new(),
         warnings: Vec::new(),
-        shortage: None,
+        scheduling: SchedulingProblems::default(),
         placement: Arc::default(),
     }
 }
@@ -239,16 +239,14 @@ fn a_cluster_that_has_failed_is_not_among_the_healthy_ones() {
 
 #[test]
 fn only_a_problem_of_the_scheduler_is_a_warning() {
-    for (status, message, expected) in [
-        ("True", "found all", &[][..]),
-        (
-            "True",
-            "found all; selector 2 is idle",
-            &["selector 2 is idle"],
-        ),
-        ("False", "found 1 of 2", &["found 1 of 2"]),
+    let notes = ["selector \"a; b\" is idle", "rule 2 is idle"];
+    for (status, message, notes, expected) in [
+        ("True", "found all; really", &[][..], &[][..]),
+        ("True", "found all", &notes[..], &notes[..]),
+        ("False", "found 1 of 2", &[][..], &["found 1 of 2"][..]),
     ] {
         let mut view = update(&prod(1));
+        view.scheduling.notes = notes.iter().map(ToString::to_string).collect();
         let scheduled = view.preview.scheduled.as_mut().unwrap();
         (scheduled.status, scheduled.message) = (status.to_owned(), message.to_owned());
         assert_eq!(view.summary(&[], false).warnings, expected);
