@@ -111,6 +111,11 @@ pub(super) fn new_clusters_are_grouped_by_their_overrides(fleet: &Fleet) {
             "did you mean /spec/replicas?",
         ],
     );
+    // The exit code is 0, so a pipeline finds the failure here.
+    let json = app.run("windlass place $NS -f $NS.yaml --dry-run -o json 2>/dev/null");
+    let plan: Value = serde_json::from_str(&json.unwrap()).unwrap();
+    let variants = plan["decided"]["variants"].as_array().unwrap();
+    assert!(variants.iter().any(|it| it["error"].is_string()), "{plan}");
 }
 
 pub(super) fn manifests_follow_the_short_preview(fleet: &Fleet) {
