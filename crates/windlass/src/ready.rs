@@ -269,7 +269,7 @@ fn print_progress(
         State::Ready | State::Stalled => PrintTime::Never,
     };
     if time == PrintTime::Now {
-        eprintln!("{}: {}", naming::placement_text(&key), line(&found.message));
+        eprintln!("{}: {}", naming::app_text(placement), line(&found.message));
     }
     for warning in current_class_warnings(placement) {
         let is_printed = time == PrintTime::Now && found.message.contains(warning);

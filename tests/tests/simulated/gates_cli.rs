@@ -329,5 +329,6 @@ fn closed_gates_are_shown_with_the_hubs_times(fixture: &Fixture) {
             .get(&app.page(&format!("/placements/{name}")), &[])
             .1;
         contains(&page, &[&format!("class {name}"), opens]);
+        assert!(!page.contains("WindowClosed"), "{page}");
     }
 }
