@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     DeletePropagationPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
@@ -23,7 +24,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
-use windlass_render::data::{DataRecord, DataRetention};
+use windlass_render::data::{DataRecord, DataRetention, RETENTION_WHILE_PAUSED};
 use windlass_render::deletion::{Cause, Protection};
 use windlass_rollout::resolve;
 use windlass_status::defaults::{placement_type, rollout_type};
@@ -78,6 +79,16 @@ pub fn note_orphaning(placement: &mut Placement) {
         labels::ABANDON.to_owned(),
     );
     placement.annotations_mut().extend([note]);
+}
+
+/// The hub's `--data-retention` for one cluster. A pause deletes nothing, so no retention ends during one.
+#[doc(hidden)]
+#[must_use]
+pub fn retention_on(cluster: Option<&MemberCluster>, length: Duration) -> Duration {
+    match cluster.and_then(Pause::of) {
+        Some(_) if !length.is_zero() => RETENTION_WHILE_PAUSED,
+        _ => length,
+    }
 }
 
 /// How long an object stays if its removal would delete a bound claim or a volume. `length` is the hub's

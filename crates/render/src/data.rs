@@ -19,6 +19,9 @@ use crate::manifest::ManifestId;
 
 /// The default of the hub's flag `--data-retention`.
 pub const DEFAULT_RETENTION: Duration = Duration::from_hours(24);
+/// The retention on a paused cluster. It ends after the last [`Timestamp`], so agents of any release keep the data.
+#[doc(hidden)]
+pub const RETENTION_WHILE_PAUSED: Duration = Duration::from_hours(24 * 366 * 10_000);
 /// The most objects in each list of a record.
 pub const MAX_LISTED: usize = 200;
 /// The longest record. All annotations of an object may have 256 KiB together.
@@ -90,9 +93,19 @@ impl RetainedObject {
         format!(
             "{}, which holds data and is retained until {}; {}",
             self.id,
-            self.until,
+            deadline_text(self.until),
             retention_advice(self.since)
         )
+    }
+}
+
+/// The end of a retention, as it reads after "until" or "at".
+#[doc(hidden)]
+#[must_use]
+pub fn deadline_text(until: Timestamp) -> String {
+    match until.as_second() == Timestamp::MAX.as_second() {
+        true => "the end of the cluster's pause or later".to_owned(),
+        false => format!("{until:.0}"),
     }
 }
 

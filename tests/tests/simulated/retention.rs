@@ -10,7 +10,7 @@ mod tools;
 use std::time::Duration;
 
 use serde_json::json;
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, within};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, unchanged_for, within};
 
 use self::app::{
     MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition, finalizer,
@@ -36,6 +36,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_resource_with_data_is_not_recreated_for_an_immutable_field,
         a_restored_placement_keeps_the_deadline,
         the_operator_stays_until_the_retention_ends_across_a_restart,
+        no_retention_ends_while_the_cluster_is_paused,
         a_retention_of_zero_deletes_at_once,
     };
     let several = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-pick", &[MEMBER, "member-2"]) };
@@ -363,6 +364,22 @@ fn the_operator_stays_until_the_retention_ends_across_a_restart(fleet: &mut Flee
     within(Duration::from_mins(2), "the Namespace is deleted", || {
         uid(fleet, "ns late", "late").is_empty()
     });
+}
+
+fn no_retention_ends_while_the_cluster_is_paused(fleet: &mut Fleet) {
+    fleet.kill_hub();
+    fleet.start_hub();
+    let data = place_with_claim(fleet, "still");
+    write(fleet, "still", &[running("still", "web")]);
+    retained(fleet, "pvc data", "still");
+    fleet.windlass(&["pause", "cluster/member-1"]).unwrap();
+    reports(fleet, "still", "until the end of the cluster's pause");
+    fleet.kill_hub();
+    fleet.start_hub_with(&["--data-retention=1s"]);
+    let found = unchanged_for(Duration::from_secs(5), || uid(fleet, "pvc data", "still"));
+    assert_eq!(found, data);
+    fleet.windlass(&["resume", "cluster/member-1"]).unwrap();
+    is_deleted(fleet, "pvc data", "still");
 }
 
 fn a_retention_of_zero_deletes_at_once(fleet: &mut Fleet) {

@@ -5,6 +5,7 @@ use windlass_aggregator::{is_change_pending, unlisted_objects};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
+use windlass_render::data::deadline_text;
 use windlass_status::decisions::rollback_condition;
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
@@ -158,7 +159,7 @@ fn retained_objects_section(overview: &Overview<'_>) -> Markup {
             tr {
                 th scope="row" { (truncate_long(&id_of(&one.id).to_string())) }
                 td { (cluster_link(&one.cluster)) }
-                td { (format!("{:.0}", one.until.0)) }
+                td { (deadline_text(one.until.0)) }
             }
         }
     };

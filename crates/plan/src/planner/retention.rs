@@ -9,7 +9,7 @@ use windlass_api::conditions::{Status, placement_data_retained};
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
-use windlass_render::data::{DataRecord, RetainedObject, retention_advice};
+use windlass_render::data::{DataRecord, RetainedObject, deadline_text, retention_advice};
 use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::{NewCondition, remove, set};
 
@@ -86,8 +86,8 @@ fn describe(copies: &[&RetainedOnCluster]) -> Option<String> {
     let (first, last) = (&copies.first()?.object, &copies.last()?.object);
     let clusters = text::some_of(copies.iter().map(|it| &it.cluster), CLUSTERS);
     let deadline = match first.until == last.until {
-        true => format!("at {}", first.until),
-        false => format!("between {} and {}", first.until, last.until),
+        true => format!("at {}", deadline_text(first.until)),
+        false => format!("between {} and {}", first.until, deadline_text(last.until)),
     };
     Some(format!("{} on {clusters}, {deadline}", first.id))
 }

@@ -9,6 +9,7 @@ use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, Time};
 use windlass_plan::identifier::{id_of, identifier_of};
 use windlass_plan::planner::retention::retained_objects;
+use windlass_render::data::deadline_text;
 use windlass_status::conditions::find;
 
 use crate::groups::{Group, counted, group};
@@ -66,7 +67,7 @@ pub fn text(rows: &[RetainedObjectRow], all: bool) -> String {
     });
     let mut rows = vec![cells(["RETAINED OBJECT", "CLUSTERS", "DELETED AT"])];
     for Group { news, clusters } in group(news) {
-        let until = deadlines.get(&news).map(ToString::to_string);
+        let until = deadlines.get(&news).copied().map(deadline_text);
         rows.push(vec![news.0, counted(&clusters), until.unwrap_or_default()]);
     }
     format!("\n{}", table(&rows))

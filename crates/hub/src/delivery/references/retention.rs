@@ -18,8 +18,14 @@ use crate::tool_deletions::is_namespace_pruned;
 
 impl HubReferenceLookup {
     pub(super) fn retention(&self, cause: Cause) -> DataRetention {
-        let (placement, length) = (self.own_placement(), self.delivery.retention);
-        removal::data_retention(cause, placement.as_deref(), &self.binding, length)
+        let cluster = self.delivery.world.cluster(self.cluster());
+        let length = removal::retention_on(cluster.as_deref(), self.delivery.retention);
+        removal::data_retention(
+            cause,
+            self.own_placement().as_deref(),
+            &self.binding,
+            length,
+        )
     }
 
     /// Records whether a person has deleted the very object that a version drops, or its Namespace.

@@ -14,7 +14,8 @@ use windlass_plan::removal::{self, causes};
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::{contains, may_own_unseen_claims};
 use windlass_render::data::{
-    AffectedVolumes, DEFAULT_RETENTION, DataRecord, DataRetention, RetainedObject, retention_advice,
+    AffectedVolumes, DEFAULT_RETENTION, DataRecord, DataRetention, RetainedObject, deadline_text,
+    retention_advice,
 };
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
@@ -185,7 +186,7 @@ impl RetentionSpan {
 
     /// The deadline, how to keep the object, and how to delete it sooner. Completes "it is retained".
     pub fn explain(self) -> String {
-        let until = self.until;
+        let until = deadline_text(self.until);
         match self.since {
             Some(since) => format!("until {until}; {}", retention_advice(since)),
             // The time that confirms a deletion is not known before the retention begins.

@@ -368,7 +368,8 @@ impl Objects {
             {
                 continue;
             }
-            let is_over = since + RETENTION + Duration::from_secs(30) < clock::now();
+            let is_over = since + RETENTION + Duration::from_secs(30) < clock::now()
+                && !scene.health.has(cluster, Trouble::Pause);
             verdicts.require_in(
                 Some(Situation::DataRetained),
                 Rule::WrongRetention,
