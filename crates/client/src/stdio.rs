@@ -1,6 +1,7 @@
 //! The process's name and standard streams.
 
 use std::cell::RefCell;
+use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
 use windlass_cluster::clock;
@@ -54,13 +55,15 @@ pub enum Consent {
     NoTerminal,
 }
 
-/// Asks on the terminal whether to continue. That need not be the standard input, which may have manifests.
+/// Asks on the terminal whether to continue. The standard input may have manifests, or the output may go to a log. With
+/// both redirected, nobody is likely to watch.
 pub async fn ask_to_continue(warning: &str) -> Result<Consent, Failure> {
-    let terminal = std::fs::File::open("/dev/tty").ok();
-    let Some(terminal) = terminal.filter(|_| std::io::stderr().is_terminal()) else {
+    let is_watched = std::io::stdin().is_terminal() || std::io::stderr().is_terminal();
+    let terminal = File::options().read(true).write(true).open("/dev/tty");
+    let Some(mut terminal) = terminal.ok().filter(|_| is_watched) else {
         return Ok(Consent::NoTerminal);
     };
-    print_line_to_stderr(&format!("warning: {warning}\nContinue? (yes/no)"));
+    writeln!(terminal, "warning: {warning}\nContinue? (yes/no)")?;
     let read = clock::spawn_blocking("question", || {
         BufReader::new(terminal).lines().next().transpose()
     });

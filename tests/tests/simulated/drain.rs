@@ -113,6 +113,7 @@ fn a_drain_asks_only_on_a_terminal() {
     for (answer, flags, is_asked, is_drained) in [
         ("no", "", true, false),
         ("", "", true, false),
+        ("no", "2>/dev/null", true, false),
         ("yes", "", true, true),
         ("no", "--prune", false, true),
     ] {
