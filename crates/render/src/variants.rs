@@ -26,6 +26,8 @@ use crate::variables::ClusterVariable;
 pub const CHECKSUM: &str = "wlvchecksumx";
 const KIND: &str = "ClusterValues";
 
+const ABSENT: &str = "this version has no variant";
+
 /// The rules and the variants of one render. It is part of the version, so an old version chooses by its own rules.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct VariantTable {
@@ -232,8 +234,8 @@ impl VariantTable {
         let name = variant_name(&rules);
         let absent = || {
             format!(
-                "this version has no variant {name} of clusterValues; roll out the next version, or see why there is \
-                 none: windlass status addon/{}",
+                "{ABSENT} {name} of clusterValues; roll out the next version, or see why there is none: \
+                 windlass status addon/{}",
                 self.addon
             )
         };
@@ -252,6 +254,13 @@ impl VariantTable {
             (_, None) => Err(absent()),
         }
     }
+}
+
+/// Whether a refusal is about a variant that the hub may be rendering. The version with it follows by itself.
+#[doc(hidden)]
+#[must_use]
+pub fn may_be_rendering(refusal: &str) -> bool {
+    refusal.contains(ABSENT)
 }
 
 #[must_use]

@@ -37,6 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
         names::wait_is_about_the_latest_spec_of_an_addon,
         names::an_addon_waits_for_a_paused_cluster_even_after_it_joins_again,
         names::wait_names_what_an_addon_lacks,
+        names::an_override_that_fails_ends_the_wait_for_an_addon,
         names::a_placement_keeps_its_name_beside_an_addon,
         snapshot_has_the_chart_version_and_the_name_of_its_render,
         addon_shows_the_chart_version_that_runs,

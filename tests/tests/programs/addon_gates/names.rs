@@ -12,6 +12,12 @@ const ASKING: &str = "
 {apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy, metadata: {name: asking},
  spec: {stages: [{name: all, labelSelector: {}, beforeStageTasks: [{type: Approval}]}]}}
 ";
+const BAD_OVERRIDE: &str = "
+{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride, metadata: {name: bad, namespace: patched},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}],
+  policy: {overrideRules: [{clusterSelector: {clusterSelectorTerms: []},
+   jsonPatchOverrides: [{op: remove, path: /data/absent}]}]}}}
+";
 const FILES: &str = "echo '{apiVersion: v1, kind: Namespace, metadata: {name: files}}' |";
 
 #[track_caller]
@@ -146,6 +152,14 @@ pub fn wait_names_what_an_addon_lacks(bed: &Bed) {
         1,
         &["stays if you delete the Addon"],
     );
+}
+
+pub fn an_override_that_fails_ends_the_wait_for_an_addon(bed: &Bed) {
+    bed.apply("patched", "", "one", INLINE);
+    bed.runs("patched", "one");
+    bed.fleet.apply("hub", BAD_OVERRIDE);
+    bed.says("patched", "PlacementFailing", "/data/absent");
+    expect(bed, "windlass wait patched", 4, &["/data/absent"]);
 }
 
 pub fn a_placement_keeps_its_name_beside_an_addon(bed: &Bed) {

@@ -22,11 +22,12 @@ use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_render::is_cluster_scoped;
+use windlass_render::variants::may_be_rendering;
 use windlass_status::conditions::{NewCondition, remove, set};
 use windlass_status::freshness::lag;
 
 use super::{addon_of, cluster_shortage};
-use crate::binding_status::refused::is_refused;
+use crate::binding_status::refused::{self, is_refused};
 use crate::planner::gates::report::Report;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::PlacementPlan;
@@ -45,10 +46,11 @@ pub(super) fn is_reached(
     if readiness.state != State::Reconciling || is_changing {
         return false;
     }
-    let is_addon = addon_of(&observed.placement).is_some();
     if readiness.is_blocked() {
         let is_refusal = |it: &Binding| match Cause::parse(&readiness.reason) {
-            Some(Cause::OverrideFailed | Cause::SyncFailed) => !is_addon && is_refused(it),
+            Some(Cause::OverrideFailed | Cause::SyncFailed) => {
+                is_refused(it) && !refused::why(it).is_some_and(may_be_rendering)
+            }
             Some(Cause::ApplyFailed) => failed_objects(it).any(is_invalid),
             _ => false,
         };
@@ -57,7 +59,7 @@ pub(super) fn is_reached(
     match (GateReason::parse(&readiness.reason), &*readiness.reason) {
         (Some(GateReason::ClassNotFound), _) => true,
         (Some(GateReason::RunNotStarted), _) => !gates.is_write_failing,
-        (_, reasons::NO_RESOURCE_SELECTED) => !is_addon,
+        (_, reasons::NO_RESOURCE_SELECTED) => addon_of(&observed.placement).is_none(),
         (_, reasons::PROGRESSING) => gates.turn.as_ref().is_some_and(|it| it.is_endless),
         _ => cluster_shortage(gates, readiness).is_some_and(|it| it.needs_change),
     }
