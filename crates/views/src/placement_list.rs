@@ -43,23 +43,29 @@ pub fn heading(wide: bool) -> Vec<String> {
     }
 }
 
-/// A placement's row. A wide one has its condition in place of its state.
+/// A placement's row. It doesn't name an Addon, whose state can be worse. A wide one has its condition in place of its
+/// state.
 #[must_use]
-pub fn row(placement: &Placement, names: &AppNames, wide: bool, now: Timestamp) -> Vec<String> {
+pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     match wide {
         true => placement::list_row(placement, true, now),
-        false => row_in_state(placement, names, &AppState::of(placement), now),
+        false => row_in_state(
+            placement,
+            &ObjectKey::of(placement).to_string(),
+            &AppState::of(placement),
+            now,
+        ),
     }
 }
 
 fn row_in_state(
     placement: &Placement,
-    names: &AppNames,
+    name: &str,
     state: &AppState,
     now: Timestamp,
 ) -> Vec<String> {
     cells([
-        &names.of_placement(placement),
+        name,
         &versions_cell(placement),
         &available_cell(placement),
         state.badge.1,
@@ -93,7 +99,7 @@ impl ListedApp {
         Self {
             urgency: Some(state.badge.0),
             key,
-            cells: row_in_state(placement, names, &state, now),
+            cells: row_in_state(placement, &names.of_placement(placement), &state, now),
             revisions: None,
         }
     }
@@ -139,7 +145,7 @@ pub fn text(
             true => ListedApp {
                 urgency: None,
                 key: ObjectKey::of(it),
-                cells: row(it, &names, true, now),
+                cells: row(it, true, now),
                 revisions,
             },
             false => ListedApp {
@@ -284,9 +290,13 @@ new    -         -           Stalled   5m    Bad chart
     fn an_addon_has_a_prefix_if_its_name_means_a_placement() {
         let placements = [ready("addon-memo", Some("memo")), ready("memo", None)];
         let names = AppNames::among(&placements);
-        let found = placements
-            .each_ref()
-            .map(|it| row(it, &names, false, now()).remove(0));
+        let found = placements.each_ref().map(|it| names.of_placement(it));
         assert_eq!(found, ["addon/memo", "memo"]);
+    }
+
+    #[test]
+    fn a_row_that_does_not_know_the_addon_names_its_placement() {
+        let placement = ready("addon-memo", Some("memo"));
+        assert_eq!(row(&placement, false, now())[0], "addon-memo");
     }
 }

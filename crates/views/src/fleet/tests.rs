@@ -114,12 +114,7 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
         let found = json!(report(FleetSubject::Everything, true, &objects));
         assert_eq!(found["apps"][0]["state"].as_str(), expected, "{own}");
         if let Some(state) = expected.filter(|_| health == "Healthy") {
-            let row = placement_list::row(
-                &objects.placements[0].released,
-                &AppNames::default(),
-                false,
-                now(),
-            );
+            let row = placement_list::row(&objects.placements[0].released, false, now());
             assert_eq!(row[3], state, "the list of all apps, {own}");
         }
     }

@@ -28,7 +28,7 @@ use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::images::ImageQuery;
-use windlass_views::naming::{AppNames, placement_text};
+use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
 use windlass_views::placement::{self, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
@@ -298,9 +298,6 @@ fn view_with_versions<'a>(
 }
 
 async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
-    // The watch itself reports what can't be read.
-    let known = list_placements::<Placement>(client, &args.namespace).await;
-    let names = AppNames::among(&known.unwrap_or_default().objects);
     let listing = WatchedList {
         kinds: list_watch::kinds_to_watch::<Placement>(&args.namespace),
         namespace: &args.namespace,
@@ -314,7 +311,7 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
             } = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
-                cells: placement_list::row(&placement, &names, args.output.is_wide(), now),
+                cells: placement_list::row(&placement, args.output.is_wide(), now),
                 view: serde_json::to_value(view_with_versions(&placement, &extension))?,
             }))
         },
