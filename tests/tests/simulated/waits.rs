@@ -242,11 +242,12 @@ fn untracked_object_is_named_with_the_end_of_its_period(fleet: &Fleet) {
 }
 
 fn approval_is_named_with_a_command_that_works(fleet: &Fleet) {
+    const PRINTED: &str = "$(echo \"$line\" | grep -o 'windlass run approve [^ ]* prod')";
     for name in ["before", "after"] {
         let app = App::new(fleet, name);
         let command = format!("{} --class {name}", place(app, "1", &[]));
-        let script = in_parallel(&command, "to approve: ", "windlass run approve $NS prod");
-        let hint = format!("to approve: windlass run approve {name} prod");
+        let script = in_parallel(&command, "to approve: ", PRINTED);
+        let hint = format!("to approve: windlass run approve {name}-0-");
         expect(app, &script, 0, &[&hint, "is ready"]);
     }
 }

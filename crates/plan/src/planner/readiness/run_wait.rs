@@ -6,17 +6,15 @@ use windlass_api::run::{StageStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::Placement;
 use windlass_status::runs::{find, is, stages, tasks};
 
-use super::addon_of;
-
 /// None while the run updates clusters. It may be stuck on those, and the summary names them.
 #[must_use]
 pub fn describe(placement: &Placement, run: &str, status: &UpdateRunStatus) -> Option<String> {
     let progressing = find(&status.conditions, RunCondition::Progressing)?;
     let next_step = match RunReason::parse(&progressing.reason)? {
         RunReason::UpdateRunStopped => None,
-        RunReason::UpdateRunWaiting => approve_command(placement, status),
+        RunReason::UpdateRunWaiting => approve_command(placement, run, status),
         RunReason::UpdateRunStuck if waiting_stage(status).is_some() => {
-            approve_command(placement, status)
+            approve_command(placement, run, status)
         }
         _ => return None,
     };
@@ -25,19 +23,16 @@ pub fn describe(placement: &Placement, run: &str, status: &UpdateRunStatus) -> O
     Some(format!("Update run {run}: {why}{next_step}"))
 }
 
-/// It names the stage, so that a command that is run late approves no other one.
-fn approve_command(placement: &Placement, status: &UpdateRunStatus) -> Option<String> {
+/// It names the run and the stage, so that a command that is run late approves no other version or stage.
+fn approve_command(placement: &Placement, run: &str, status: &UpdateRunStatus) -> Option<String> {
     let is_open = |task: &TaskStatus| {
         is(&task.conditions, RunCondition::ApprovalRequestCreated)
             && !is(&task.conditions, RunCondition::ApprovalRequestApproved)
             && !is(&task.conditions, RunCondition::Skipped)
     };
     let stage = waiting_stage(status).filter(|it| tasks(it).any(is_open))?;
-    let app = match addon_of(placement) {
-        Some(addon) => format!("addon/{addon}"),
-        None => ObjectKey::of(placement).to_string(),
-    };
-    Some(format!("windlass run approve {app} {}", stage.stage_name))
+    let run = ObjectKey::namespaced(&ObjectKey::of(placement).namespace, run);
+    Some(format!("windlass run approve {run} {}", stage.stage_name))
 }
 
 pub(super) fn waiting_stage(status: &UpdateRunStatus) -> Option<&StageStatus> {

@@ -146,10 +146,11 @@ impl ScreenContent for RunScreenContent<'_> {
     fn line(&self) -> String {
         let mut line = text::progress(self.view);
         for (stage, _) in view::pending_approvals(self.view) {
-            let (app, flags) = (&self.view.placement, self.flags);
+            // The app's name would approve a later version if somebody copies this from an old log.
+            let (run, flags) = (&self.view.run, self.flags);
             let _ = write!(
                 line,
-                "; to approve: windlass run approve {app} {stage}{flags}"
+                "; to approve: windlass run approve {run} {stage}{flags}"
             );
         }
         line
@@ -208,7 +209,7 @@ mod tests {
         assert_eq!(
             lines.next_output(&shown, now).unwrap().unwrap(),
             "12:00:05 web-3 Waiting: Stage canary waits; 1 of 4 clusters done, 1 failed; to approve: windlass run \
-             approve web canary\n"
+             approve web-3 canary\n"
         );
         assert_eq!(lines.next_output(&shown, now).unwrap(), None);
         let mut terminal = Screen::new(Output::Table, true);
