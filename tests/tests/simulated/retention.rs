@@ -372,13 +372,18 @@ fn no_retention_ends_while_the_cluster_is_paused(fleet: &mut Fleet) {
     let data = place_with_claim(fleet, "still");
     write(fleet, "still", &[running("still", "web")]);
     retained(fleet, "pvc data", "still");
-    fleet.windlass(&["pause", "cluster/member-1"]).unwrap();
+    let hub = format!("--kubeconfig={}", fleet.kubeconfig("hub").display());
+    fleet
+        .windlass(&["pause", "cluster/member-1", &hub])
+        .unwrap();
     reports(fleet, "still", "until the end of the cluster's pause");
     fleet.kill_hub();
     fleet.start_hub_with(&["--data-retention=1s"]);
     let found = unchanged_for(Duration::from_secs(5), || uid(fleet, "pvc data", "still"));
     assert_eq!(found, data);
-    fleet.windlass(&["resume", "cluster/member-1"]).unwrap();
+    fleet
+        .windlass(&["resume", "cluster/member-1", &hub])
+        .unwrap();
     is_deleted(fleet, "pvc data", "still");
 }
 
