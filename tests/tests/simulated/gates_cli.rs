@@ -23,6 +23,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("gates_cli", &MEMBERS));
         decisions::aborted_run_is_retried_with_all_gates,
         names::run_commands_take_the_name_of_the_app,
+        names::watch_names_what_the_next_run_waits_for,
         names::the_name_of_an_app_never_guesses_among_its_runs,
         decisions::rollback_in_progress_keeps_its_target,
         decisions::rollback_names_only_what_it_changes,

@@ -192,7 +192,9 @@ async fn follow(
             let waiting = due::wait_for_automatic_run(&hub, &app.placement);
             let late = |seconds| format!("the hub did not start an update run within {seconds} s");
             with_timeout(timeout, waiting, late).await?;
-            of.current_run(&hub, &app, CurrentRun::Latest).await?
+            let run = of.current_run(&hub, &app, CurrentRun::Latest).await?;
+            due::refuse_earlier_run(&hub, &app, &run).await?;
+            run
         }
     };
     let placements = api_in(hub.client().clone(), &of.at.namespace);

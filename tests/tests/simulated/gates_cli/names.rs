@@ -84,6 +84,24 @@ pub fn run_commands_take_the_name_of_the_app(fixture: &Fixture) {
     }
 }
 
+pub fn watch_names_what_the_next_run_waits_for(fixture: &Fixture) {
+    for app in &placed(fixture, "later") {
+        let status = format!("status {}", app.name);
+        command(app, "pause");
+        app.write(1);
+        app.until(&status, "Paused");
+        contains(&refusal(app, "run watch"), &[&app.run(0), "still waits"]);
+
+        app.class("autoRun: {strategyName: staged, settleTime: 1h}");
+        command(app, "resume");
+        app.until(&status, "has not changed for");
+        contains(
+            &refusal(app, "run watch --timeout 2"),
+            &["has not changed for"],
+        );
+    }
+}
+
 pub fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
     let [app, _] = &placed(fixture, "several");
     let (name, run) = (&app.name, ask_for_approval(app, 1));
@@ -125,7 +143,10 @@ pub fn a_run_that_is_due_is_not_confused_with_the_last_one(fixture: &mut Fixture
     fixture.fleet.kubectl("hub", patch);
     for words in ["run skip due-crp errors", "run retry due-crp"] {
         let text = app.windlass(words).unwrap_err();
-        contains(&text, &["starts in a moment", "windlass run watch due-crp"]);
+        contains(
+            &text,
+            &["has not started yet", "windlass run watch due-crp"],
+        );
         assert!(!text.contains(&first), "{text}");
     }
     assert_eq!(app.json("run show due-crp")["run"], first);

@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
+use kube::ResourceExt;
 use tokio::sync::watch;
+use windlass_aggregator::readiness::Readiness;
 use windlass_api::ObjectKey;
 use windlass_api::class::{GateCondition, GateReason, class_of};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, lease, retry, rollback};
 use windlass_cluster::{Writer, clock};
@@ -15,6 +17,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::find;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::placement::is_external;
+use windlass_views::run::has_ended;
 use windlass_views::table::line;
 
 use super::DETAILS_TIMEOUT;
@@ -36,7 +39,7 @@ pub async fn wait_briefly(hub: &Writer, app: &App, flags: &str) -> Result<(), Fa
 
 pub fn starts_soon(name: &str, flags: &str) -> String {
     format!(
-        "the automatic update run of {name} starts in a moment; to wait for it and follow it: windlass run watch \
+        "the automatic update run of {name} has not started yet; to wait for it and follow it: windlass run watch \
          {name}{flags}"
     )
 }
@@ -54,6 +57,7 @@ pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(),
     let until = clock::monotonic() + DETAILS_TIMEOUT;
     drop(wait::for_cache_sync(&cache, "watching the placement", until, Some("no answer")).await);
     let waiting = async {
+        let mut printed = None;
         loop {
             changes.mark_unchanged();
             let Some(placement) = cache.get(key).filter(|it| may_need_run(it)) else {
@@ -69,6 +73,11 @@ pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(),
             if let Some(why) = why_no_run_starts(&placement) {
                 return Err(why.into());
             }
+            let cause = current_message(&placement, GateReason::RunInProgress);
+            if let Some(cause) = cause.filter(|it| printed.as_ref() != Some(it)) {
+                eprintln!("{key}: {cause}");
+                printed = Some(cause);
+            }
             changes.changed().await?;
         }
     };
@@ -83,8 +92,36 @@ pub fn is_run_coming(placement: &Placement) -> bool {
 }
 
 fn why_no_run_starts(placement: &Placement) -> Option<String> {
-    let refused = auto_run(placement, GateReason::RunNotStarted)?;
-    (refused.observed_generation >= placement.metadata.generation).then(|| line(&refused.message))
+    current_message(placement, GateReason::RunNotStarted)
+}
+
+/// The message of the condition AutoRun, if it has this reason for the current spec.
+fn current_message(placement: &Placement, reason: GateReason) -> Option<String> {
+    let found = auto_run(placement, reason)?;
+    (found.observed_generation >= placement.metadata.generation).then(|| line(&found.message))
+}
+
+/// Fails if a change waits for a run that nobody has started, because the last run's result is not about it.
+pub async fn refuse_earlier_run(hub: &Writer, app: &App, run: &UpdateRun) -> Result<(), Failure> {
+    if !has_ended(run) {
+        return Ok(());
+    }
+    let (name, placement) = (
+        run.name_any(),
+        rollback::read_placement(hub, &app.placement).await,
+    );
+    let waits = [GateReason::Paused.as_str(), reasons::ROLLOUT_PENDING];
+    // The status may not have caught up with the end of this run.
+    let readiness = placement.ok().and_then(|it| Readiness::reported(&it));
+    match readiness.filter(|it| waits.contains(&&*it.reason) && !it.message.contains(&name)) {
+        Some(waiting) => Err(format!(
+            "the last update run, {name}, has ended, and {} still waits: {}",
+            app.name,
+            line(&waiting.message)
+        )
+        .into()),
+        None => Ok(()),
+    }
 }
 
 /// Whether the hub wants to start a run, or has yet to decide that.

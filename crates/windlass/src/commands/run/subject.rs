@@ -230,7 +230,7 @@ mod tests {
     #[test]
     fn an_app_without_a_run_says_whether_one_is_coming() {
         for (strategy, auto_run, expected) in [
-            ("External", "RunInProgress", "starts in a moment"),
+            ("External", "RunInProgress", "has not started yet"),
             ("External", "RunNotStarted", "to see why"),
             ("External", "UpToDate", "to see why"),
             ("RollingUpdate", "UpToDate", "uses a rolling update"),
