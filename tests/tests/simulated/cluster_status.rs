@@ -5,16 +5,8 @@ use windlass_tests::manifests::{namespace, placement};
 use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
-const TEAM_RIGHTS: &str = "
-{apiVersion: v1, kind: ServiceAccount, metadata: {name: ann, namespace: team}}
----
-{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: ann, namespace: team},
- rules: [{apiGroups: [placement.kubernetes-fleet.io], resources: ['*'], verbs: [get, list, watch]}]}
----
-{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: ann, namespace: team},
- roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ann},
- subjects: [{kind: ServiceAccount, name: ann, namespace: team}]}
-";
+use crate::commands::TENANT;
+
 const STAGES: &str = "
 {apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy, metadata: {name: stages},
  spec: {stages: [{name: prod, labelSelector: {matchLabels: {env: prod}}}]}}
@@ -153,7 +145,7 @@ fn a_cluster_shows_the_apps_of_all_namespaces_with_their_versions(fleet: &Fleet)
 }
 
 fn a_tenant_is_told_what_it_cannot_see(fleet: &Fleet) {
-    fleet.apply("hub", TEAM_RIGHTS);
+    fleet.apply("hub", TENANT);
     let account = fleet.account_of("hub", "team", "ann");
     let as_tenant = |args| try_status(fleet, &format!("{args} --kubeconfig {}", account.display()));
     let text = as_tenant("cluster/member-1 -n team").unwrap();

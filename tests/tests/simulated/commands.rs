@@ -32,7 +32,7 @@ spec:
   resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
 ";
 
-const TENANT: &str = r"
+pub(crate) const TENANT: &str = r"
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: ann, namespace: team}}
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: ann, namespace: team},
