@@ -257,6 +257,8 @@ fn run_and_rollback_commands_work_in_a_namespace(fleet: &Fleet) {
     assert!(follow.ends_with(" -n shop"), "{said}");
     drop(run(fleet, &format!("{follow} --timeout 60s")));
     assert_eq!(soup(), "1");
+    // The answer is the same after the rollback has ended.
+    drop(run(fleet, follow));
     let all = run(fleet, "windlass run list");
     assert!(
         all.contains("\nweb-1 ") && all.contains("\nshop/menu-2 "),

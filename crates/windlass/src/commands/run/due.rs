@@ -15,6 +15,7 @@ use windlass_client::{Failure, lease, retry, rollback};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::find;
+use windlass_status::decisions::rollback_condition;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::placement::is_external;
 use windlass_views::run::has_ended;
@@ -106,13 +107,13 @@ pub async fn refuse_earlier_run(hub: &Writer, app: &App, run: &UpdateRun) -> Res
     if !has_ended(run) {
         return Ok(());
     }
-    let (name, placement) = (
-        run.name_any(),
-        rollback::read_placement(hub, &app.placement).await,
-    );
+    let name = run.name_any();
+    let placement = rollback::read_placement(hub, &app.placement).await;
     let waits = [GateReason::Paused.as_str(), reasons::ROLLOUT_PENDING];
+    // After a rollback, the latest version waits on purpose.
+    let placement = placement.ok().filter(|it| rollback_condition(it).is_none());
+    let readiness = placement.and_then(|it| Readiness::reported(&it));
     // The status may not have caught up with the end of this run.
-    let readiness = placement.ok().and_then(|it| Readiness::reported(&it));
     match readiness.filter(|it| waits.contains(&&*it.reason) && !it.message.contains(&name)) {
         Some(waiting) => Err(format!(
             "the last update run, {name}, has ended, and {} still waits: {}",
