@@ -6,7 +6,7 @@
 //! | alone | users have deleted it on the hub, and the cluster's binding has a version without it |
 //!
 //! A bound claim goes with its app only after an eviction, a purge or the deletion of the placement, or else a day after
-//! the policy has given its cluster up.
+//! the policy has given its cluster up. That day doesn't end while the cluster is paused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -279,7 +279,9 @@ impl Objects {
             Some(Reason::Deselected | Reason::Surplus) if holds_data => {
                 verdicts.count(Situation::RetentionEnded, true);
                 let since = self.unwanted.get(cluster);
+                let known = scene.health.last_heard(cluster, scene.sent) - RACE;
                 since.is_some_and(|it| *it + RETENTION - JUMP <= clock::now())
+                    && !scene.health.has_lasted(cluster, Trouble::Pause, known)
             }
             reason => reason.is_some(),
         }
