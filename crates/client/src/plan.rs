@@ -127,7 +127,7 @@ impl View {
     ) -> Result<Self, Failure> {
         let (mut proposal, mut warnings) =
             build_proposal(client, input.subject, set, &filter).await?;
-        let is_only_asked =
+        let is_hypothetical =
             input.deletes && proposal.placement.metadata.deletion_timestamp.is_none();
         if input.deletes {
             let since = &mut proposal.placement.metadata.deletion_timestamp;
@@ -166,7 +166,7 @@ impl View {
             }
         };
         view.warnings.splice(..0, warnings);
-        if is_only_asked {
+        if is_hypothetical {
             deletions::word_as_preview(&mut view.deletions);
         }
         Ok(view)
@@ -223,13 +223,13 @@ impl View {
             None => Vec::new(),
         };
         let hooks = preview::hooks::preview_hooks(&live);
-        let scheduling = preview
-            .decided
-            .as_ref()
-            .map(|_| SchedulingProblems::of(&live));
+        let scheduling = match preview.decided {
+            Some(_) => SchedulingProblems::of(&live),
+            None => SchedulingProblems::default(),
+        };
         let mut view = Self::with_deletions(client, live, others, preview).await?;
         view.hooks = hooks;
-        view.scheduling = scheduling.unwrap_or_default();
+        view.scheduling = scheduling;
         view.warnings.splice(..0, warning);
         view.switch_to_apply = switch_to_apply;
         view.gates = gates;

@@ -21,8 +21,8 @@ use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_status::conditions::find;
 
-pub(crate) use self::addon::addon_fault;
 pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
+pub(crate) use self::addon::{addon_conditions, addon_fault};
 use self::since::Since;
 use crate::overview::{
     Badge, ClusterContext, CopyState, Overview, PlacementWithEntries, placement_badge,

@@ -43,8 +43,8 @@ pub fn heading(wide: bool) -> Vec<String> {
     }
 }
 
-/// A placement's row. It doesn't name an Addon, whose state can be worse. A wide one has its condition in place of its
-/// state.
+/// A placement's row. It has the placement's own name even if an Addon owns it, because the Addon's state can be
+/// worse. A wide row has the condition in place of the state.
 #[must_use]
 pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     match wide {
@@ -85,6 +85,7 @@ struct ListedApp {
 impl ListedApp {
     fn of_placement(
         placement: &Placement,
+        revisions: Option<String>,
         addons: &[ExtendedAddon],
         names: &AppNames,
         now: Timestamp,
@@ -100,7 +101,7 @@ impl ListedApp {
             urgency: Some(state.badge.0),
             key,
             cells: row_in_state(placement, &names.of_placement(placement), &state, now),
-            revisions: None,
+            revisions,
         }
     }
 
@@ -120,7 +121,7 @@ fn is_owner(addon: &ExtendedAddon, placement: &Placement) -> bool {
     owning_addon(placement).is_some_and(|it| Some(it) == addon.metadata.name.as_ref())
 }
 
-/// Whether no placement's row tells how an Addon is. One that it only refers to can't show its faults.
+/// Whether no placement's row shows an Addon's state. A placement that the Addon only refers to can't show its faults.
 fn needs_own_row(addon: &ExtendedAddon, placements: &[Placement]) -> bool {
     let used = addon.status.as_ref().and_then(|it| it.placement.as_ref());
     let is_used = |it: &Placement| it.namespace().is_none() && it.metadata.name.as_ref() == used;
@@ -148,10 +149,7 @@ pub fn text(
                 cells: row(it, true, now),
                 revisions,
             },
-            false => ListedApp {
-                revisions,
-                ..ListedApp::of_placement(it, addons, &names, now)
-            },
+            false => ListedApp::of_placement(it, revisions, addons, &names, now),
         }
     }));
     let apart = addons

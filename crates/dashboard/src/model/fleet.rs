@@ -276,20 +276,19 @@ pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementR
         .iter()
         .filter(|app| app.overview.key.to_string().contains(&route.search));
     let mut lines: Vec<PlacementRow<'a>> = matching
-        .map(
-            |App {
-                 overview, state, ..
-             }| PlacementRow {
+        .map(|app| {
+            let overview = &app.overview;
+            PlacementRow {
                 names: overview.names,
                 key: overview.key.clone(),
-                state: *state,
+                state: app.state,
                 waits_for: overview.waits_for.clone(),
                 since: overview.summary.as_ref().map(|summary| summary.since.0),
                 states: overview.states.clone(),
                 versions: overview.versions.clone(),
                 compared: overview.compared.clone(),
-            },
-        )
+            }
+        })
         .collect();
     lines.stable_sort_by_key(|line| {
         let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&CopyState::Failed);

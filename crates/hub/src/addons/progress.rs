@@ -263,7 +263,7 @@ fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
 fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed {
     let message = format!(
         "ClusterResourcePlacement {name}: {}; see windlass status {name}",
-        describe_unfinished(first)
+        describe_unfinished(stage, first)
     );
     let fails = [
         Stage::Overridden.as_str(),
@@ -279,9 +279,8 @@ fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed 
 }
 
 /// What an unfinished step means. Its own message names clusters, so it would change as they finish.
-fn describe_unfinished(step: &Condition) -> &'static str {
-    let stage = Stage::parse(step.type_.trim_start_matches("ClusterResourcePlacement"));
-    match (stage, status(step) == Status::False) {
+fn describe_unfinished(stage: &str, step: &Condition) -> &'static str {
+    match (Stage::parse(stage), status(step) == Status::False) {
         _ if is_timeout(step) => "A cluster has timed out",
         (None, true) => "Not all clusters that the policy asks for are selected",
         (None, false) => "The clusters are not selected yet",

@@ -27,7 +27,7 @@ const ADDON_DEAD_ENDS: [&str; 3] = [
     reasons::PLACEMENT_NOT_FOUND,
 ];
 
-fn conditions(addon: &ExtendedAddon) -> &[Condition] {
+pub(crate) fn addon_conditions(addon: &ExtendedAddon) -> &[Condition] {
     let status = addon.status.as_ref();
     status
         .and_then(|it| it.conditions.as_deref())
@@ -36,7 +36,7 @@ fn conditions(addon: &ExtendedAddon) -> &[Condition] {
 
 /// The condition Ready, if it is about the current spec.
 fn ready(addon: &ExtendedAddon) -> Option<&Condition> {
-    find(conditions(addon), condition_types::READY)
+    find(addon_conditions(addon), condition_types::READY)
         .filter(|it| it.observed_generation >= addon.metadata.generation)
 }
 
@@ -56,7 +56,9 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
         }
         reason if reason == GateReason::Paused.as_str() => Badge(Tone::Waiting, "Paused"),
         reason if reason == GateReason::ClusterPaused.as_str() => Badge(Tone::Waiting, "Waiting"),
-        _ if is_true(conditions(addon), condition_types::STALLED) => Badge(Tone::Bad, "Stalled"),
+        _ if is_true(addon_conditions(addon), condition_types::STALLED) => {
+            Badge(Tone::Bad, "Stalled")
+        }
         reasons::PLACEMENT_FAILING => Badge(Tone::Bad, "Blocked"),
         reason if ADDON_DEAD_ENDS.contains(&reason) => Badge(Tone::Bad, "Blocked"),
         _ => Badge(Tone::Busy, "Progressing"),
@@ -69,7 +71,7 @@ fn since(addon: &ExtendedAddon) -> Since {
 
 /// Why an Addon's chart doesn't get to a placement. What the clusters already run may be healthy.
 pub(crate) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
-    let conditions = conditions(addon);
+    let conditions = addon_conditions(addon);
     let unrendered = find(conditions, condition_types::RENDERED).filter(|it| it.status == "False");
     let ready = find(conditions, condition_types::READY);
     unrendered.or_else(|| ready.filter(|it| ADDON_DEAD_ENDS.contains(&&*it.reason)))
@@ -84,7 +86,7 @@ impl AppState {
         }
     }
 
-    /// The state of an Addon whose placement has this one. The placement knows more about the rollout, but nothing
+    /// Combines a placement's state with that of its Addon. The placement knows more about the rollout, but nothing
     /// about a newer chart or the Addon's timeout.
     pub fn with_addon(self, addon: &ExtendedAddon, now: Timestamp) -> Self {
         let mut own = Self::of_addon(addon, now);

@@ -8,7 +8,7 @@ use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::extension::Extended;
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::{Condition, ObjectKey, addon};
+use windlass_api::{ObjectKey, addon};
 
 use super::FleetObjects;
 use crate::naming::{self, AppNames};
@@ -95,10 +95,4 @@ pub(super) fn addons_of<'a>(
     };
     let all = objects.addons.iter().map(Arc::as_ref);
     all.filter(is_placed).collect()
-}
-
-pub(super) fn addon_conditions(addon: &ExtendedAddon) -> &[Condition] {
-    let status = addon.status.as_ref();
-    let conditions = status.and_then(|it| it.conditions.as_deref());
-    conditions.unwrap_or_default()
 }

@@ -23,7 +23,7 @@ use super::apps::{self, AppIdentity};
 use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
 use crate::addon::plain_message;
-use crate::app_summary::{AppState, addon_badge, addon_fault, is_dead_end};
+use crate::app_summary::{AppState, addon_badge, addon_conditions, addon_fault, is_dead_end};
 use crate::overview::{Badge, ClusterContext, CopyState, Overview};
 use crate::placement::of_placement;
 use crate::run::{newest_first, view};
@@ -82,7 +82,7 @@ pub(super) fn find_unhealthy(
         .iter()
         .filter(|it| wants_addon(&it.name_any()))
     {
-        let conditions = apps::addon_conditions(addon);
+        let conditions = addon_conditions(addon);
         let stalled = find(conditions, condition_types::READY).filter(|ready| {
             is_true(conditions, condition_types::STALLED)
                 && !PAUSES.contains(&&*ready.reason)
