@@ -189,7 +189,7 @@ pub struct Overview<'a> {
     pub unlisted: UnlistedClusters,
     pub key: ObjectKey,
     pub kind: &'static str,
-    /// What the hub's conditions say. It knows no rollback, so pages show `app_summary::app_badge`.
+    /// What the hub's conditions say. It has no states for a rollback, so pages show `app_summary::app_badge`.
     pub readiness: Badge,
     /// The condition that `windlass status` shows.
     pub summary: Option<ConditionView<'a>>,

@@ -8,11 +8,11 @@ use windlass_api::Condition;
 use crate::overview::Badge;
 use crate::table::age;
 
-/// A condition keeps its time while only its reason changes. So nothing records since when an app is in a state such
-/// as Blocked or Rolled back.
+/// A condition keeps its time while only its reason changes. So nothing records when a state such as Blocked or Rolled
+/// back began.
 #[derive(Clone, Copy)]
 pub(crate) enum Since {
-    /// The state itself has begun then.
+    /// When the state itself began.
     State(Timestamp),
     NotReady(Timestamp),
     Unknown,

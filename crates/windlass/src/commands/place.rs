@@ -60,8 +60,8 @@ const FIELD_MANAGER: &str = "windlass-place";
 Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
-succeed without a change. With --dry-run: 0 if there is a preview, also if it warns that an
-override fails or that data would be deleted."))]
+succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that
+data would be deleted."))]
 pub struct PlaceArgs {
     /// The app: NAME, NAMESPACE/NAME, crp/NAME or rp/NAME. Default: the name of the placement among the files.
     #[arg(value_name = "APP")]

@@ -137,6 +137,7 @@ impl RunRefArgs {
                 }
                 waited => waited?,
             }
+            // A run may have started since the first list, even if there was nothing to wait for.
             all = rollback::list_runs(hub, &app.placement).await?;
         }
         let last = all.last().map(describe);
