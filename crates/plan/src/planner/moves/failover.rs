@@ -26,6 +26,8 @@ pub(super) struct ReplacementRequest {
     scheduled_copy: usize,
     /// The copy that did it last.
     source: usize,
+    /// Whether that copy's time is up. One that an eviction removes can be lost, too.
+    is_lost: bool,
     record: Replacement,
     /// The replacements that don't work, with the reason.
     failed: BTreeMap<String, String>,
@@ -106,6 +108,7 @@ pub(super) fn handle_lost_copies(
     Some(ReplacementRequest {
         scheduled_copy: at,
         source,
+        is_lost: lost.contains(copy.name),
         record,
         failed,
     })
@@ -284,7 +287,7 @@ pub(super) fn add_replacements(
             Some(decision) => {
                 add_replacement(context, scheduled_copy, need, decision, schedule, moves);
             }
-            None if need.record.reason == MoveReason::Failover => {
+            None if need.is_lost || need.record.reason == MoveReason::Failover => {
                 let spent = format!(
                     "the hub stops at {most} copies; fix the app, or one of these clusters"
                 );
@@ -409,7 +412,15 @@ fn fail_over_without_replacement(
             format!("{}, but {but}", unhealthy_cluster_message(copy)),
         );
     }
-    if is_shared && !copy.is_failed_over() {
+    if copy.is_evicting() {
+        // The eviction already moves the replicas.
+        if is_shared && !moves.are_replicas_covered(context) {
+            moves.report_failover(
+                MoveState::Moving,
+                sharing::replicas_pending_message(copy.name),
+            );
+        }
+    } else if is_shared && !copy.is_failed_over() {
         sharing::start_replica_move(copy, MoveReason::Failover, moves);
         copy.record.failed_over = Some(context.observed.now);
     }

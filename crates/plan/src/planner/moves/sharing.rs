@@ -77,7 +77,7 @@ pub(super) fn finish_replica_moves(
     }
 }
 
-fn replicas_pending_message(cluster: &str) -> String {
+pub(super) fn replicas_pending_message(cluster: &str) -> String {
     format!("The replicas that replace those of cluster {cluster} are not available yet")
 }
 

@@ -116,6 +116,24 @@ fn eviction_of_the_only_cluster_waits_for_a_replacement() {
 }
 
 #[test]
+fn cluster_that_is_lost_during_its_eviction_needs_a_failover() {
+    let all = |names: &[&str]| json!({"placementType": "PickAll", "affinity": pick_among(1, names)["affinity"]});
+    for (policy, expected) in [
+        (pick_among(1, &["e"]), "no cluster can replace it"),
+        (all(&["e"]), "no healthy cluster can take over its replicas"),
+        (all(&["d", "e"]), "are not available yet"),
+    ] {
+        let mut world = divided(json!({"policy": policy}), json!({"onReturn": "Stay"}), 5);
+        let eviction = json!({"metadata": {"name": "out"},
+            "spec": {"placementName": "web", "clusterName": "e"}});
+        world.observed.evictions.all.push(Arc::new(parse(eviction)));
+        world.settle();
+        world.lose("e");
+        world.says(expected);
+    }
+}
+
+#[test]
 fn deselected_cluster_keeps_its_replicas_only_while_another_one_can_take_them() {
     for (policy, first, last) in [(pick_among(1, &["a"]), "a5 e5", "a5"), (pick(0), "", "")] {
         let mut world = divided(json!({"policy": pick(1)}), Value::Null, 5);
