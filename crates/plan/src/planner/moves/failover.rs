@@ -26,7 +26,7 @@ pub(super) struct ReplacementRequest {
     scheduled_copy: usize,
     /// The copy that did it last.
     source: usize,
-    /// Whether that copy's time is up. One that an eviction removes can be lost, too.
+    /// Whether that copy's cluster has been unhealthy for long enough to fail over. This can happen during an eviction.
     is_lost: bool,
     record: Replacement,
     /// The replacements that don't work, with the reason.

@@ -6,7 +6,7 @@
 //! | alone | users have deleted it on the hub, and the cluster's binding has a version without it |
 //!
 //! A bound claim goes with its app only after an eviction, a purge or the deletion of the placement, or else a day after
-//! the policy has given its cluster up. That day doesn't end while the cluster is paused.
+//! the policy has given its cluster up. A paused cluster keeps the claim beyond that day.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

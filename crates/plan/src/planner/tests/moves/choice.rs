@@ -8,17 +8,13 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use super::replicas::{counts, divided};
-use super::world::{World, parse, pick, pick_among};
+use super::world::{World, all_among, parse, pick, pick_among};
 use crate::record::CHOSEN_BY;
 
 fn placed(policy: Value) -> World {
     let mut world = World::new(json!({"policy": policy}), json!({}));
     world.converge();
     world
-}
-
-fn all_among(names: &[&str]) -> Value {
-    json!({"placementType": "PickAll", "affinity": pick_among(0, names)["affinity"]})
 }
 
 fn with_toleration(mut policy: Value) -> Value {

@@ -8,17 +8,13 @@ use windlass_api::Time;
 use windlass_api::names::drain_eviction;
 use windlass_rollout::Outcome;
 
-use super::world::{World, claim, frozen, parse, pick, pick_among};
+use super::world::{World, all_among, claim, frozen, parse, pick, pick_among};
 
 const NO_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:0")];
 const SOME_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:1")];
 
 fn fixed(names: &[&str]) -> Value {
     json!({"placementType": "PickFixed", "clusterNames": names})
-}
-
-fn all_of(names: &[&str]) -> Value {
-    json!({"placementType": "PickAll", "affinity": pick_among(1, names)["affinity"]})
 }
 
 fn placed(policy: Value, rolling: Value) -> World {
@@ -70,7 +66,7 @@ fn evicted(world: &mut World) -> String {
 
 #[test]
 fn a_change_between_any_policies_adds_before_it_removes() {
-    let policies: [fn(&[&str]) -> Value; 3] = [fixed, all_of, |it| pick_among(1, it)];
+    let policies: [fn(&[&str]) -> Value; 3] = [fixed, all_among, |it| pick_among(1, it)];
     for (from, to) in policies
         .iter()
         .flat_map(|from| policies.map(|to| (from, to)))
@@ -208,7 +204,7 @@ fn the_copy_outlasts_a_restart_and_a_replacement_that_is_given_up() {
 
 #[test]
 fn the_copy_waits_for_a_cluster_that_is_down_for_too_long_to_be_selected() {
-    for policy in [fixed(&["b"]), all_of(&["b"]), pick_among(1, &["b"])] {
+    for policy in [fixed(&["b"]), all_among(&["b"]), pick_among(1, &["b"])] {
         let mut world = placed(fixed(&["a"]), json!({}));
         world.set_health("b", false);
         world.pass(900);
@@ -220,7 +216,7 @@ fn the_copy_waits_for_a_cluster_that_is_down_for_too_long_to_be_selected() {
 
 #[test]
 fn the_copy_of_a_tenant_waits_for_a_cluster_that_lacks_its_namespace() {
-    let mut world = World::new(json!({"policy": all_of(&["a"])}), json!({}));
+    let mut world = World::new(json!({"policy": all_among(&["a"])}), json!({}));
     Arc::make_mut(&mut world.observed.placement)
         .metadata
         .namespace = Some("team".to_owned());
@@ -231,7 +227,7 @@ fn the_copy_of_a_tenant_waits_for_a_cluster_that_lacks_its_namespace() {
     status["conditions"].as_array_mut().unwrap().push(collected);
     status["namespaces"] = json!({"default": ""});
     world.cluster("b").status = parse(status);
-    assert_eq!(moved(&mut world, all_of(&["b"])), "a0");
+    assert_eq!(moved(&mut world, all_among(&["b"])), "a0");
     let (_, message) = world.condition("Ready");
     assert!(message.contains("b lacks the namespace team"), "{message}");
 }
@@ -266,7 +262,7 @@ fn a_drain_waits_only_for_the_last_copy_and_only_if_a_cluster_replaces_it() {
             "c0",
         ),
         (pick_among(1, &["e"]), &["e"], "", ""),
-        (all_of(&["d", "e"]), &["d", "e"], "", ""),
+        (all_among(&["d", "e"]), &["d", "e"], "", ""),
     ] {
         let mut world = placed(policy.clone(), json!({}));
         for cluster in drained {
@@ -335,8 +331,8 @@ fn each_way_out_of_a_waiting_drain_works() {
 
 #[test]
 fn a_drain_waits_for_the_replacement_that_the_policy_has_chosen() {
-    let mut world = placed(all_of(&["a"]), json!({}));
-    moved(&mut world, all_of(&["b"]));
+    let mut world = placed(all_among(&["a"]), json!({}));
+    moved(&mut world, all_among(&["b"]));
     drain(&mut world, "a");
     assert_eq!(evicted(&mut world), "a0 b0");
 }

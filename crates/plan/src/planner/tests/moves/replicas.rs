@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use windlass_api::moves::{REBALANCE, Route};
 use windlass_status::runs::clusters;
 
-use super::world::{RETURN_AFTER, World, parse, pick, pick_among, selector};
+use super::world::{RETURN_AFTER, World, all_among, parse, pick, pick_among, selector};
 use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
@@ -99,12 +99,16 @@ fn rebalance_moves_the_replicas_before_it_removes_the_copy() {
     assert_eq!(counts(&world), "a5");
 }
 
+fn evict(world: &mut World, cluster: &str) {
+    let eviction = json!({"metadata": {"name": "out"},
+        "spec": {"placementName": "web", "clusterName": cluster}});
+    world.observed.evictions.all.push(Arc::new(parse(eviction)));
+}
+
 #[test]
 fn eviction_of_the_only_cluster_waits_for_a_replacement() {
     let mut world = divided(json!({"policy": pick(1)}), Value::Null, 5);
-    let eviction =
-        json!({"metadata": {"name": "out"}, "spec": {"placementName": "web", "clusterName": "e"}});
-    world.observed.evictions.all.push(Arc::new(parse(eviction)));
+    evict(&mut world, "e");
     world.settle();
     assert_eq!(counts(&world), "d5 e5");
     world.converge();
@@ -117,16 +121,16 @@ fn eviction_of_the_only_cluster_waits_for_a_replacement() {
 
 #[test]
 fn cluster_that_is_lost_during_its_eviction_needs_a_failover() {
-    let all = |names: &[&str]| json!({"placementType": "PickAll", "affinity": pick_among(1, names)["affinity"]});
     for (policy, expected) in [
         (pick_among(1, &["e"]), "no cluster can replace it"),
-        (all(&["e"]), "no healthy cluster can take over its replicas"),
-        (all(&["d", "e"]), "are not available yet"),
+        (
+            all_among(&["e"]),
+            "no healthy cluster can take over its replicas",
+        ),
+        (all_among(&["d", "e"]), "are not available yet"),
     ] {
         let mut world = divided(json!({"policy": policy}), json!({"onReturn": "Stay"}), 5);
-        let eviction = json!({"metadata": {"name": "out"},
-            "spec": {"placementName": "web", "clusterName": "e"}});
-        world.observed.evictions.all.push(Arc::new(parse(eviction)));
+        evict(&mut world, "e");
         world.settle();
         world.lose("e");
         world.says(expected);

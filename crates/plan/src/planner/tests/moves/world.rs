@@ -479,6 +479,11 @@ pub fn pick_among(number: u32, names: &[&str]) -> Value {
     policy
 }
 
+/// A PickAll policy that requires one of these clusters.
+pub fn all_among(names: &[&str]) -> Value {
+    json!({"placementType": "PickAll", "affinity": pick_among(0, names)["affinity"]})
+}
+
 pub fn claim() -> Value {
     json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}})
 }
