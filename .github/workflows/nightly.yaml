@@ -88,15 +88,3 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install
       - run: hack/deny
-
-  semver:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-          # The script needs the commits of the releases.
-          fetch-depth: 0
-      - run: rustup toolchain install
-      - run: hack/semver

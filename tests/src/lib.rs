@@ -28,7 +28,6 @@ mod mode;
 pub mod nodes;
 mod operator;
 pub mod pages;
-#[doc(hidden)]
 pub mod place;
 mod process;
 pub mod programs;
@@ -580,7 +579,6 @@ fn folder(suite: &str) -> PathBuf {
 ///
 /// # Panics
 /// If the test doesn't know its own path.
-#[doc(hidden)]
 #[must_use]
 pub fn binary() -> PathBuf {
     if let Some(path) = std::env::var_os("WINDLASS_BINARY") {

@@ -217,7 +217,6 @@ impl Drop for NodeFleet {
 }
 
 /// Keeps the current thread in a network namespace, with the threads and processes that it starts meanwhile.
-#[doc(hidden)]
 pub struct NetworkGuard {
     previous: File,
 }

@@ -26,7 +26,6 @@ pub fn commands(page: &str) -> Vec<String> {
 
 /// A block of commands, and the output that the page shows for its last line.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Example {
     /// The commands in one fenced code block.
     pub script: String,
@@ -37,7 +36,6 @@ pub struct Example {
 impl Example {
     /// Whether a command has printed the output. Ages and the widths of columns can differ, a line with only `…`
     /// stands for any lines, and `…` within a line for any words.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_shown_in(&self, printed: &str) -> bool {
         let words_fit = |shown: &str, printed: &str| {
@@ -117,7 +115,6 @@ pub fn run(fleet: &Fleet, command: &str) -> String {
 ///
 /// # Panics
 /// If the command fails.
-#[doc(hidden)]
 #[must_use]
 pub fn stdout(command: Command) -> String {
     let line = format!("{command:?}");

@@ -81,7 +81,6 @@ pub fn earlier_binary() -> PathBuf {
 }
 
 /// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
-#[non_exhaustive]
 pub struct MutatingPolicies {
     /// The policy's API version. `None` before Kubernetes 1.34.
     pub api_version: Option<&'static str>,

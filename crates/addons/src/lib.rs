@@ -31,7 +31,6 @@ pub mod pack;
 pub mod placed;
 pub mod range;
 pub mod reading;
-#[doc(hidden)]
 pub mod release;
 pub mod render;
 mod render_error;

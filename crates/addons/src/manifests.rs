@@ -25,7 +25,6 @@
 //! dropped.
 
 pub(crate) mod crds_folder;
-#[doc(hidden)]
 pub mod hooks;
 
 use std::cell::Cell;
@@ -267,7 +266,6 @@ pub(crate) fn scope_in_render(objects: &[Value], group: &str, kind: &str) -> Opt
 }
 
 /// The scopes of the kinds that the CRDs among some objects define, by group and kind.
-#[doc(hidden)]
 pub fn crd_scopes<'a>(
     objects: impl Iterator<Item = &'a Map<String, Value>>,
 ) -> HashMap<(String, String), KindScope> {
@@ -291,7 +289,6 @@ pub fn crd_scopes<'a>(
 ///
 /// # Errors
 /// What it lacks.
-#[doc(hidden)]
 pub fn check_identity_fields(object: &Value) -> Result<(), String> {
     if !object.is_object() {
         return Err("this is not a Kubernetes object".to_owned());
@@ -313,7 +310,6 @@ pub fn check_identity_fields(object: &Value) -> Result<(), String> {
 }
 
 /// Gives a namespaced object without a namespace that of the `release`, and removes that of any other object.
-#[doc(hidden)]
 pub fn normalize_namespace(object: &mut Value, scope: KindScope, release: &str) {
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
     // The object has a name, so it has metadata.

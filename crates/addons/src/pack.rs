@@ -104,7 +104,6 @@ impl Envelope {
     }
 
     /// Builds the envelope as a placement sees it, with the annotation that marks it as rendered by the hub.
-    #[doc(hidden)]
     #[must_use]
     pub fn to_selected_object(&self) -> Value {
         json!({
@@ -159,7 +158,6 @@ pub fn pack(
 ///
 /// # Errors
 /// See [`pack`].
-#[doc(hidden)]
 pub fn pack_for_namespace(
     addon: &str,
     objects: Vec<Value>,
@@ -226,7 +224,6 @@ fn pack_selecting(
 ///
 /// # Errors
 /// An object is too large for an envelope.
-#[doc(hidden)]
 pub fn pack_app(
     app: &str,
     namespace: Option<&str>,
@@ -251,7 +248,6 @@ pub fn pack_app(
 ///
 /// # Errors
 /// It is too large for an envelope.
-#[doc(hidden)]
 pub fn check_size(object: &Value) -> Result<(), RenderError> {
     EnvelopeItem::of(object, &ObjectId::of(object), true).map(drop)
 }

@@ -255,7 +255,6 @@ fn assess_rendered_and_ready(inputs: &Inputs<'_>) -> (ConditionAssessment, Condi
 }
 
 /// The Jobs and Pods, as `Kind/name`, that the render has left out although they are `pre-delete` hooks.
-#[doc(hidden)]
 #[must_use]
 pub fn skipped_delete_hooks(status: &AddonStatus) -> Vec<String> {
     let skipped = status.skipped_hooks.iter().flatten();

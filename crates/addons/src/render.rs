@@ -11,7 +11,6 @@
 mod capabilities;
 mod child;
 mod errors;
-#[doc(hidden)]
 pub mod kinds;
 mod lookup;
 mod output;

@@ -33,7 +33,6 @@ const KUBEFLEET_ADVICE: &str = "KubeFleet's agent runs on this cluster. Scale it
 
 /// How the agent runs.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct AgentOptions {
     /// The cluster's name in the fleet.
     pub name: String,

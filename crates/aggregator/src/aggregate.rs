@@ -87,7 +87,6 @@ pub fn aggregate_with(
 }
 
 /// As [`aggregate_with`], with the further fields of the status. `previous` has those of the previous status.
-#[doc(hidden)]
 #[must_use]
 pub fn aggregate_extended(
     view: &AggregateView<'_>,

@@ -27,7 +27,6 @@
 mod aggregate;
 mod budget;
 mod cluster;
-mod compat;
 pub mod reachable;
 pub mod readiness;
 mod rollup;
@@ -36,11 +35,9 @@ pub mod summary;
 mod view;
 mod words;
 
-#[doc(hidden)]
 pub use aggregate::aggregate_extended;
 pub use aggregate::{Aggregate, Counts, aggregate_with, omitted_clusters, order};
 pub use cluster::is_change_pending;
-pub use compat::root::*;
 pub use short::unlisted_objects;
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,

@@ -129,7 +129,6 @@ impl Readiness {
 
     /// Adds the [`class_warnings`] that the message lacks. A table cuts a long message, so they come first unless the
     /// placement waits for something.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_class_warnings(mut self, status: &PlacementStatus) -> Self {
         for warning in class_warnings(status).map(|it| &it.message) {
@@ -182,7 +181,6 @@ impl Readiness {
 }
 
 /// The conditions that say that the placement's class, or a part of it, doesn't apply.
-#[doc(hidden)]
 pub fn class_warnings(status: &PlacementStatus) -> impl Iterator<Item = &Condition> {
     const TYPES: [&str; 3] = [
         GateCondition::ClassReady.as_str(),

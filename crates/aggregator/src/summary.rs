@@ -52,7 +52,6 @@ pub struct Summary {
 }
 
 /// What the clusters of a summary are heading for.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Goal {
     /// The version on the hub.
@@ -65,7 +64,6 @@ pub enum Goal {
 
 /// How many selected clusters are in each state. Each is counted once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Counts {
     /// All selected clusters.
     pub total: usize,
@@ -213,7 +211,6 @@ impl ClusterProblemGroup {
 
 impl Summary {
     /// Says which version the progress of the clusters was judged against.
-    #[doc(hidden)]
     #[must_use]
     pub const fn towards(mut self, goal: Goal) -> Self {
         self.goal = goal;
@@ -221,7 +218,6 @@ impl Summary {
     }
 
     /// The sentence "8 of 40 clusters have version 3, 32 waiting."
-    #[doc(hidden)]
     #[must_use]
     pub fn counts_sentence(&self) -> String {
         let mut text = String::new();
@@ -284,7 +280,6 @@ impl Summary {
     }
 
     /// As [`Self::blocked`], with the waiting clusters that are not available. No pause or gate may hide these.
-    #[doc(hidden)]
     #[must_use]
     pub fn problems(&self) -> Option<String> {
         let Some(group) = &self.unavailable else {

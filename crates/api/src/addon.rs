@@ -6,7 +6,6 @@
 //! in the hub's own namespace, never in objects of these kinds.
 
 pub mod chart;
-#[doc(hidden)]
 pub mod extended;
 pub mod placed;
 

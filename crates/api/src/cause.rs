@@ -10,7 +10,6 @@ pub const WORKLOAD_FAILING: &str = condition_types::WORKLOAD_FAILING;
 
 words! {
     /// What blocks a rollout on a cluster. It is also the label `cause` in metrics.
-    #[non_exhaustive]
     Cause {
         /// An override can't be applied to an object.
         OverrideFailed = "OverrideFailed",
@@ -47,10 +46,8 @@ words! {
         /// A hook has failed.
         HookFailed = "HookFailed",
         /// A Pod waits for a scheduling gate, or for a scheduler that has not looked at it.
-        #[doc(hidden)]
         NotScheduled = "NotScheduled",
         /// A Deployment is paused.
-        #[doc(hidden)]
         WorkloadPaused = "WorkloadPaused",
     }
 }

@@ -7,7 +7,6 @@ mod check;
 mod failover;
 mod metric_check;
 mod replicas;
-#[doc(hidden)]
 pub mod status;
 
 use kube_core::{Resource, ResourceExt};
@@ -93,7 +92,6 @@ pub fn dependencies_of<K: Resource>(object: &K) -> impl Iterator<Item = &str> {
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ClassSpec {
     /// Namespaces whose ResourcePlacements may use the class. A name that ends with `*` is a prefix. If unset, all
     /// may use it; if empty, none. ClusterResourcePlacements may use every class.
@@ -139,7 +137,6 @@ pub struct ClassSpec {
     {"rule": "!has(self.settleTime) || duration(self.settleTime) <= duration('24h')", "message": "settleTime must be at most 24h"},
     {"rule": "!has(self.failureThreshold) || type(self.failureThreshold.maxFailures) != int || self.failureThreshold.maxFailures >= 0",
      "message": "maxFailures must not be negative"}]))]
-#[non_exhaustive]
 pub struct AutoRun {
     /// Name of a ClusterStagedUpdateStrategy. If there is none of that name, a ResourcePlacement uses the
     /// StagedUpdateStrategy in its namespace.
@@ -160,7 +157,6 @@ pub struct AutoRun {
 
 /// What a new version does to an automatic run that has already changed a cluster.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum OnNewVersion {
     /// The run finishes, and then the newest version gets its run.
     #[default]
@@ -183,7 +179,6 @@ const ZONE_PATTERN: &str =
      "message": "set either from and duration (and days), or start and end"},
     {"rule": "!has(self.duration) || duration(self.duration) >= duration('1s') && duration(self.duration) <= duration('168h')",
      "message": "duration must be from 1s to 168h"}]))]
-#[non_exhaustive]
 pub struct Window {
     /// Whether updates may start during the window.
     pub kind: WindowKind,
@@ -226,7 +221,6 @@ pub struct Window {
 
 /// Whether updates may start during a window.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum WindowKind {
     /// Updates start only during Allow windows.
     Allow,
@@ -236,7 +230,6 @@ pub enum WindowKind {
 
 /// A day of the week.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum Day {
     /// Monday.
     Mon,
@@ -259,7 +252,6 @@ pub enum Day {
 /// available yet.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HealthRule {
     /// API group of the objects. Defaults to the group of `apiVersion`, or else to the core group.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -296,7 +288,6 @@ pub struct HealthRule {
 /// A webhook, and the events that it receives.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Notification {
     /// Events to send. Defaults to all.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -316,7 +307,6 @@ pub struct Notification {
 
 /// An event that a webhook can receive.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum NotificationEvent {
     /// An update run has started.
     RunStarted,
@@ -348,7 +338,6 @@ pub enum NotificationEvent {
 
 /// Format of a notification.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum NotificationFormat {
     /// A CloudEvent in JSON.
     #[default]
@@ -363,7 +352,6 @@ pub enum NotificationFormat {
 
 words! {
     /// Condition types of a placement that has a class or dependencies.
-    #[non_exhaustive]
     GateCondition {
         /// The class exists, is valid, and may be used.
         ClassReady = "ClassReady",
@@ -380,7 +368,6 @@ words! {
 
 words! {
     /// Reasons of a [`GateCondition`].
-    #[non_exhaustive]
     GateReason {
         /// The class applies.
         ClassValid = "ClassValid",

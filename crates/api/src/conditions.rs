@@ -137,7 +137,6 @@ pub const fn placement_deleting(scope: Scope) -> &'static str {
 }
 
 /// Extension: the condition type that names the objects that clusters retain because they hold data.
-#[doc(hidden)]
 #[must_use]
 pub const fn placement_data_retained(scope: Scope) -> &'static str {
     match scope {

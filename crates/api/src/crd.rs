@@ -14,7 +14,6 @@ mod normalise;
 mod rules;
 mod runs;
 mod status_copy;
-#[doc(hidden)]
 pub mod structural;
 mod twin;
 

@@ -28,7 +28,6 @@ pub const fn is_pausing_value(value: &str) -> bool {
 const LONGEST_REASON: usize = 200;
 
 /// The pause of a cluster or a placement. Its text completes a sentence that ends with "is": `paused by alice (reason)`.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pause {
     pub by: Option<String>,
@@ -60,7 +59,6 @@ impl Pause {
 }
 
 /// The advice that ends a message about a paused cluster.
-#[doc(hidden)]
 #[must_use]
 pub fn resume_cluster_advice(cluster: &str) -> String {
     format!("to continue: windlass resume cluster/{cluster}")

@@ -27,7 +27,6 @@ pub fn workload_key(group: &str, kind: &str, namespace: &str, name: &str) -> Str
 
 /// The replicas that one cluster gets.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Shares {
     /// Increases whenever a count changes. An annotation has no generation, so after 5, 7 and 5 again, the first
     /// report would otherwise count for the last change.
@@ -38,7 +37,6 @@ pub struct Shares {
 
 /// The replicas of one workload on one cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Share {
     /// The replicas that the cluster runs.
     pub count: u32,

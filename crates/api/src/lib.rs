@@ -32,37 +32,26 @@
 )]
 
 pub mod addon;
-#[doc(hidden)]
 pub mod backoff;
 pub mod binding;
 pub mod cause;
 mod cel;
 pub mod class;
-#[doc(hidden)]
 pub mod collections;
-mod compat;
 pub mod conditions;
 pub mod crd;
-#[doc(hidden)]
 pub mod decisions;
 pub mod division;
 pub mod eviction;
-#[doc(hidden)]
 pub mod extension;
 pub mod finalizers;
-#[doc(hidden)]
 pub mod gitops;
-#[doc(hidden)]
 pub mod gzip;
-#[doc(hidden)]
 pub mod health;
-#[doc(hidden)]
 pub mod hooks;
-#[doc(hidden)]
 pub mod hosts;
 pub mod key;
 pub mod labels;
-#[doc(hidden)]
 pub mod log;
 pub mod member;
 pub mod moves;
@@ -73,9 +62,7 @@ pub mod profile;
 pub mod pull;
 pub mod quantity;
 pub mod raw;
-#[doc(hidden)]
 pub mod reference;
-#[doc(hidden)]
 pub mod registry;
 pub mod run;
 pub mod runtime;
@@ -84,14 +71,11 @@ pub mod scoped;
 pub mod snapshot;
 pub mod status_copy;
 pub mod text;
-#[doc(hidden)]
 pub mod values;
-#[doc(hidden)]
 pub mod version;
 mod words;
 pub mod work;
 
-pub use compat::root::*;
 pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, LabelSelector, Time};
 pub use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 pub use key::ObjectKey;

@@ -246,7 +246,6 @@ pub struct AgentStatus {
 
 impl MemberCluster {
     /// Whether the hub delivers to the cluster itself.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_push(&self) -> bool {
         self.annotations()

@@ -4,7 +4,6 @@
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::moves::*;
 use crate::registry::{condition_types, keys};
 use crate::scoped::Placement;
 use crate::words::words;
@@ -30,7 +29,6 @@ pub const REBALANCE: &str = keys::REBALANCE;
 
 words! {
     /// Why a placement moves from one cluster to another.
-    #[non_exhaustive]
     MoveReason {
         /// The cluster is unhealthy.
         Failover = "Failover",
@@ -46,7 +44,6 @@ words! {
 /// What a binding records about the move that has created it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Replacement {
     /// Why the binding was created.
     pub reason: MoveReason,
@@ -74,7 +71,6 @@ impl Replacement {
 /// A user's request to move a PickN placement.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Rebalance {
     /// The moves that the user has seen and asked for.
     pub moves: Vec<Route>,
@@ -96,7 +92,6 @@ impl Rebalance {
 /// The two clusters of a move.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Route {
     /// The cluster that loses its copy.
     pub from: String,
@@ -117,7 +112,6 @@ impl Route {
 
 words! {
     /// Condition types of a placement that can move, or that divides replicas.
-    #[non_exhaustive]
     MoveCondition {
         /// Present if the class has `failover`. False if a move is needed and can't happen.
         Failover = "Failover",
@@ -128,7 +122,6 @@ words! {
 
 words! {
     /// Reasons of a [`MoveCondition`].
-    #[non_exhaustive]
     MoveState {
         /// No cluster needs a failover.
         NotNeeded = "NotNeeded",

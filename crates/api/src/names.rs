@@ -5,7 +5,6 @@ use crate::text;
 /// The namespace of the hub's credentials and lease.
 pub const HUB_NAMESPACE: &str = "fleet-system";
 /// Prefix of the name of a placement that the hub creates for an Addon.
-#[doc(hidden)]
 pub const ADDON_PLACEMENT_PREFIX: &str = "addon-";
 /// Name of the hub's ServiceAccount, ClusterRole and ClusterRoleBinding on a member.
 pub const SERVICE_ACCOUNT: &str = "windlass-hub";
@@ -150,7 +149,6 @@ pub fn envelope_work(part_work: &str, hash: &str) -> String {
 }
 
 /// The name of a placement's first Work, given that of any of its Works for a part or an envelope.
-#[doc(hidden)]
 #[must_use]
 pub fn main_work(name: &str) -> String {
     let (usual, unique) = name.split_at(unhashed(name).unwrap_or(name).len());

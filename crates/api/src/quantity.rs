@@ -150,7 +150,6 @@ fn scale_by_power_of_ten(amount: i128, exponent: i64) -> Result<(i128, bool), Qu
 }
 
 /// A size such as `2Gi`, in whole bytes.
-#[doc(hidden)]
 #[must_use]
 pub fn parse_byte_size(text: &str) -> Option<u64> {
     u64::try_from(nanos(text)? / 1_000_000_000).ok()

@@ -14,7 +14,6 @@ macro_rules! stand_ins {
     ($($name:ident = $original:path,)*) => {
         $(
             #[doc = concat!("Has the schema of Kubernetes' `", stringify!($name), "`.")]
-            #[non_exhaustive]
             pub struct $name;
 
             impl JsonSchema for $name {

@@ -208,7 +208,6 @@ scoped!(
 );
 scoped!(
     /// The measurements of one check, for one stage of an update run.
-    #[non_exhaustive]
     MetricCheck,
     MetricCheckSpec,
     MetricCheckStatus,
@@ -219,7 +218,6 @@ scoped!(
 );
 scoped!(
     /// Who has changed a placement, and what the hub has decided.
-    #[doc(hidden)]
     PlacementLog,
     PlacementLogSpec,
     NoStatus,

@@ -15,7 +15,6 @@ macro_rules! words {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum $name { $($(#[doc = $doc])* $(#[doc($hidden)])* $variant,)* }
         impl $name {
-            #[doc(hidden)]
             pub const WORDS: &[$crate::words::DocumentedWord] =
                 &[$($crate::words::DocumentedWord { text: $text, doc: concat!($($doc),*) },)*];
             /// The string in the API.

@@ -6,7 +6,6 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use self::extended::ExtendedAppliedWork;
 use crate::extension;
 

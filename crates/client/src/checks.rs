@@ -45,7 +45,6 @@ pub async fn class(client: &Client, placement: &Placement) -> Option<PlacementCl
 }
 
 /// A check that a run continues without.
-#[non_exhaustive]
 pub struct Skipped {
     /// Name of the check's stage.
     pub stage: String,

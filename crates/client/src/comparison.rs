@@ -33,7 +33,6 @@ const CLUSTERS_AT_ONCE: usize = 16;
 const REQUESTS_AT_ONCE: usize = 8;
 
 /// The inputs of a comparison, and the access to the member clusters.
-#[non_exhaustive]
 pub struct Comparison<'a> {
     placement: &'a Placement,
     question: Question,
@@ -44,7 +43,6 @@ pub struct Comparison<'a> {
 
 /// Which objects of a cluster to compare.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub enum Objects {
     /// The objects in the desired state, and the objects that the hub would delete.
     All,
@@ -54,7 +52,6 @@ pub enum Objects {
 
 /// The result of comparing one cluster with its desired state.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Compared {
     /// The cluster's name.
     pub cluster: String,

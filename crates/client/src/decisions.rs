@@ -1,6 +1,5 @@
 //! Writes what a user decides about a rollout, with the user's name (docs/reference/decisions.md).
 
-#[doc(hidden)]
 pub mod cluster;
 
 use std::time::Duration;
@@ -115,7 +114,6 @@ pub async fn pause(
 }
 
 /// Pauses a rolling update, and takes it back. The log finds the user's own reason after the colon.
-#[doc(hidden)]
 pub async fn roll_back(
     hub: &Writer,
     placement: &Placement,
@@ -131,7 +129,6 @@ pub async fn roll_back(
 ///
 /// A hub that is down or starting makes no copy of the decision, so a tool that replaces the placement would undo it.
 /// The command then makes that copy, if the user may.
-#[doc(hidden)]
 pub async fn confirm_pause(hub: &Writer, key: &ObjectKey, is_paused: bool) -> Option<Placement> {
     let confirmed =
         wait_for_placement(hub, key, |it| paused_condition(it).is_some() == is_paused).await;

@@ -34,7 +34,6 @@ fn describe(stopped: Timestamp, now: Timestamp) -> String {
 }
 
 /// Does some work that waits for the hub. Meanwhile, it prints a warning each time that the hub stops.
-#[doc(hidden)]
 pub async fn warn_during<T>(client: &Client, work: impl Future<Output = T>) -> T {
     let (mut work, warnings) = (Box::pin(work), Box::pin(warn_when_stopped(client)));
     tokio::select! {

@@ -9,30 +9,22 @@
 
 pub mod checks;
 pub mod comparison;
-#[doc(hidden)]
 pub mod decisions;
-#[doc(hidden)]
 pub mod fleeting_marks;
-#[doc(hidden)]
 pub mod history;
-#[doc(hidden)]
 pub mod kubernetes;
 pub mod lease;
-#[doc(hidden)]
 pub mod log;
 pub mod member_clusters;
 pub mod member_credentials;
 pub mod objects;
 pub mod plan;
 pub mod rebalance;
-#[doc(hidden)]
 pub mod retry;
 pub mod rollback;
 pub mod runs;
-#[doc(hidden)]
 pub mod stdio;
 pub mod suggest;
-#[doc(hidden)]
 pub mod version_diff;
 
 use kube::Client;

@@ -30,7 +30,6 @@ const NAMED: usize = 5;
 const CHECK_FLAGS: &str = "check --member-kubeconfig and --member-context";
 
 /// The member clusters of a hub.
-#[non_exhaustive]
 pub struct Members {
     hub: Client,
     /// Every member cluster, by name.
@@ -43,7 +42,6 @@ pub struct Members {
 
 /// How a client for a member may be used.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Use {
     /// The client rejects writes.
     Read,

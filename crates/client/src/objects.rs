@@ -71,7 +71,6 @@ pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placeme
 }
 
 /// Reads a placement with our own status fields, if it exists.
-#[doc(hidden)]
 pub async fn extended_placement(
     client: &Client,
     key: &ObjectKey,

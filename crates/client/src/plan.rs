@@ -13,9 +13,7 @@ mod names;
 mod objects;
 mod outline;
 pub mod proposal;
-#[doc(hidden)]
 pub mod review;
-#[doc(hidden)]
 pub mod summary;
 mod switch;
 pub mod text;
@@ -51,7 +49,6 @@ use crate::{Failure, api_failure, fleeting_marks};
 /// The view model of a plan. The command prints it, and the dashboard draws it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct View {
     /// The decisions that the hub would make.
     #[serde(flatten)]
@@ -318,7 +315,6 @@ impl View {
     }
 
     /// The whole manifests that each group of clusters gets. They have the values of Secrets.
-    #[doc(hidden)]
     pub fn manifests_text(&self) -> Result<String, Failure> {
         match (&self.preview.decided, &self.outline) {
             (Some(decided), _) => Ok(text::manifests_section(decided)),

@@ -15,7 +15,6 @@ use crate::{Failure, api_failure, objects};
 
 /// A move of a rebalance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Move {
     /// The two clusters.
     #[serde(flatten)]
@@ -27,7 +26,6 @@ pub struct Move {
 /// How far a move is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum State {
     /// The new cluster has no copy, or one that has failed or is being removed.
     NotStarted,

@@ -4,7 +4,6 @@ mod departures;
 mod gated;
 mod in_progress;
 mod overrides;
-#[doc(hidden)]
 pub mod rolling;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +42,6 @@ const LONGEST_NAME: usize = 63;
 const SUFFIX: usize = 6;
 
 /// The placement to roll back, and the options.
-#[non_exhaustive]
 pub struct Request {
     /// The placement. [`plan`] needs one with strategy External.
     pub placement: ObjectKey,
@@ -69,7 +67,6 @@ impl Request {
 }
 
 /// An update run in progress that already performs the requested rollback.
-#[non_exhaustive]
 pub struct UnderWay {
     /// The run's name.
     pub name: String,
@@ -78,14 +75,12 @@ pub struct UnderWay {
 }
 
 /// A planned rollback, with the update run to create.
-#[non_exhaustive]
 pub struct Rollback {
     /// The new run.
     pub run: UpdateRun,
     /// The snapshot indexes that clusters leave, as text. The target, if only overrides change.
     pub from: String,
     /// The clusters that leave these indexes.
-    #[doc(hidden)]
     pub clusters: Vec<String>,
     /// The snapshot index to roll back to.
     pub to: u64,
@@ -250,19 +245,16 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
 }
 
 /// The rollback has no default target. The user can still choose one with `--to`.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct NeedsIndex(String);
 
 /// Reads a placement, which must exist.
-#[doc(hidden)]
 pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
     Ok(read_extended_placement(hub, key).await?.released)
 }
 
 /// As [`read_placement`], with our own fields of the status.
-#[doc(hidden)]
 pub async fn read_extended_placement(
     hub: &Writer,
     key: &ObjectKey,
@@ -294,7 +286,6 @@ pub(crate) fn api_and_selector<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api
 }
 
 /// The runs of the placement, the newest last.
-#[doc(hidden)]
 pub async fn list_runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
     let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
     let runs = objects::list(&api, None).await;
@@ -320,7 +311,6 @@ async fn list_snapshot_metadata(
 }
 
 /// One line for each of these indexes whose version has a name. A rollback must not fail for lack of them.
-#[doc(hidden)]
 pub async fn version_notes(hub: &Writer, key: &ObjectKey, indexes: &[u64]) -> Vec<String> {
     let snapshots = list_snapshot_metadata(hub, key).await.unwrap_or_default();
     let note = |index: &u64| {

@@ -103,7 +103,6 @@ pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result
 }
 
 /// The result of an approval.
-#[non_exhaustive]
 pub struct Approved {
     /// False if the request was already approved.
     pub is_new: bool,

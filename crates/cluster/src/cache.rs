@@ -46,7 +46,6 @@ use serde::de::DeserializeOwned;
 use crate::error::ApiError;
 use crate::managed_fields::strip_and_decode;
 use content::SharedStore;
-#[doc(hidden)]
 pub use delta::DeltaText;
 pub use entry::Similar;
 use entry::{CacheEntry, Codec};
@@ -257,7 +256,6 @@ where
     }
 
     /// Whether there is an object with that key. This does not decode a delta-encoded object.
-    #[doc(hidden)]
     #[must_use]
     pub fn contains(&self, key: &ObjectKey) -> bool {
         self.content.store.read().get(key).is_some()
@@ -293,7 +291,6 @@ where
     }
 
     /// How many objects have `value` in an index.
-    #[doc(hidden)]
     #[must_use]
     pub fn count_by_index(&self, index: &'static str, value: &str) -> usize {
         let position = self.content.index_position(index);
@@ -378,7 +375,6 @@ where
     }
 
     /// Waits until the first list is complete, or the watch fails.
-    #[doc(hidden)]
     pub async fn wait_synced_or_failed(&self) {
         tokio::select! {
             biased;
@@ -400,7 +396,6 @@ where
 
     /// Ends the watch's pause after an outage, and waits until its next attempt works or fails. It is for a caller that
     /// knows that the server is back. A pause that the server has asked for stays.
-    #[doc(hidden)]
     pub async fn retry_after_outage(&self) {
         self.content.retry_after_outage().await;
     }

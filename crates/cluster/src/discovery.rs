@@ -173,7 +173,6 @@ impl Discovery {
     ///
     /// # Errors
     /// The server did not answer.
-    #[doc(hidden)]
     pub async fn has_status(&self, kind: &GroupVersionKind) -> Result<bool, ApiError> {
         let has_it =
             |kinds: &DiscoveredKinds| kinds.known.get(kind).is_some_and(|it| it.has_status);

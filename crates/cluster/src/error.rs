@@ -201,7 +201,6 @@ pub(crate) fn format_error_chain(error: &dyn std::error::Error) -> String {
 
 /// Whether a server's message says that an applied object doesn't match its schema. The status code is 500, so only
 /// the text tells this from an outage.
-#[doc(hidden)]
 #[must_use]
 pub fn is_schema_mismatch(message: &str) -> bool {
     message.contains("typed patch object")
@@ -211,7 +210,6 @@ pub fn is_schema_mismatch(message: &str) -> bool {
 ///
 /// # Errors
 /// Any other error, because it says nothing about the object.
-#[doc(hidden)]
 pub fn none_if_refused<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match read {
         Err(ApiError::Rejected(_)) => Ok(None),
@@ -223,7 +221,6 @@ pub fn none_if_refused<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiErr
 ///
 /// # Errors
 /// Any other error.
-#[doc(hidden)]
 pub fn none_if_refused_or_missing<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match read {
         Err(ApiError::NotFound(_)) => Ok(None),

@@ -1,9 +1,7 @@
 //! Reads manifests from files with kubectl's rules: UTF-8 or UTF-16, with or without a byte-order mark; several YAML
 //! documents or JSON objects; lists; and the booleans and numbers of YAML 1.1 ([`crate::parse_yaml_documents`]).
 
-#[doc(hidden)]
 pub mod located;
-#[doc(hidden)]
 pub mod outline;
 mod syntax;
 

@@ -293,7 +293,6 @@ fn refuse_outside_references(config: &Kubeconfig) -> Result<(), ConnectError> {
 }
 
 /// The cluster of the current context.
-#[doc(hidden)]
 #[must_use]
 pub fn current_cluster(config: &Kubeconfig) -> Option<&Cluster> {
     let current = config.current_context.as_ref()?;

@@ -35,8 +35,6 @@ use crate::error::ApiError;
 use crate::gate::Gate;
 use crate::writer::Writer;
 
-pub use crate::compat::lease::*;
-
 /// The role of a contender.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Leadership {

@@ -45,7 +45,6 @@ mod apply_body;
 pub mod cache;
 pub mod client;
 pub mod clock;
-mod compat;
 pub mod discovery;
 pub mod error;
 pub mod events;
@@ -58,15 +57,12 @@ pub mod kubeconfig;
 pub mod lease;
 mod managed_fields;
 pub mod process;
-#[doc(hidden)]
 pub mod process_group;
-#[doc(hidden)]
 pub mod providers;
 pub mod proxy;
 pub mod queue;
 mod rate;
 pub mod requests;
-#[doc(hidden)]
 pub mod retry;
 pub mod signal;
 pub mod signals;

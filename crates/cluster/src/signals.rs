@@ -4,8 +4,6 @@ use std::future::Future;
 
 use tokio::signal::unix::{SignalKind, signal};
 
-pub use crate::compat::signals::*;
-
 /// Completes when the process gets SIGTERM or SIGINT. It handles both signals from now on.
 ///
 /// # Errors

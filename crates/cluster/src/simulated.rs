@@ -69,7 +69,6 @@ pub fn wire_to(origin: &str) -> Option<Wire> {
 }
 
 /// The service for the server in a configuration, if it is simulated.
-#[doc(hidden)]
 #[must_use]
 pub fn simulated_service(config: &Config) -> Option<SimulatedService> {
     let wire = SIMULATION.with_borrow(|simulation| {
@@ -88,7 +87,6 @@ pub fn simulated_service(config: &Config) -> Option<SimulatedService> {
 }
 
 /// A service that sends requests to a simulated server.
-#[doc(hidden)]
 pub struct SimulatedService {
     wire: Wire,
     authorization: HeaderValue,

@@ -112,7 +112,6 @@ impl Writer {
     }
 
     /// Lets the results of typed writes lack their managed fields, as cached objects do.
-    #[doc(hidden)]
     #[must_use]
     pub fn skipping_managed_fields(self) -> Self {
         Self {
@@ -467,7 +466,6 @@ impl Writer {
     }
 
     /// Sends a merge patch. With `metadata.uid`, it applies only to that object.
-    #[doc(hidden)]
     pub async fn merge_patch_dyn(
         &self,
         kind: &ApiResource,

@@ -33,7 +33,6 @@ pub fn read(text: &str, left: &Cell<usize>) -> Result<Vec<Value>, yaml_serde::Er
 ///
 /// # Errors
 /// As for [`read`], or `values` has reached zero.
-#[doc(hidden)]
 pub fn read_counted(
     text: &str,
     left: &Cell<usize>,
@@ -51,7 +50,6 @@ pub fn read_counted(
 }
 
 /// The limit that an error of [`read`] is about, and what to do. `largest` was the budget for aliases.
-#[doc(hidden)]
 #[must_use]
 pub fn exceeded_limit(error: &yaml_serde::Error, largest: usize) -> Option<String> {
     let message = error.to_string();
@@ -277,7 +275,6 @@ pub(crate) fn go_style_number(value: f64) -> Option<Value> {
 ///
 /// # Errors
 /// The serializer has failed.
-#[doc(hidden)]
 pub fn write(value: &Value) -> Result<String, yaml_serde::Error> {
     let (whole, mut mark) = (value.to_string(), "quoted-".to_owned());
     while whole.contains(&mark) {

@@ -6,8 +6,6 @@ use windlass_api::backoff;
 
 use crate::status::Reason;
 
-pub use crate::compat::backoff::*;
-
 /// The backoff state of one component.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Backoff {

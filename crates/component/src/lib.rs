@@ -32,7 +32,6 @@
 //! - **Components and Runtimes:** this crate, `crates/operator`; both write objects in `object.rs`.
 
 pub mod backoff;
-mod compat;
 pub mod component;
 pub mod controller;
 pub mod decision;
@@ -53,7 +52,6 @@ pub mod reference;
 pub mod state;
 pub mod status;
 
-pub use compat::root::*;
 pub use component::{Component, Context, Generator, Hook, Moment, Settings};
 pub use controller::{Controller, ControllerError};
 pub use error::Error;

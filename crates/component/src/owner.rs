@@ -5,8 +5,6 @@ use kube::core::ObjectMeta;
 use windlass_api::ObjectKey;
 use windlass_status::Digest;
 
-pub use crate::compat::owner::*;
-
 /// A component as the owner of objects: `<cluster>/<namespace>/<name>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {

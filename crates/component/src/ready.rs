@@ -7,8 +7,6 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::object::as_json;
 use windlass_status::kstatus::{self, Status};
 
-pub use crate::compat::ready::*;
-
 /// The readiness of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Readiness {

@@ -74,7 +74,6 @@ pub use self::guard::host_name;
 pub use self::route::is_namespace;
 
 /// A dashboard, configured with the source of the credentials for its requests.
-#[non_exhaustive]
 pub struct Dashboard {
     access: ViewerAuth,
 }

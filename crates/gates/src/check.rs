@@ -24,7 +24,6 @@ use crate::query::Query;
 pub use crate::variables::CheckVariableValues;
 
 /// Which clusters of a stage a check measures.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StageCoverage {
     /// Those that have finished so far. The first one did at this time.
@@ -137,7 +136,6 @@ impl Check {
     }
 
     /// Whether the check neither holds nor fails a run.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_dry_run(&self) -> bool {
         self.spec.dry_run

@@ -14,7 +14,6 @@ use crate::windows::Windows;
 
 /// How long a version must stay the latest before its rollout starts, unless the class sets it. One `kubectl apply`
 /// changes objects one by one, and its first change alone may not work.
-#[doc(hidden)]
 pub const SETTLE_TIME: SignedDuration = SignedDuration::from_secs(2);
 
 /// A PlacementClass whose checks and windows are valid. Its health rules are compiled elsewhere.
@@ -100,7 +99,6 @@ impl Class {
     }
 
     /// How long a version must stay the latest before its rollout starts.
-    #[doc(hidden)]
     #[must_use]
     pub const fn settle_time(&self) -> SignedDuration {
         self.settle_time

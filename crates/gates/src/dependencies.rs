@@ -46,7 +46,6 @@ pub fn resolve(
 }
 
 /// Whether a placement names another one as a dependency, even if its other names have a mistake.
-#[doc(hidden)]
 pub fn depends_on(placement: &Placement, dependency: &ObjectKey, all: &dyn Placements) -> bool {
     let key = ObjectKey::of(placement);
     let mut found = dependencies_of(placement)
@@ -59,7 +58,6 @@ pub fn depends_on(placement: &Placement, dependency: &ObjectKey, all: &dyn Place
 ///
 /// # Errors
 /// There are too many, or one may not be named.
-#[doc(hidden)]
 pub fn check_names(placement: &Placement) -> Result<(), Problem> {
     if dependencies_of(placement).count() > MOST {
         let message = format!("the annotation {DEPENDS_ON} may have at most {MOST} names");

@@ -46,7 +46,6 @@ impl Failover {
     }
 
     /// How long a new copy, or additional replicas, may take to become available.
-    #[doc(hidden)]
     #[must_use]
     pub const fn timeout(&self) -> SignedDuration {
         self.timeout

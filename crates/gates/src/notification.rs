@@ -85,7 +85,6 @@ struct CloudEventData {
 }
 
 /// The version that a notice is about.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct NoticeVersion {
     pub index: u64,
@@ -98,7 +97,6 @@ pub struct NoticeVersion {
 
 impl Notice {
     /// Names the version that the notice is about.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_version(mut self, mut version: Option<NoticeVersion>) -> Self {
         if let Some(version) = &mut version {
@@ -135,7 +133,6 @@ impl Notice {
     }
 
     /// The notice that tests all receivers of a class. `nonce` tells two tests apart.
-    #[doc(hidden)]
     #[must_use]
     pub fn test_notice(class: &str, nonce: u64, now: Timestamp) -> Self {
         let event = NotificationEvent::RolloutBlocked;

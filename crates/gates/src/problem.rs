@@ -4,7 +4,6 @@ use windlass_api::class::GateReason;
 
 /// Why a class or a dependency can't be used. No rollout starts until it is fixed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Problem {
     /// The reason for the placement's condition.
     pub reason: GateReason,

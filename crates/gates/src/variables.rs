@@ -18,7 +18,6 @@ pub(crate) enum CheckVariable {
 }
 
 /// The values of the variables, for one cluster of a stage.
-#[doc(hidden)]
 pub struct CheckVariableValues<'a> {
     pub placement: &'a ObjectKey,
     pub placement_labels: &'a BTreeMap<String, String>,

@@ -54,7 +54,6 @@ struct WindowCalendar {
 
 /// The windows allow no update now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Closed {
     /// When updates may start again; none if no opening was found.
     pub opens_at: Option<Timestamp>,
@@ -125,7 +124,6 @@ impl Windows {
     }
 
     /// Whether all clusters have the same windows.
-    #[doc(hidden)]
     #[must_use]
     pub fn are_same_for_all_clusters(&self) -> bool {
         self.all
@@ -134,7 +132,6 @@ impl Windows {
     }
 
     /// The stages that windows name.
-    #[doc(hidden)]
     pub fn stages(&self) -> impl Iterator<Item = &String> {
         self.all
             .iter()
@@ -145,7 +142,6 @@ impl Windows {
     ///
     /// # Errors
     /// A window takes its time zone from a label that names none.
-    #[doc(hidden)]
     pub fn applicable_to(
         &self,
         subject: ClusterStageAndLabels<'_>,
@@ -157,7 +153,6 @@ impl Windows {
     }
 
     /// When these windows open; none if updates may start now.
-    #[doc(hidden)]
     #[must_use]
     pub fn closed_state_for(&self, applying: &ApplicableWindows, now: Timestamp) -> Option<Closed> {
         let mut calendar = WindowCalendar::default();

@@ -74,7 +74,6 @@ mod authors;
 mod awaited;
 pub mod caches;
 mod checks;
-mod compat;
 pub(crate) mod confirmed;
 pub mod contents;
 mod decisions;
@@ -112,8 +111,6 @@ pub mod triggers;
 mod worker;
 pub mod world;
 
-pub use compat::root::*;
-#[doc(hidden)]
 pub use notifications::trial;
 pub use run::{FIELD_MANAGER, HubError, HubOptions, run, run_in_context};
 pub use windlass_aggregator::{ExternalUnset, StatusForm};

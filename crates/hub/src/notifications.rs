@@ -6,7 +6,6 @@
 
 mod queues;
 mod slack;
-#[doc(hidden)]
 pub mod trial;
 mod webhook;
 

@@ -160,11 +160,9 @@ pub async fn run_in_context(
 }
 
 /// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
-#[doc(hidden)]
 pub const DEFAULT_ETCD_QUOTA: &str = "2Gi";
 
 /// The options that [`HubOptions`] can't get without breaking its users.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ExtraHubOptions {
     /// A context of the kubeconfig other than the current one.
@@ -191,7 +189,6 @@ impl Default for ExtraHubOptions {
 ///
 /// # Errors
 /// As [`run`].
-#[doc(hidden)]
 pub async fn run_with_settings(
     options: HubOptions,
     settings: ExtraHubOptions,

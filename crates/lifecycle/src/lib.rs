@@ -25,21 +25,13 @@
 //! - **Which credentials `join` creates and revokes; when a token is renewed:** `join/method.rs` and `grant.rs`;
 //!   `crates/member/src/join/lifetime.rs`.
 
-#[doc(hidden)]
 pub mod discover;
-#[doc(hidden)]
 pub mod drain;
 mod fleet;
-#[doc(hidden)]
 pub mod join;
-#[doc(hidden)]
 pub mod leave;
-#[doc(hidden)]
 pub mod migrate;
-#[doc(hidden)]
 pub mod orphans;
-#[doc(hidden)]
 pub mod recover;
 mod restore;
-#[doc(hidden)]
 pub mod taint;

@@ -56,7 +56,6 @@
 //!   `watch/unmarked.rs`; the lists in a status: `crates/plan/src/binding_status/differences.rs`.
 
 mod client;
-mod compat;
 mod join;
 pub mod member;
 pub mod properties;
@@ -68,7 +67,6 @@ mod testing;
 mod watch;
 
 pub use client::applier;
-#[doc(hidden)]
 pub use join::lifetime;
 pub use join::{claim, credentials, install};
 pub use removal::{contents, demand, regroup, release, remover as remove};
@@ -79,9 +77,7 @@ pub use rules::{
 pub use sync::{deliver, outcome, preview};
 pub use watch::{memory, placed as watches};
 
-pub use compat::root::*;
 pub use member::{Member, MemberOptions};
-#[doc(hidden)]
 pub use removal::preview::{RemovalAction, RemovalPreview};
 pub use removal::remover::Removal;
 pub use sync::outcome::{Desired, Outcome};

@@ -86,7 +86,6 @@ impl Member {
 
     /// Starts to collect the cluster's properties. Call it once, before the first delivery: the engine learns about
     /// crashes from the collector's watch of Pods.
-    #[doc(hidden)]
     #[must_use]
     pub fn start_collector(&self, changed: Arc<dyn Fn() + Send + Sync>) -> Collector {
         let crashes = &self.watchers.crashes;
@@ -98,7 +97,6 @@ impl Member {
     }
 
     /// Promises that the caller delivers or removes each Work without being woken. First lists then wake nobody.
-    #[doc(hidden)]
     pub fn expect_initial_syncs(&self) {
         self.works.first_list.expect_initial_syncs();
         self.watchers
@@ -122,7 +120,6 @@ impl Member {
 
     /// Whether a manifest is a CustomResourceDefinition that the cluster has got, according to the cache. A delivery
     /// then usually needs none of its content.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_cached_crd(&self, manifest: &Manifest) -> bool {
         let id = &manifest.id;
@@ -167,7 +164,6 @@ impl Member {
     ///
     /// # Errors
     /// The cluster did not answer.
-    #[doc(hidden)]
     pub async fn observe_copy(
         &self,
         work: &str,
@@ -201,7 +197,6 @@ impl Member {
     }
 
     /// Whether the cache shows the app of a placement that had this name and another UID.
-    #[doc(hidden)]
     #[must_use]
     pub fn runs_earlier_placement(&self, parent: &Parent, uid: &str) -> bool {
         let names = [parent.usual_name(), parent.hashed_name()];
@@ -215,7 +210,6 @@ impl Member {
     }
 
     /// The placements whose apps the cache shows, with their UIDs; none before the first list.
-    #[doc(hidden)]
     #[must_use]
     pub fn running_placements(&self) -> Option<BTreeMap<ObjectKey, String>> {
         let all = self.works.all_cached()?;
@@ -226,20 +220,17 @@ impl Member {
     }
 
     /// Whether the first list of the cluster's AppliedWorks is still to come.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_listing_works(&self) -> bool {
         self.works.is_listing()
     }
 
     /// Waits for that list, unless the cluster refuses it at once.
-    #[doc(hidden)]
     pub async fn wait_for_works(&self) {
         self.works.wait_listed().await;
     }
 
     /// As [`Self::applied_revision`], for a version whose delivery has begun and not ended.
-    #[doc(hidden)]
     #[must_use]
     pub fn partial_revision(&self, parent: &Parent, uid: &str) -> Option<Revision> {
         let names = [parent.usual_name(), parent.hashed_name()];
@@ -252,7 +243,6 @@ impl Member {
     }
 
     /// Whether the cache shows that the cluster has no version of the placement with that UID.
-    #[doc(hidden)]
     #[must_use]
     pub fn lacks_placement(&self, parent: &Parent, uid: &str) -> bool {
         [parent.usual_name(), parent.hashed_name()]
@@ -286,7 +276,6 @@ impl Member {
     }
 
     /// The UID of the cluster's namespace `kube-system`, once a check of the ownership lock has read it.
-    #[doc(hidden)]
     #[must_use]
     pub fn cluster_uid(&self) -> Option<String> {
         self.lock_client.cached_cluster_uid()
@@ -404,7 +393,6 @@ impl Member {
     ///
     /// # Errors
     /// An object can't be read, or the removal would refuse the AppliedWork.
-    #[doc(hidden)]
     pub async fn preview_removal(
         &self,
         work: &str,

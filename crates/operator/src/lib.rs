@@ -11,7 +11,6 @@
 //! | `controller` | one reconcile |
 //! | [`run()`] | the process |
 
-mod compat;
 mod controller;
 pub mod evaluate;
 pub mod events;

@@ -24,8 +24,6 @@ use windlass_api::registry::keys;
 use windlass_api::runtime::{self, Runtime, RuntimeSpec, ServiceType};
 use windlass_status::Digest;
 
-pub use crate::compat::objects::*;
-
 /// Label on every object that the operator creates. Its watches select on this label.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Value of [`MANAGED_BY`].

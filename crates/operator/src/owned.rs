@@ -32,8 +32,6 @@ use windlass_member::object::{annotation, as_json};
 use crate::extras;
 use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, objects_with};
 
-pub use crate::compat::owned::*;
-
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {

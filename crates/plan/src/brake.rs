@@ -10,7 +10,6 @@ use windlass_status::conditions::find;
 
 /// The state of the failover rate limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Brake {
     /// Number of unhealthy clusters.
     pub unhealthy: usize,
@@ -20,7 +19,6 @@ pub struct Brake {
     /// does not count by itself.
     pub since: Option<Timestamp>,
     /// When the failover rate limit was last released. No timer of a move starts earlier.
-    #[doc(hidden)]
     pub released: Option<Timestamp>,
 }
 

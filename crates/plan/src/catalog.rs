@@ -16,7 +16,6 @@ use crate::selection::rules::ApiFilter;
 
 /// One object of a [`Catalog`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Listed {
     /// Whether the placement is allowed to place the object.
@@ -30,16 +29,13 @@ pub struct Listed {
     /// The start of the UID of the hub's object.
     pub source_uid: Option<String>,
     /// Whether the object has a tracking mark of Argo CD or Flux.
-    #[doc(hidden)]
     pub is_tracked: bool,
     /// Whether the object may be from a chart's folder `crds/`.
-    #[doc(hidden)]
     pub may_be_minimum: bool,
 }
 
 impl Listed {
     /// What the manifest itself says. Only a [`Catalog`] also checks the placement's scope.
-    #[doc(hidden)]
     #[must_use]
     pub fn of(manifest: &Manifest) -> Self {
         Self {
@@ -55,7 +51,6 @@ impl Listed {
 
     /// Whether the object has existed on the hub, so that its absence there proves a deletion. An object in an envelope
     /// may never have existed by itself.
-    #[doc(hidden)]
     #[must_use]
     pub const fn was_on_hub(&self) -> bool {
         !self.is_enveloped
@@ -120,7 +115,6 @@ impl Catalog {
     }
 
     /// Whether clusters get different objects, because an Addon has variants or an app has overrides.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_cluster_rules(&self) -> bool {
         self.has_overrides || self.objects.keys().any(|id| id.group == class::GROUP)
@@ -131,7 +125,6 @@ impl Catalog {
     }
 
     /// The objects that have a keep mark.
-    #[doc(hidden)]
     #[must_use]
     pub fn kept_objects(&self) -> Vec<ManifestId> {
         let kept = self.objects.iter().filter(|(_, listed)| listed.is_kept);

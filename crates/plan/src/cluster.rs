@@ -14,7 +14,6 @@ pub fn is_push(cluster: &MemberCluster) -> bool {
 /// Type of the agent that delivers placements.
 pub const MEMBER_AGENT: &str = "MemberAgent";
 
-#[doc(hidden)]
 #[must_use]
 pub fn is_cordoned(cluster: &MemberCluster) -> bool {
     cluster

@@ -12,7 +12,6 @@ use crate::selection::matcher::Choice;
 
 /// Whether the selectors of a placement can match an object, without reading the hub's objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Reach {
     /// The selectors can't match the object.
     #[default]
@@ -74,7 +73,6 @@ pub fn reach(placement: &Placement, id: &ManifestId) -> Reach {
 }
 
 /// Whether a selector names an object's Namespace or kind, and accepts these labels.
-#[doc(hidden)]
 #[must_use]
 pub fn selects_directly(
     placement: &Placement,
@@ -99,7 +97,6 @@ fn name_of(term: &ResourceSelectorTerm) -> Option<&str> {
 
 /// Whether the hub knows what a placement selects now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Selected {
     /// The selection is known.
     #[default]
@@ -114,7 +111,6 @@ pub enum Selected {
 
 /// Whether a placement's binding for the cluster includes the object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Bound {
     /// The cluster has no binding, or the binding's version lacks the object.
     #[default]
@@ -127,7 +123,6 @@ pub enum Bound {
 
 /// Whether a placement's policy selects the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Picked {
     /// The policy does not select the cluster.
     #[default]
@@ -142,7 +137,6 @@ pub enum Picked {
 
 /// The facts that decide whether a placement wants one object on one cluster.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Stake {
     /// Whether the selectors can match the object.

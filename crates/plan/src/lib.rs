@@ -80,20 +80,16 @@ pub mod brake;
 pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
-mod compat;
 pub mod content;
 pub mod demand;
 mod effect;
 pub mod identifier;
-#[doc(hidden)]
 pub mod images;
 mod kept_crds;
-#[doc(hidden)]
 pub mod left_apps;
 mod legacy;
 pub mod lists;
 pub mod loaded;
-#[doc(hidden)]
 pub mod log;
 pub mod move_plan;
 mod omission;
@@ -101,21 +97,15 @@ mod outdated_pods;
 pub mod overrides;
 pub mod owner;
 pub mod packing;
-#[doc(hidden)]
 pub mod planner;
 mod pod_templates;
-#[doc(hidden)]
 pub mod record;
-#[doc(hidden)]
 pub mod related;
 pub mod removal;
-#[doc(hidden)]
 pub mod renames;
 pub mod render;
-#[doc(hidden)]
 pub mod replaced;
 pub mod report_back;
-#[doc(hidden)]
 pub mod restarts;
 pub mod selection;
 pub mod shares;
@@ -123,5 +113,3 @@ pub mod snapshots;
 mod tracked;
 pub mod workloads;
 pub mod works;
-
-pub use self::compat::placement;

@@ -22,7 +22,6 @@ use crate::render::{self, Refusal};
 use crate::shares;
 
 /// The input for rendering. Delivery, previews, `recover` and the dashboard all use it, so they get the same manifests.
-#[non_exhaustive]
 pub struct LoadedAssignment<'a> {
     content: &'a Content,
     overrides: Vec<Result<Version, Missing>>,
@@ -80,7 +79,6 @@ impl<'a> LoadedAssignment<'a> {
     }
 
     /// The names of the overrides that apply to the cluster.
-    #[doc(hidden)]
     #[must_use]
     pub fn override_names(&self) -> Vec<String> {
         let cluster = Cluster {

@@ -6,7 +6,6 @@ use windlass_api::moves::MoveReason;
 
 /// The moves of a placement in one plan.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct MovePlan {
     /// The steps that the plan's writes of bindings take.
     pub steps: Vec<Step>,
@@ -20,7 +19,6 @@ pub struct MovePlan {
 
 /// The start or the end of a move.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step {
     /// What happens to the move.
     pub phase: Phase,
@@ -38,7 +36,6 @@ pub struct Step {
 
 /// What happens to a move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Phase {
     /// The move starts.
     Started,

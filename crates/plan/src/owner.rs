@@ -10,7 +10,6 @@ use windlass_api::{ObjectKey, labels};
 use windlass_status::assignment::OverrideSnapshots;
 
 /// The kind of the override with this key.
-#[doc(hidden)]
 #[must_use]
 pub fn override_kind(key: &ObjectKey) -> kube_core::ApiResource {
     match key.namespace.is_empty() {

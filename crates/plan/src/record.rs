@@ -24,7 +24,6 @@ pub use self::values::{
     AbandonMarker, AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion,
     ParsedShares, PinnedLabels, ReportingCluster, UnreadableShares,
 };
-#[doc(hidden)]
 pub use self::values::{
     BakeRecord, BakeRole, Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker,
     SnapshotHash,

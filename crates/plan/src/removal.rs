@@ -5,9 +5,7 @@
 //! the hub cleans up even under Abandon. The placement's strategy is recorded on its bindings, so that it still
 //! counts after somebody has removed the placement's finalizer.
 
-#[doc(hidden)]
 pub mod causes;
-#[doc(hidden)]
 pub mod tools;
 
 use std::sync::Arc;
@@ -31,10 +29,8 @@ use windlass_status::defaults::{placement_type, rollout_type};
 use windlass_status::ready::{Left, left};
 
 pub use self::causes::cause;
-#[doc(hidden)]
 pub use self::tools::is_deleted_by_tool;
 use crate::cluster::{has_untolerated_taint, is_cordoned};
-pub use crate::compat::removal::*;
 use crate::record::{
     DELETE_STRATEGY, EVICTED, EVICTING, EvictionTaintState, MOVES_TO, PREVIOUS_STATE,
     STOPPED_REMOVAL,
@@ -82,7 +78,6 @@ pub fn note_orphaning(placement: &mut Placement) {
 }
 
 /// The hub's `--data-retention` for one cluster. A pause deletes nothing, so no retention ends during one.
-#[doc(hidden)]
 #[must_use]
 pub fn retention_on(cluster: Option<&MemberCluster>, length: Duration) -> Duration {
     match cluster.and_then(Pause::of) {
@@ -93,7 +88,6 @@ pub fn retention_on(cluster: Option<&MemberCluster>, length: Duration) -> Durati
 
 /// How long an object stays if its removal would delete a bound claim or a volume. `length` is the hub's
 /// `--data-retention`.
-#[doc(hidden)]
 #[must_use]
 pub fn data_retention(
     cause: Cause,
@@ -130,7 +124,6 @@ pub fn data_retention(
 
 /// Whether the placements that this one depends on must stay on a binding's cluster, because its own objects are about
 /// to be deleted there. They don't wait for a removal that is held, or that waits for them.
-#[doc(hidden)]
 #[must_use]
 pub fn blocks_dependency_removal(
     placement: &Placement,
@@ -156,7 +149,6 @@ pub fn blocks_dependency_removal(
 
 /// Whether a binding is deselected, and the app is not yet available on any selected cluster. `all` are the bindings
 /// of its placement.
-#[doc(hidden)]
 #[must_use]
 pub fn awaits_replacement(binding: &Binding, all: &[Arc<Binding>]) -> bool {
     binding.metadata.deletion_timestamp.is_none()
@@ -173,7 +165,6 @@ pub(crate) fn allows_surge(strategy: Option<&RolloutStrategy>) -> bool {
 
 /// Whether a placement may start on new clusters while one of its removals waits. An update run would have to end
 /// first. In a rolling update, a removal that reports a wait no longer counts for `maxSurge`.
-#[doc(hidden)]
 #[must_use]
 pub fn adds_during_removal(placement: &Placement) -> bool {
     let strategy = placement.spec.strategy.as_ref();
@@ -182,7 +173,6 @@ pub fn adds_during_removal(placement: &Placement) -> bool {
 
 /// Whether the drain of a cluster is going to evict a binding. Its eviction may not exist yet, because the command
 /// creates one after the other.
-#[doc(hidden)]
 #[must_use]
 pub fn leaves_with_drain(
     placement: &Placement,
@@ -338,7 +328,6 @@ pub fn give_up(binding: &mut Binding) {
 
 /// As [`give_up`], and records whether an eviction is the cause. The mark of an eviction that was not executed would
 /// turn off the retention of data.
-#[doc(hidden)]
 pub fn mark_for_removal(binding: &mut Binding, cause: Cause, cluster: &MemberCluster) {
     give_up(binding);
     if cause == Cause::Evicted {
@@ -349,7 +338,6 @@ pub fn mark_for_removal(binding: &mut Binding, cause: Cause, cluster: &MemberClu
 }
 
 /// Whether a user has told a placement's removals to run no `pre-delete` hooks.
-#[doc(hidden)]
 #[must_use]
 pub fn skips_delete_hooks(placement: &Placement) -> bool {
     placement
@@ -359,7 +347,6 @@ pub fn skips_delete_hooks(placement: &Placement) -> bool {
 }
 
 /// Whether a placement lets its objects be recreated when an immutable field changes.
-#[doc(hidden)]
 #[must_use]
 pub fn allows_recreation(placement: &Placement) -> bool {
     let allows = placement.annotations().get(keys::ALLOW_RECREATE);

@@ -205,7 +205,6 @@ pub fn manifests(
 ///
 /// # Errors
 /// The cluster lacks a label or value, or the version lacks its variant.
-#[doc(hidden)]
 pub fn variant_manifests(
     content: &Content,
     name: &str,

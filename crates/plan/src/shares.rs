@@ -52,7 +52,6 @@ fn shares_as_json(shares: &Shares) -> Value {
 
 /// A binding's counts as its cluster records them. The content is that of the rendered `manifests`, because a snapshot
 /// has the total from when the division began, which a new hub does not know.
-#[doc(hidden)]
 #[must_use]
 pub fn revision_counts(
     binding: &Binding,

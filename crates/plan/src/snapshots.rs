@@ -98,7 +98,6 @@ impl Groups {
     }
 
     /// Adds what the placement's Addons say about their renders.
-    #[doc(hidden)]
     pub fn set_addon_names(&mut self, names: Vec<AddonRenderName>) {
         self.addon_names = names;
     }
@@ -199,7 +198,6 @@ pub(crate) fn annotation<'a>(snapshot: &'a SnapshotMeta, key: &str) -> Option<&'
 }
 
 /// The rules within a version, from the annotation of its master.
-#[doc(hidden)]
 #[must_use]
 pub fn cluster_rules_of(master: &SnapshotMeta) -> Vec<ClusterRules> {
     let rules = annotation(master, keys::ADDON_CLUSTER_VALUES);
@@ -216,7 +214,6 @@ pub fn meta_of(metadata: kube_core::ObjectMeta) -> SnapshotMeta {
 }
 
 /// The index of a policy snapshot. The latest one has the highest.
-#[doc(hidden)]
 #[must_use]
 pub fn policy_index(snapshot: &PolicySnapshot) -> Option<u64> {
     snapshot.labels().get(labels::POLICY_INDEX)?.parse().ok()

@@ -38,7 +38,6 @@ use crate::shares::key_of;
 
 /// The workloads of a selection that have the annotation [`windlass_api::division::DIVIDE_REPLICAS`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Workloads {
     /// Those that can be divided, sorted by key.
     pub divided: Vec<Workload>,
@@ -50,7 +49,6 @@ pub struct Workloads {
 
 /// A workload that can be divided.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Workload {
     /// Its [`windlass_api::division::workload_key`].
     pub key: String,
@@ -64,7 +62,6 @@ pub struct Workload {
 
 /// A workload that can't be divided.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Refused {
     /// Its [`windlass_api::division::workload_key`].
     pub key: String,
@@ -74,7 +71,6 @@ pub struct Refused {
 
 /// What the hub knows about the scale subresource of a kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Scale {
     /// JSON pointer to the replica count.
     At(String),
@@ -154,7 +150,6 @@ impl Workloads {
     }
 
     /// Only the workloads for which one of these bindings has a count. Without rules, no other one is divided.
-    #[doc(hidden)]
     #[must_use]
     pub fn retain_with_recorded_counts(mut self, bindings: &[Arc<Binding>]) -> Self {
         let shares = bindings
@@ -168,7 +163,6 @@ impl Workloads {
     }
 
     /// Replaces the totals of a selection that can't become a version by those that the bindings record.
-    #[doc(hidden)]
     pub fn use_recorded_totals(&mut self, bindings: &[Arc<Binding>]) {
         let records = Vec::from_iter(
             bindings

@@ -67,14 +67,12 @@ pub trait HealthRules: Send + Sync {
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Option<Availability>;
 
     /// Whether an object never recovers once its rule reports a failure.
-    #[doc(hidden)]
     fn is_failure_final(&self, _id: &ManifestId) -> bool {
         false
     }
 }
 
 /// Why an object with a health rule is not available while its status is about an earlier generation.
-#[doc(hidden)]
 pub const UNOBSERVED: &str = "its controller has not observed the new generation yet";
 
 /// Kinds that are available as soon as they exist.
@@ -126,7 +124,6 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
 }
 
 /// Why an object may not work, for the message of a health rule. A custom resource needs no standard condition here.
-#[doc(hidden)]
 #[must_use]
 pub fn known_cause(id: &ManifestId, live: &DynamicObject) -> Option<String> {
     match assess(id, live) {
@@ -140,7 +137,6 @@ pub fn known_cause(id: &ManifestId, live: &DynamicObject) -> Option<String> {
 
 /// Whether an object is a custom resource whose status no controller has written. Some CRDs, such as those of Flux,
 /// give it a default with a negative generation.
-#[doc(hidden)]
 #[must_use]
 pub fn lacks_status(id: &ManifestId, live: &DynamicObject) -> bool {
     let mut fields = live.data["status"].as_object().into_iter().flatten();
@@ -228,7 +224,6 @@ pub fn has_outdated_status(live: &DynamicObject) -> bool {
 
 /// As [`has_outdated_status`], with the other forms that the built-in rules understand: a number as text, and the
 /// generation in the condition Ready or Available.
-#[doc(hidden)]
 #[must_use]
 pub fn is_status_generation_stale(live: &DynamicObject) -> bool {
     let conditions = ["Ready", "Available"].map(|type_| find_condition(live, type_));
@@ -313,7 +308,6 @@ fn replica_set_availability(live: &DynamicObject) -> Availability {
 }
 
 /// Whether a workload updates its Pods only when somebody deletes them.
-#[doc(hidden)]
 #[must_use]
 pub fn has_on_delete_strategy(workload: &Value) -> bool {
     workload["spec"]["updateStrategy"]["type"] == "OnDelete"

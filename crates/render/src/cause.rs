@@ -10,12 +10,10 @@
 
 mod container;
 mod context;
-#[doc(hidden)]
 pub mod crash;
 mod evidence;
 mod objects;
 mod pod;
-#[doc(hidden)]
 pub mod stuck;
 #[cfg(test)]
 mod tests;
@@ -37,7 +35,6 @@ use crate::manifest::ManifestId;
 /// The reason why a workload is not available.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Finding {
     /// The category of the problem.
     pub cause: Cause,
@@ -72,7 +69,6 @@ impl Finding {
 
 /// What the hub knows about a workload that is not available.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Diagnosis {
     /// This process has not checked the workload yet. An earlier hub process may have reported a cause.
     Unchecked,

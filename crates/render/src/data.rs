@@ -20,7 +20,6 @@ use crate::manifest::ManifestId;
 /// The default of the hub's flag `--data-retention`.
 pub const DEFAULT_RETENTION: Duration = Duration::from_hours(24);
 /// The retention on a paused cluster. It ends after the last [`Timestamp`], so agents of any release keep the data.
-#[doc(hidden)]
 pub const RETENTION_WHILE_PAUSED: Duration = Duration::from_hours(24 * 366 * 10_000);
 /// The most objects in each list of a record.
 pub const MAX_LISTED: usize = 200;
@@ -29,7 +28,6 @@ const MAX_BYTES: usize = 128 * 1024;
 
 /// How long an object stays if deleting it would delete a bound claim or a volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum DataRetention {
     /// A person has asked for this very deletion, or the hub retains nothing.
     #[default]
@@ -53,7 +51,6 @@ pub enum DataRetention {
 
 /// The claims and volumes that would be deleted with an object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum AffectedVolumes {
     /// There are none.
     #[default]
@@ -100,7 +97,6 @@ impl RetainedObject {
 }
 
 /// The end of a retention, as it reads after "until" or "at".
-#[doc(hidden)]
 #[must_use]
 pub fn deadline_text(until: Timestamp) -> String {
     match until.as_second() == Timestamp::MAX.as_second() {
@@ -122,7 +118,6 @@ pub fn retention_advice(since: Timestamp) -> String {
 
 /// What is left of a placement that is being removed from a cluster, if that concerns others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum RemainingObjectsState {
     /// Only retained objects, and what they need. For rollouts, the removal is done.
     Retained,
@@ -133,7 +128,6 @@ pub enum RemainingObjectsState {
 /// What a cluster last reported about a placement's data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct DataRecord {
     /// The objects of the placement's version that hold a claim or a volume, sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]

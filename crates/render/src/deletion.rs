@@ -39,7 +39,6 @@
 //!
 //! While a fact is unknown that could prevent the deletion, the verdict is "inspect" instead of "delete" or "retain".
 
-#[doc(hidden)]
 pub mod facts;
 mod hold;
 mod kinds;
@@ -56,12 +55,10 @@ use windlass_api::{ObjectKey, gitops, labels};
 use self::facts::{DeletionFacts, SurveyedFact};
 pub use self::hold::Hold;
 use self::kinds::is_needed_for_serving;
-#[doc(hidden)]
 pub use self::kinds::{
     can_block_other_objects, contains, is_crd, is_pod_dependency, may_hold_data_without_claims,
 };
 pub use self::kinds::{holds_data, is_container, is_job, is_workload};
-pub use crate::compat::deletion::*;
 use crate::data::DataRetention;
 use crate::manifest::{ManifestId, is_own};
 
@@ -71,7 +68,6 @@ const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(10);
 /// Why an object is deleted. These are the only causes. A hub flag, a hub upgrade, a deleted CustomResourceDefinition,
 /// a new UID or an outdated decision never deletes an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Cause {
     /// The object was deleted on the hub, or removed from a selector, envelope or chart.
     Removed,
@@ -89,7 +85,6 @@ pub enum Cause {
     /// The cluster is leaving the fleet, and a user asked to purge it.
     Purged,
     /// The object is a hook that has done its work, or that must run again.
-    #[doc(hidden)]
     HookEnded,
 }
 
@@ -120,7 +115,6 @@ impl fmt::Display for Cause {
 
 /// A placement's interest in an object on a cluster. Placements that don't want the object have no entry.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Want {
     /// The placement wants the object on the cluster, now or when its rollout gets there.
     Wanted(ObjectKey),
@@ -130,7 +124,6 @@ pub enum Want {
 
 /// The deletion protection of a placement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Protection {
     /// Objects are not protected.
     #[default]
@@ -144,7 +137,6 @@ pub enum Protection {
 impl Protection {
     /// Reads a placement's annotation. Only the value `false` turns protection off: any other value shows that somebody
     /// wants it.
-    #[doc(hidden)]
     #[must_use]
     pub fn of(placement: &Placement) -> Self {
         let value = placement.annotations().get(labels::DELETION_PROTECTION);
@@ -156,7 +148,6 @@ impl Protection {
     }
 
     /// Whether an object that is dropped for this cause stays. Replacements have their own rule.
-    #[doc(hidden)]
     #[must_use]
     pub fn prevents_deletion(self, cause: Cause) -> bool {
         match cause {
@@ -169,7 +160,6 @@ impl Protection {
 
 /// The rollout progress, on one cluster, of the version that no longer contains the object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Rollout {
     /// Some objects of the version are not applied yet.
     Applying,
@@ -182,7 +172,6 @@ pub enum Rollout {
 
 /// Whether an object has an owner besides the placement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CoOwner {
     /// The object has no other owner.
     #[default]
@@ -195,7 +184,6 @@ pub enum CoOwner {
 
 /// The objects that would be deleted together with a Namespace or CustomResourceDefinition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Contents {
     /// The contents have not been listed yet.
     #[default]
@@ -209,7 +197,6 @@ pub enum Contents {
     /// The contents include an object that belongs to another placement.
     Placed(String),
     /// The contents include an object that another placement retains.
-    #[doc(hidden)]
     Retained(String),
 }
 
@@ -250,7 +237,6 @@ impl Permit {
     }
 
     /// Returns the claims that are deleted, with their UIDs: the object itself, and those that go with it.
-    #[doc(hidden)]
     pub fn deleted_volume_claims(&self) -> impl Iterator<Item = (&ManifestId, &str)> {
         let own = (&self.id, self.uid().unwrap_or_default());
         let others = self.claims.iter().map(|(id, uid)| (id, uid.as_str()));
@@ -261,7 +247,6 @@ impl Permit {
 
 /// What happens to an object.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Verdict {
     /// Delete the object.
     Delete(Permit),
@@ -274,7 +259,6 @@ pub enum Verdict {
     /// Read the unknown facts, such as the contents, from the cluster, and decide again.
     Inspect,
     /// Record on the object that its retention begins, and leave it with the placement.
-    #[doc(hidden)]
     Retain {
         /// When the retention begins.
         since: Timestamp,
@@ -282,12 +266,10 @@ pub enum Verdict {
         until: Timestamp,
     },
     /// As [`Self::Release`], and record on the cluster that any placement may take the object back.
-    #[doc(hidden)]
     Leave,
 }
 
 /// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
-#[doc(hidden)]
 #[must_use]
 pub fn decide_deletion(facts: &DeletionFacts<'_>) -> Verdict {
     let cause = facts.hub.cause;
@@ -541,7 +523,6 @@ pub fn is_kept(object: &Value) -> bool {
 }
 
 /// Like [`is_kept`], for decoded metadata.
-#[doc(hidden)]
 #[must_use]
 pub fn has_keep_mark(metadata: &ObjectMeta) -> bool {
     keeps(|key| Some(metadata.annotations.as_ref()?.get(key)?.as_str()))

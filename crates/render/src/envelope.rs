@@ -145,7 +145,6 @@ pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>
 }
 
 /// The manifests that an envelope places, or else the object itself.
-#[doc(hidden)]
 pub fn manifests_or_self(object: &Value) -> impl Iterator<Item = &Value> {
     let is_envelope = kind_of(object).is_some();
     let data = object["data"].as_object().filter(|_| is_envelope);
@@ -265,7 +264,6 @@ fn enveloped_object_error(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> O
 }
 
 /// How to place objects in a reserved namespace, for the end of a message.
-#[doc(hidden)]
 #[must_use]
 pub fn reserved_namespace_advice(namespace: &str) -> String {
     match is_hub_namespace(namespace) {

@@ -4,7 +4,6 @@ use serde_json::Value;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::ALLOW_RECREATE;
 
-pub use crate::compat::immutable::*;
 use crate::deletion::{holds_data, is_job};
 use crate::manifest::ManifestId;
 
@@ -26,7 +25,6 @@ pub fn is_immutable(message: &str) -> bool {
 }
 
 /// Whether the annotation `allow-recreate` would let the applier replace an object.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecreateOption {
     /// It would, unless the object's kind is never replaced.
@@ -36,7 +34,6 @@ pub enum RecreateOption {
 }
 
 /// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the agent".
-#[doc(hidden)]
 #[must_use]
 pub fn add_immutable_field_advice(
     id: &ManifestId,

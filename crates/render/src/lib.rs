@@ -31,66 +31,46 @@
 //! - **Which version a cluster has, and whether this hub may change it:** `revision.rs`; what is reported:
 //!   `crates/plan/src/binding_status/kept.rs`.
 
-#[doc(hidden)]
 pub mod added;
-#[doc(hidden)]
 pub mod app_overrides;
 pub mod availability;
 pub mod cause;
-#[doc(hidden)]
 pub mod chart_crds;
-#[doc(hidden)]
 pub mod cluster_rules;
-mod compat;
-#[doc(hidden)]
 pub mod config;
 pub mod confine;
-#[doc(hidden)]
 pub mod data;
 pub mod deletion;
 pub mod differences;
 mod envelope;
 mod error;
-#[doc(hidden)]
 pub mod fields;
-#[doc(hidden)]
 pub mod found;
-#[doc(hidden)]
 pub mod generated;
-#[doc(hidden)]
 pub mod hooks;
 mod idle;
 pub mod ignore_rules;
 pub mod immutable;
 pub mod manifest;
 mod object;
-#[doc(hidden)]
 pub mod outdated_pods;
 mod overrides;
 pub mod parent;
 mod patch;
-#[doc(hidden)]
 pub mod pods;
-#[doc(hidden)]
 pub mod pointer;
 pub mod replicas;
 pub mod report;
 pub mod revision;
 mod scope;
-#[doc(hidden)]
 pub mod services;
-#[doc(hidden)]
 pub mod spelling;
 mod subject;
-#[doc(hidden)]
 pub mod succession;
 #[cfg(test)]
 mod testing;
-#[doc(hidden)]
 pub mod variables;
-#[doc(hidden)]
 pub mod variants;
-#[doc(hidden)]
 pub mod volumes;
 
 use serde_json::Value;
@@ -98,7 +78,6 @@ use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
 pub use envelope::{Opened, OpenedPart, envelopes, open, open_in_key_order, placed};
-#[doc(hidden)]
 pub use envelope::{manifests_or_self, reserved_namespace_advice};
 pub use error::{OverrideName, RenderError};
 pub use fields::is_vouched;

@@ -33,7 +33,6 @@ pub struct ManifestId {
 
 impl ManifestId {
     /// The ID of the Namespace with this name.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_namespace(name: &str) -> Self {
         Self {
@@ -152,7 +151,6 @@ impl Manifest {
     }
 
     /// The same manifest with other content. The object must keep its identity.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_object(&self, object: Value) -> Self {
         Self {
@@ -167,7 +165,6 @@ impl Manifest {
     }
 
     /// The manifest as it counts when versions are compared: clusters never get the tracking marks of GitOps tools.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_tracking_marks(&self) -> Cow<'_, Self> {
         if !has_tracking_marks(&self.object) {
@@ -180,7 +177,6 @@ impl Manifest {
 
     /// The object's ID on a cluster on which its kind is cluster-scoped, if the hub may only have guessed that it has a
     /// namespace. A tenant must not reach a cluster-scoped object in this way, so the hub must vouch for the manifest.
-    #[doc(hidden)]
     #[must_use]
     pub fn id_if_cluster_scoped(&self) -> Option<ManifestId> {
         let id = &self.id;

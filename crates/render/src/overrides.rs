@@ -192,7 +192,6 @@ impl<'a> Override<'a> {
     }
 
     /// The positions of the rules that match a cluster.
-    #[doc(hidden)]
     #[must_use]
     pub fn matching_rules(&self, cluster: Cluster<'_>) -> Vec<usize> {
         let all = self.rules.iter().enumerate();
@@ -218,7 +217,6 @@ impl<'a> Override<'a> {
     }
 
     /// Its `name` if a rule matches the cluster. If only some of its rules match, their indexes follow.
-    #[doc(hidden)]
     #[must_use]
     pub fn describe_for(&self, name: &str, cluster: Cluster<'_>) -> Option<String> {
         let rules = self.rules.iter().enumerate();
@@ -232,7 +230,6 @@ impl<'a> Override<'a> {
     }
 
     /// Whether its author may have rights in only one namespace.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_confined(&self) -> bool {
         self.is_confined

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
-#[doc(hidden)]
 pub use windlass_api::extension::binding::ReplicaConflict;
 use windlass_api::registry::keys;
 
@@ -13,7 +12,6 @@ use crate::object::ObjectId;
 use crate::pointer;
 
 /// What a cluster runs of a placement's workloads.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReplicaReport {
@@ -29,7 +27,6 @@ pub struct ReplicaReport {
 }
 
 /// The replicas of a divided workload on a cluster.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct RunningReplicas {
@@ -73,7 +70,6 @@ pub(crate) fn label_if_divided(object: &mut Value, app: &str) {
 }
 
 /// Whether a manifest of an opened snapshot can have a share: it is selected itself, or its envelope is an app's.
-#[doc(hidden)]
 #[must_use]
 pub fn may_be_divided(manifest: &Manifest) -> bool {
     manifest.envelope.is_none() || label(&manifest.object, keys::APP).is_some()
@@ -104,7 +100,6 @@ pub fn covers(ignored: &str, field: &str) -> bool {
 }
 
 /// The target of a HorizontalPodAutoscaler or of KEDA's ScaledObject, in any version. None for other objects.
-#[doc(hidden)]
 #[must_use]
 pub fn autoscaler_target(object: &Value) -> Option<ManifestId> {
     let id = ObjectId::of(object);
@@ -116,7 +111,6 @@ pub fn autoscaler_target(object: &Value) -> Option<ManifestId> {
 }
 
 /// The target of a ScaledObject. Its reference has defaults.
-#[doc(hidden)]
 #[must_use]
 pub fn keda_scale_target(namespace: Option<&str>, scaler: &Value) -> Option<ManifestId> {
     let mut target = json!({"apiVersion": "apps/v1", "kind": "Deployment"});

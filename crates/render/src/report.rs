@@ -13,8 +13,6 @@ use windlass_status::conditions::{NewCondition, status};
 use crate::availability::Availability;
 use crate::manifest::{ManifestId, Problem};
 
-pub use crate::compat::report::*;
-
 /// The maximum number of failed objects in a binding's status.
 const LIMIT: usize = 100;
 

@@ -42,7 +42,6 @@ pub struct Revision {
 
 impl Revision {
     /// Whether a recorded version came through another binding than the wanted one. The first releases recorded none.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_of_other_binding(&self, wanted: &Self) -> bool {
         !wanted.binding.starts_with(&self.binding)
@@ -81,7 +80,6 @@ impl Record {
     }
 
     /// Reads the record of an AppliedWork. It is empty if there is none.
-    #[doc(hidden)]
     #[must_use]
     pub fn read(work: &ExtendedAppliedWork) -> Self {
         Self::of_version(version_of(work).unwrap_or_default())
@@ -102,7 +100,6 @@ impl Record {
     }
 
     /// The stored form of this record. Only a record with a revision can have counts.
-    #[doc(hidden)]
     #[must_use]
     pub fn into_version(self, counts: Option<&ReplicaCountsRevision>) -> AppliedVersion {
         AppliedVersion {
@@ -135,7 +132,6 @@ impl Record {
 }
 
 /// The version that an AppliedWork records. Every release writes `status.digest`, so that counts if the field differs.
-#[doc(hidden)]
 #[must_use]
 pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
     let text = text_of(work)?;
@@ -145,7 +141,6 @@ pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
 }
 
 /// Records a version in an AppliedWork.
-#[doc(hidden)]
 pub fn set_version(work: &mut ExtendedAppliedWork, version: Option<AppliedVersion>) {
     // The text of an unchanged version must stay, because a user may have allowed the hub to replace exactly that.
     if version != version_of(work) {
@@ -162,7 +157,6 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
 }
 
 /// Whether a removal has left nothing of the recorded version but its data.
-#[doc(hidden)]
 #[must_use]
 pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
     let mut entries = work
@@ -181,7 +175,6 @@ pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
 }
 
 /// The UID of the placement whose app an AppliedWork has, unless that is being deleted or only its data is left.
-#[doc(hidden)]
 #[must_use]
 pub fn running_placement_uid(work: &ExtendedAppliedWork) -> Option<String> {
     let revision = Record::read(work).revision?;
@@ -199,7 +192,6 @@ impl fmt::Display for Record {
 
 /// The counts of divided replicas in a record. Scaling changes neither a snapshot nor a binding's generation, so a
 /// [`Revision`] does not show that the hub has lost it.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaCountsRevision {
     /// The serial of the binding's shares.
@@ -315,7 +307,6 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
 
 /// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
 /// version, and the same counts are the desired state whatever their serial.
-#[doc(hidden)]
 #[must_use]
 pub fn assess_version_with_counts(
     work: &ExtendedAppliedWork,
@@ -398,7 +389,6 @@ impl Known {
     }
 
     /// Whether the placement has or had this version.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_revision(&self, revision: &Revision) -> bool {
         let same_binding = self.has_binding_of(revision);

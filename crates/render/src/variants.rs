@@ -257,7 +257,6 @@ impl VariantTable {
 }
 
 /// Whether a refusal is about a variant that the hub may be rendering. The version with it follows by itself.
-#[doc(hidden)]
 #[must_use]
 pub fn may_be_rendering(refusal: &str) -> bool {
     refusal.contains(ABSENT)

@@ -12,7 +12,6 @@
 //!   `crates/hub/src/placement/evictions.rs`.
 
 mod budget;
-mod compat;
 mod eviction;
 mod ledger;
 mod rolling;

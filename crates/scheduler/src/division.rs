@@ -21,7 +21,6 @@ use crate::selector::{Selector, SelectorError};
 
 /// What one cluster is entitled to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Quota {
     /// Its share, relative to the others in its tier. With 0, it gets only its minimum.
     pub weight: u32,
@@ -93,7 +92,6 @@ impl<'a> Rules<'a> {
 
 /// The result of [`divide`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Division {
     /// The replicas of each cluster, in the order of the input.
     pub counts: Vec<u32>,

@@ -22,7 +22,6 @@
 //!   `crates/plan/src/planner/data_affinity.rs`.
 
 mod affinity;
-mod compat;
 mod context;
 mod decision;
 pub mod division;
@@ -37,7 +36,6 @@ mod spread;
 mod taint;
 mod view;
 
-pub use compat::root::*;
 pub use decision::{MAX_DECISIONS, MAX_UNSELECTED, Schedule};
 pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE, may_become_eligible};
 pub use reason::with_short_reason;

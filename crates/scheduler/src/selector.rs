@@ -2,7 +2,6 @@
 //!
 //! The scheduler uses them for clusters, and the hub for resources.
 
-#[doc(hidden)]
 pub mod syntax;
 
 use std::collections::BTreeMap;
@@ -148,7 +147,6 @@ pub fn matches(
 }
 
 /// Whether `selector` is valid and matches an object in any form. `label` returns the value of one of its labels.
-#[doc(hidden)]
 pub fn selects<'l>(selector: &LabelSelector, label: impl Fn(&str) -> Option<&'l str>) -> bool {
     let mut expressions = selector.match_expressions.iter().flatten();
     selector
@@ -159,7 +157,6 @@ pub fn selects<'l>(selector: &LabelSelector, label: impl Fn(&str) -> Option<&'l 
 }
 
 /// As [`selects`], for `matchLabels` or the selector of a Service.
-#[doc(hidden)]
 pub fn has_labels<'l>(
     wanted: &BTreeMap<String, String>,
     label: impl Fn(&str) -> Option<&'l str>,

@@ -77,7 +77,6 @@ pub struct Membership {
 
 impl Membership {
     /// That of a cluster that has just reported that it is healthy.
-    #[doc(hidden)]
     #[must_use]
     pub const fn healthy(now: Timestamp) -> Self {
         Self {

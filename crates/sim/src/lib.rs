@@ -51,7 +51,6 @@ mod refusal;
 mod registry;
 mod roles;
 mod scale;
-#[doc(hidden)]
 pub mod schema_check;
 mod selector;
 mod served;

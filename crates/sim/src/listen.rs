@@ -50,7 +50,6 @@ impl Certificate {
     }
 
     /// As [`Self::new`], for 127.0.0.1 and these hosts.
-    #[doc(hidden)]
     pub fn with_names(common_name: &str, hosts: &[&str]) -> io::Result<Self> {
         let mut names = vec![Ipv4Addr::LOCALHOST.to_string()];
         names.extend(hosts.iter().map(|it| (*it).to_owned()));

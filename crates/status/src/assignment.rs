@@ -15,7 +15,6 @@ use crate::digest::{BindingInputs, Digest, binding_digest};
 
 /// What one cluster gets. Two assignments are equal if they mean the same: omitted defaults and empty lists don't count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Assignment<'a> {
     /// Name of the resource snapshot. It is empty until the first rollout.
     pub snapshot: &'a str,
@@ -115,7 +114,6 @@ impl<'a> Assignment<'a> {
 
 /// The names of one cluster's override snapshots, in order of precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OverrideSnapshots<'a> {
     cluster: &'a [String],
     namespaced: &'a [NamespacedName],

@@ -15,7 +15,6 @@ pub fn paused_condition(placement: &Placement) -> Option<&Condition> {
 }
 
 /// The condition RollbackComplete, during and after a rollback.
-#[doc(hidden)]
 #[must_use]
 pub fn rollback_condition(placement: &Placement) -> Option<&Condition> {
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;

@@ -15,9 +15,7 @@
 pub mod addon_transitions;
 pub mod assignment;
 pub mod clock;
-mod compat;
 pub mod conditions;
-#[doc(hidden)]
 pub mod decisions;
 pub mod defaults;
 pub mod digest;
@@ -30,7 +28,6 @@ pub mod kubefleet;
 mod legacy;
 pub mod managed_fields;
 pub mod omissions;
-#[doc(hidden)]
 pub mod own_cause;
 pub mod processing;
 pub mod ready;

@@ -6,7 +6,6 @@ use serde_json::{Map, Value};
 pub type Fields = Map<String, Value>;
 
 /// Whether a field manager sends only what people have written.
-#[doc(hidden)]
 #[must_use]
 pub fn is_user_tool(manager: &str) -> bool {
     let tools = [

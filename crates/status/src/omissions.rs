@@ -11,7 +11,6 @@ use crate::conditions::{NewCondition, find, remove};
 use crate::legacy;
 
 /// What a written status omits.
-#[doc(hidden)]
 #[must_use]
 pub fn omitted_entries(status: &PlacementStatus, extension: &PlacementExtension) -> OmittedEntries {
     let conditions = status.conditions.as_deref().unwrap_or_default();
@@ -24,7 +23,6 @@ pub fn omitted_entries(status: &PlacementStatus, extension: &PlacementExtension)
 }
 
 /// Whether a written status omits a cluster or a resource.
-#[doc(hidden)]
 #[must_use]
 pub fn is_truncated(status: &PlacementStatus) -> bool {
     let conditions = status.conditions.as_deref().unwrap_or_default();
@@ -36,7 +34,6 @@ pub fn is_truncated(status: &PlacementStatus) -> bool {
 }
 
 /// Removes the condition that says what a status omits.
-#[doc(hidden)]
 pub fn clear(status: &mut PlacementStatus) {
     if let Some(list) = &mut status.conditions {
         remove(list, condition_types::STATUS_TRUNCATED);
@@ -44,7 +41,6 @@ pub fn clear(status: &mut PlacementStatus) {
 }
 
 /// Adds the condition that says what a status omits, after [`clear`]. `previous` has the conditions of the last status.
-#[doc(hidden)]
 pub fn record(
     status: &mut PlacementStatus,
     omitted: OmittedEntries,

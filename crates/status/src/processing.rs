@@ -30,8 +30,6 @@ use crate::conditions::{self, NewCondition};
 use crate::digest::Digest;
 use crate::duration;
 
-pub use crate::compat::processing::*;
-
 /// The state of the connection to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contact {

@@ -118,7 +118,6 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
 }
 
 /// The condition of a binding that is available, but still waits for the first status of a custom resource.
-#[doc(hidden)]
 #[must_use]
 pub fn pending_status(binding: &Binding) -> Option<&Condition> {
     let all = binding.status.as_ref()?.conditions.as_deref()?;
@@ -126,7 +125,6 @@ pub fn pending_status(binding: &Binding) -> Option<&Condition> {
 }
 
 /// The condition of a binding whose hooks have not succeeded.
-#[doc(hidden)]
 #[must_use]
 pub fn unfinished_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
     let all = binding.status.as_ref()?.conditions.as_deref()?;
@@ -135,7 +133,6 @@ pub fn unfinished_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition
 }
 
 /// As [`unfinished_hook`], if the hook has failed.
-#[doc(hidden)]
 #[must_use]
 pub fn failed_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
     unfinished_hook(binding, fresh).filter(|it| it.reason == reasons::HOOK_FAILED)
@@ -220,7 +217,6 @@ fn is_true(condition: &Condition) -> bool {
 }
 
 /// Whether the condition Available says that some objects can't be tracked.
-#[doc(hidden)]
 #[must_use]
 pub fn is_untrackable(available: &Condition) -> bool {
     available.reason == reasons::WORK_NOT_TRACKABLE

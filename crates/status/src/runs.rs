@@ -27,7 +27,6 @@ pub fn clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
 }
 
 /// The clusters from which a run removes the placement, or has removed it.
-#[doc(hidden)]
 pub fn emptied_clusters(status: &UpdateRunStatus) -> impl Iterator<Item = &str> {
     let all = status
         .deletion_stage_status
@@ -38,7 +37,6 @@ pub fn emptied_clusters(status: &UpdateRunStatus) -> impl Iterator<Item = &str> 
 }
 
 /// [`emptied_clusters`] as in "2 clusters: east, west"; none if there are none.
-#[doc(hidden)]
 #[must_use]
 pub fn describe_emptied_clusters(status: &UpdateRunStatus) -> Option<String> {
     const NAMED: usize = 20;
@@ -73,7 +71,6 @@ pub fn is(list: &Option<Vec<Condition>>, type_: RunCondition) -> bool {
 }
 
 /// A condition of a run whose type is not a [`RunCondition`].
-#[doc(hidden)]
 #[must_use]
 pub fn find_custom_condition<'a>(
     status: &'a UpdateRunStatus,
@@ -83,7 +80,6 @@ pub fn find_custom_condition<'a>(
 }
 
 /// Whether a run has started to give a cluster other content than it had.
-#[doc(hidden)]
 #[must_use]
 pub fn is_changed_by_run(cluster: &ClusterStatus) -> bool {
     let started = find(&cluster.conditions, RunCondition::Started);
@@ -92,7 +88,6 @@ pub fn is_changed_by_run(cluster: &ClusterStatus) -> bool {
 }
 
 /// When a run passed over a cluster because that was paused.
-#[doc(hidden)]
 #[must_use]
 pub fn skipped_for_pause_at(cluster: &ClusterStatus) -> Option<jiff::Timestamp> {
     let skipped = find(&cluster.conditions, RunCondition::Skipped)?;
@@ -100,14 +95,12 @@ pub fn skipped_for_pause_at(cluster: &ClusterStatus) -> Option<jiff::Timestamp> 
 }
 
 /// Whether a run has passed over a cluster because that was paused.
-#[doc(hidden)]
 #[must_use]
 pub fn is_skipped_for_pause(cluster: &ClusterStatus) -> bool {
     skipped_for_pause_at(cluster).is_some()
 }
 
 /// Whether a stage has paused clusters, and no other on which it could try its version.
-#[doc(hidden)]
 #[must_use]
 pub fn has_only_paused_clusters(stage: &StageStatus) -> bool {
     let is_out = |it: &ClusterStatus| {
@@ -119,7 +112,6 @@ pub fn has_only_paused_clusters(stage: &StageStatus) -> bool {
 }
 
 /// Whether a run has succeeded.
-#[doc(hidden)]
 #[must_use]
 pub fn has_succeeded(run: &UpdateRun) -> bool {
     let status = run.status.as_ref();
@@ -127,7 +119,6 @@ pub fn has_succeeded(run: &UpdateRun) -> bool {
 }
 
 /// Whether a run has begun to take its clusters back.
-#[doc(hidden)]
 #[must_use]
 pub fn has_started_rollback(run: &UpdateRun) -> bool {
     run.status.iter().any(|it| it.rollback_status.is_some())

@@ -146,7 +146,6 @@ pub fn of_placement(
 }
 
 /// The gates that newly need a user's action. A failed run has its own events.
-#[doc(hidden)]
 pub fn new_gate_problems<'a>(
     old: Option<&'a PlacementStatus>,
     new: &'a PlacementStatus,

@@ -35,7 +35,6 @@ pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
 }
 
 /// The chart versions that clusters run. A hub of an earlier release says that only if the Addon is ready.
-#[doc(hidden)]
 #[must_use]
 pub fn running_version(addon: &ExtendedAddon) -> Option<&str> {
     addon.details.running_version.as_deref().or_else(|| {
@@ -49,14 +48,12 @@ pub fn running_version(addon: &ExtendedAddon) -> Option<&str> {
 ///
 /// # Errors
 /// The Addon can't be serialized.
-#[doc(hidden)]
 pub fn extended_summary(addon: &ExtendedAddon, now: Timestamp) -> serde_json::Result<Summary> {
     Ok(summary(addon, now)?.with_running_version(running_version(addon).map(str::to_owned)))
 }
 
 /// The message of one of an Addon's conditions, for default output. It has no reason, and doesn't name the placement
 /// that the hub has created for the Addon.
-#[doc(hidden)]
 #[must_use]
 pub fn plain_message(addon: &Addon, message: &str) -> String {
     // After a timeout, programs find the earlier reason only in the message. So the hub keeps it there.
@@ -104,7 +101,6 @@ pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
 }
 
 /// As [`text`], for a summary that the caller has.
-#[doc(hidden)]
 #[must_use]
 pub fn text_of_summary(addon: &Addon, summary: &Summary, now: Timestamp) -> String {
     let text = summary.text(now);
@@ -118,7 +114,6 @@ pub fn text_of_summary(addon: &Addon, summary: &Summary, now: Timestamp) -> Stri
 }
 
 /// What the hub has rendered and left out, for the end of [`text`].
-#[doc(hidden)]
 #[must_use]
 pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
     let mut parts = Vec::new();
@@ -202,7 +197,6 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
 ///
 /// # Errors
 /// An Addon can't be serialized.
-#[doc(hidden)]
 pub fn extended_texts(addons: &[ExtendedAddon], now: Timestamp) -> serde_json::Result<String> {
     let running = addons.iter().map(|it| AddonRow {
         addon: it,

@@ -8,32 +8,22 @@
 //!   `reference.rs`; `crates/client/src/objects.rs`; `crates/hub/src/preview/tenant.rs`.
 
 pub mod addon;
-#[doc(hidden)]
 pub mod app_summary;
-#[doc(hidden)]
 pub mod fleet;
-#[doc(hidden)]
 pub mod groups;
-#[doc(hidden)]
 pub mod history;
-#[doc(hidden)]
 pub mod image_search;
 mod legacy;
-#[doc(hidden)]
 pub mod log;
 pub mod manifest;
 pub mod naming;
 pub mod object;
-#[doc(hidden)]
 pub mod overview;
 pub mod placement;
-#[doc(hidden)]
 pub mod placement_list;
 pub mod reference;
 pub mod run;
-#[doc(hidden)]
 pub mod running;
-#[doc(hidden)]
 pub mod scheduling;
 pub mod table;
 #[cfg(test)]

@@ -24,7 +24,6 @@ pub(crate) fn owning_addon(placement: &Placement) -> Option<&String> {
 }
 
 /// What lists call apps: the shortest names that commands take for them.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct AppNames {
     /// The names of the ClusterResourcePlacements, which commands prefer to those of Addons.
@@ -55,7 +54,6 @@ impl AppNames {
 }
 
 /// As [`placement_text`], but the placement of an Addon stands for that Addon.
-#[doc(hidden)]
 #[must_use]
 pub fn app_text(placement: &Placement) -> String {
     match owning_addon(placement) {

@@ -19,7 +19,6 @@ use crate::timeouts::{self, Ends, Running};
 
 /// The status of one object.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Summary {
     kind: String,
     key: ObjectKey,
@@ -241,7 +240,6 @@ fn timestamp_at(object: &Value, pointer: &str) -> Option<Timestamp> {
 /// The status of an object in JSON and YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct View<'a> {
     kind: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -3,9 +3,7 @@
 pub mod gates;
 pub mod progress;
 pub mod replicas;
-#[doc(hidden)]
 pub mod retained;
-#[doc(hidden)]
 pub mod rollback;
 pub mod view;
 

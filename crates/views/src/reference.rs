@@ -15,7 +15,6 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, names};
 
 /// The short name and the kind name of a resource, for each scope.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Kinds {
     cluster: (&'static str, &'static str),
     namespaced: (&'static str, &'static str),
@@ -58,7 +57,6 @@ impl Kinds {
 }
 
 /// The name in `addon/NAME`.
-#[doc(hidden)]
 #[must_use]
 pub fn addon_name(word: &str) -> Option<&str> {
     let (kind, name) = word.split_once('/')?;
@@ -73,7 +71,6 @@ pub fn addon_name(word: &str) -> Option<&str> {
 
 /// A parsed reference to a placement or an update run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Reference {
     kinds: &'static Kinds,
     /// The scope of the kind in the reference. `None` if it names no kind.

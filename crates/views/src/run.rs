@@ -33,7 +33,6 @@ pub fn has_ended(run: &UpdateRun) -> bool {
     run.status.as_ref().is_some_and(view::has_ended)
 }
 
-#[doc(hidden)]
 pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
     let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
     all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
@@ -42,7 +41,6 @@ pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
 
 /// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
 /// only while all clusters agree. The highest version would be wrong during a rollback.
-#[doc(hidden)]
 pub fn target_version(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
     let runs = newest_first(runs);
     let deciding = match runs.iter().find(|run| is_under_way(run)) {

@@ -17,7 +17,6 @@ use crate::table;
 
 /// A running processing clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Running {
     /// When the wait began.
     pub since: Timestamp,
@@ -29,7 +28,6 @@ pub struct Running {
 
 /// When a clock times out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Ends {
     /// The clock times out at the given time, which may be in the past.
     At(Timestamp),

@@ -2,7 +2,6 @@
 
 /// The severity of a state. Each tone has its own colour and shape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Tone {
     /// The operation has failed.
     Bad,

@@ -85,7 +85,6 @@ pub async fn execute(args: &[&str]) -> Result<(), Failure> {
 }
 
 /// Runs `windlass hub …` or `windlass agent …` as a task of a test, which keeps its own log and signal handlers.
-#[doc(hidden)]
 #[inline(never)]
 pub fn serve(args: Vec<String>) -> BoxFuture<'static, Result<(), Failure>> {
     Box::pin(async move {

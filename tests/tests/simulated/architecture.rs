@@ -13,9 +13,10 @@ use std::process::Command;
 use windlass_tests::{Group, scenarios};
 
 /// Crates that contain only decision logic, without I/O.
-const PURE: [&str; 9] = [
+const PURE: [&str; 10] = [
     "windlass-api",
     "windlass-status",
+    "windlass-migrate",
     "windlass-aggregator",
     "windlass-scheduler",
     "windlass-rollout",
@@ -214,9 +215,7 @@ fn inherent_impls(text: &str) -> BTreeSet<String> {
 /// A call of a method that another file adds needs no import, so the test for cycles would miss it.
 fn engine_types_have_their_methods_in_one_file() {
     let source = root().join("crates/member/src");
-    let mut files = product_sources(&source);
-    // The product doesn't call the methods that it adds.
-    files.retain(|file| *file != source.join("compat.rs"));
+    let files = product_sources(&source);
     let mut checked = 0;
     for file in files {
         let text = std::fs::read_to_string(&file).unwrap();

@@ -55,7 +55,6 @@ mod own_agent;
 mod place;
 mod pods;
 mod protect;
-mod public_api;
 mod pulled;
 mod rebalance;
 mod recover;
@@ -133,7 +132,6 @@ fn main() -> std::process::ExitCode {
         place::tests(),
         pods::tests(),
         protect::tests(),
-        public_api::tests(),
         pulled::tests(),
         rebalance::tests(),
         recover::tests(),

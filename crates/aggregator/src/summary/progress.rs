@@ -27,7 +27,6 @@ use crate::view::Mode;
 
 /// The state of a rollout on one cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Progress {
     /// The latest version is available, or its differences are reported.
     Updated,
@@ -52,7 +51,6 @@ pub enum Progress {
         is_awaited: bool,
     },
     /// The rollout has not reached the cluster, and its earlier version is not available, for no known cause.
-    #[doc(hidden)]
     Unavailable(String),
 }
 

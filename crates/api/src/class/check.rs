@@ -18,7 +18,6 @@ const NUMBER_PATTERN: &str = r"^[-+]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)
     {"rule": "!has(self.initialDelay) || duration(self.initialDelay) <= duration('168h')", "message": "initialDelay must be at most 168h"},
     {"rule": "!has(self.interval) || duration(self.interval) >= duration('1s') && duration(self.interval) <= duration('24h')",
      "message": "interval must be from 1s to 24h"}]))]
-#[non_exhaustive]
 pub struct Check {
     /// Name of the check.
     #[schemars(
@@ -83,7 +82,6 @@ pub struct Check {
 /// A server with the HTTP API of Prometheus.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Prometheus {
     /// URL of the server, without `/api/v1/query`. It can have parameters, such as `?namespace=web`, and the variables
     /// of a query. Put credentials in the Secret that `secretRef` names.
@@ -113,7 +111,6 @@ pub struct Prometheus {
 
 /// An HTTP header.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
-#[non_exhaustive]
 pub struct Header {
     /// Name of the header.
     #[schemars(length(min = 1, max = 128), regex(pattern = r"^[-_.A-Za-z0-9]+$"))]
@@ -125,7 +122,6 @@ pub struct Header {
 
 /// How a result counts that has warnings, or that the server marks as partial.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum OnWarnings {
     /// The measurement can't pass, because the bad values may be missing.
     #[default]
@@ -136,7 +132,6 @@ pub enum OnWarnings {
 
 /// How a measurement without data counts.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum OnNoData {
     /// The measurement neither passes nor fails, and the count of passes restarts.
     #[default]

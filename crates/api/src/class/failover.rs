@@ -9,7 +9,6 @@ use crate::run::DURATION_PATTERN;
 /// any placement take over the cluster's divided replicas. Traffic and data don't move, and both copies may run.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Failover {
     /// How long a cluster must be unhealthy before it fails over. Defaults to `5m`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -35,7 +34,6 @@ pub struct Failover {
 
 /// Which copy stays after a cluster has recovered.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum OnReturn {
     /// The hub removes the replacement.
     #[default]

@@ -34,7 +34,6 @@ use crate::schema;
     printcolumn(name = "Message", type_ = "string", json_path = ".status.message")
 )]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct MetricCheckSpec {
     /// Name of the update run.
     #[schemars(length(max = 253))]
@@ -61,7 +60,6 @@ pub struct MetricCheckSpec {
 /// Only the hub writes the measurements.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct MetricCheckStatus {
     /// The state after the last measurement.
     pub phase: CheckPhase,
@@ -95,7 +93,6 @@ pub struct MetricCheckStatus {
 
 /// The state of a check.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum CheckPhase {
     /// The check has neither passed nor failed.
     #[default]
@@ -111,7 +108,6 @@ pub enum CheckPhase {
 /// The limits of a check.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct CheckLimits {
     /// The lowest value that passes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -128,7 +124,6 @@ pub struct CheckLimits {
 /// One measurement of all updated clusters of a stage.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Measurement {
     /// When the measurement ended.
     #[schemars(with = "schema::Time")]
@@ -158,7 +153,6 @@ impl Measurement {
 
 /// How a measurement counts.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
-#[non_exhaustive]
 pub enum Outcome {
     /// All values are within the limits.
     Pass,

@@ -10,7 +10,6 @@ use crate::schema;
 /// selected clusters.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Replicas {
     /// The first rule that matches a cluster applies to it. A cluster without a rule gets no replicas. If no selected
     /// cluster has a rule, all get equal shares.
@@ -24,7 +23,6 @@ pub struct Replicas {
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "!has(self.min) || !has(self.max) || self.min <= self.max", "message": "min must not be more than max"}]))]
-#[non_exhaustive]
 pub struct ReplicaRule {
     /// Labels of the MemberCluster. If unset or empty, the rule matches all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -12,7 +12,6 @@ use crate::extension::work::AppliedWorkExtension;
 
 /// An AppliedWork with all its fields.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[doc(hidden)]
 pub struct ExtendedAppliedWork {
     /// The released fields.
     pub work: AppliedWork,

@@ -16,7 +16,6 @@ const MAX_OTHERS: usize = 1000;
 
 /// The objects of manifests that a plan uses.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Files {
     /// The manifests of placements.
     pub placements: Vec<Value>,

@@ -14,7 +14,6 @@ use super::names::names;
 /// The gates in the preview of a placement that has a class or dependencies.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Gates {
     /// What the gates would do.
     #[serde(flatten)]
@@ -42,7 +41,6 @@ impl Gates {
     }
 
     /// As [`Self::lines`], without the reasons, which are for programs.
-    #[doc(hidden)]
     #[must_use]
     pub fn plain_lines(&self) -> Vec<String> {
         self.lines_with(|_| String::new())

@@ -13,7 +13,6 @@ use crate::Failure;
 use crate::objects::existing;
 
 /// The input of a plan.
-#[non_exhaustive]
 pub struct Input {
     /// The placement that the plan is about.
     pub(crate) subject: RequestedPlacement,

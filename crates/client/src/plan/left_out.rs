@@ -16,7 +16,6 @@ const NAMED: usize = 3;
 
 /// A selected object or field that is not delivered.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct Row {
     group: String,
     version: String,

@@ -66,7 +66,6 @@ pub fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
     }
 }
 
-#[doc(hidden)]
 #[must_use]
 pub fn is_placement(value: &Value) -> bool {
     let text = |key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default();
@@ -122,7 +121,6 @@ pub(crate) fn identify_placement(
 }
 
 /// The key of the placement in a manifest, which must agree with the `name` and the `namespace` of the arguments.
-#[doc(hidden)]
 pub fn key_of_manifest(
     manifest: &Value,
     name: Option<&str>,
@@ -199,7 +197,6 @@ pub(crate) fn build_placement(
 
 /// Applies `set` to the manifest of a placement, and returns the placement as the API server would store it, with the
 /// warnings about it.
-#[doc(hidden)]
 pub fn simulate_admission(
     manifest: &mut Value,
     existing: Option<&Placement>,

@@ -32,7 +32,6 @@ pub struct PlanSummary {
 
 impl View {
     /// `deletes` is set if the plan previews a deletion.
-    #[doc(hidden)]
     #[must_use]
     pub fn summary(&self, left_out: &[left_out::Row], deletes: bool) -> PlanSummary {
         let preview = &self.preview;

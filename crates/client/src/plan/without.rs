@@ -42,7 +42,6 @@ const AT_ONCE: usize = 8;
 const DEEPEST: usize = 16;
 
 /// The placements to ask about, and the changes that count as applied.
-#[non_exhaustive]
 pub enum Subject {
     /// All placements, or those in one namespace, after these manifests are applied.
     Fleet(Files, Option<String>),
@@ -53,7 +52,6 @@ pub enum Subject {
 /// What would happen if some clusters failed.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct WhatIf {
     /// The clusters that are assumed to fail.
     pub without: Vec<String>,
@@ -69,7 +67,6 @@ pub struct WhatIf {
 
 /// The failover rate limit.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct Brake {
     /// Whether it stops all failovers.
     pub engaged: bool,

@@ -32,7 +32,6 @@ impl Drop for Template {
 
 /// A text, stored as edits of a template. Each edit is three numbers and some bytes: how many bytes of the template to
 /// keep, how many to skip, and how many follow.
-#[doc(hidden)]
 pub struct DeltaText {
     template: Arc<Template>,
     edits: Box<[u8]>,

@@ -83,7 +83,6 @@ fn estimate_heap_bytes(value: &Value) -> usize {
 
 /// Which objects of a kind are similar, and so share a template.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Similar {
     /// Objects with the same namespace and name, in the caches of different clusters.
     ByKey,

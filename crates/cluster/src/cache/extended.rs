@@ -25,7 +25,6 @@ where
     K: Extensible + Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     /// As [`Self::start`], or with `similar` as [`Self::start_packed`], and keeps the extensions.
-    #[doc(hidden)]
     #[must_use]
     pub fn start_extended(
         name: &'static str,
@@ -49,7 +48,6 @@ where
     }
 
     /// As [`Self::get`], with the extension.
-    #[doc(hidden)]
     #[must_use]
     pub fn get_extended(&self, key: &ObjectKey) -> Option<Extended<Arc<K>>> {
         let entry = self.content.store.read().get(key)?;
@@ -57,7 +55,6 @@ where
     }
 
     /// As [`Self::by_index`], with the extensions.
-    #[doc(hidden)]
     #[must_use]
     pub fn extended_by_index(&self, index: &'static str, value: &str) -> Vec<Extended<Arc<K>>> {
         let entries = self
@@ -70,7 +67,6 @@ where
     }
 
     /// The newest extension of an object. It matches an earlier copy of the object only for the writer of its status.
-    #[doc(hidden)]
     #[must_use]
     pub fn extension_of(&self, object: &K) -> K::Extension {
         let extension = cached_extension(&self.content, object.meta());
@@ -80,7 +76,6 @@ where
     }
 
     /// As [`Self::observe`], which keeps the cached extension. Use this after a read, or a write of the status.
-    #[doc(hidden)]
     pub fn observe_extended(&self, object: Extended<K>) {
         self.content
             .put(to_stored(object, self.trim), ObjectOrigin::Own);

@@ -13,7 +13,6 @@ use crate::error::ApiError;
 
 /// The objects that a server has sent.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Found<K> {
     /// The objects that can be read, in the server's order.
     pub objects: Vec<K>,

@@ -79,7 +79,6 @@ impl CacheSet {
     }
 
     /// Waits until the watches work. A cache whose watch has failed may show the server as it was before a restore.
-    #[doc(hidden)]
     pub async fn wait_until_healthy(&self) {
         let entries = self.entries.lock().clone();
         for entry in entries.iter().filter(|it| it.is_required) {
@@ -100,7 +99,6 @@ impl CacheSet {
     }
 
     /// The bytes of JSON that the server has sent for the current objects, by the plural of their kind.
-    #[doc(hidden)]
     #[must_use]
     pub fn bytes_by_resource(&self) -> BTreeMap<String, usize> {
         let mut all = BTreeMap::<String, usize>::new();

@@ -27,7 +27,6 @@ impl Writer {
     ///
     /// # Errors
     /// [`ApiError::NotFound`] if the server does not serve the kind in this version.
-    #[doc(hidden)]
     pub async fn get_served_dyn(
         &self,
         kind: &ApiResource,
@@ -48,7 +47,6 @@ impl Writer {
     ///
     /// # Errors
     /// See [`ApiError`].
-    #[doc(hidden)]
     pub async fn find_dyn(
         &self,
         kind: &ApiResource,

@@ -27,8 +27,6 @@ use crate::reference::{
     SecretReference,
 };
 
-pub use crate::compat::load::*;
-
 /// Shorter values are not redacted, because they could be ordinary words.
 const SHORTEST_SECRET: usize = 4;
 /// Shorter lines of a multi-line value are not redacted on their own.

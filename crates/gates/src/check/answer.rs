@@ -47,7 +47,6 @@ pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
 }
 
 /// How many series of a result are NaN.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NanSeriesCount {
     pub not_numbers: usize,
@@ -55,7 +54,6 @@ pub struct NanSeriesCount {
 }
 
 /// The result of a query.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct QueryResult {
     /// The lowest value, the highest, and NaN if a series has it.

@@ -57,7 +57,6 @@ impl Check {
     }
 
     /// As [`Self::prepared`]. Passes count only for the coverage that they were measured with, and failures for both.
-    #[doc(hidden)]
     #[must_use]
     pub fn prepare_status_for_coverage(
         &self,

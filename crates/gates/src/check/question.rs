@@ -18,7 +18,6 @@ const NO_METRICS: &str =
     "requiredQuery returns no value other than 0, so the server may lack current metrics";
 
 /// The requests for one cluster. It has no `Debug`, because a URL may have a credential.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct MetricQueryRequest {
     /// The server, without the path of the query API.
@@ -28,7 +27,6 @@ pub struct MetricQueryRequest {
     pub required_query: Option<String>,
 }
 
-#[doc(hidden)]
 impl Check {
     /// Whether the check has a variable of the cluster, so that it is asked for each one.
     #[must_use]

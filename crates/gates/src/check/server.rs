@@ -29,7 +29,6 @@ const RESERVED_HEADERS: [&str; 7] = [
 const RESERVED_PARAMETERS: [&str; 2] = ["query", "time"];
 
 /// Whether a class or a Secret must not set a header.
-#[doc(hidden)]
 #[must_use]
 pub fn is_reserved_header(name: &str) -> bool {
     RESERVED_HEADERS

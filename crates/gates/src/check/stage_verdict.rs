@@ -14,7 +14,6 @@ pub const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
 /// What a check means for its update run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Standing {
     /// The check has passed recently, or a user has skipped it.
     Released,
@@ -42,7 +41,6 @@ impl Check {
     }
 
     /// As [`Self::standing`], also for a stage that has unfinished clusters.
-    #[doc(hidden)]
     #[must_use]
     pub fn gate_state_for_coverage(
         &self,

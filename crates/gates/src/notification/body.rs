@@ -8,13 +8,11 @@ use super::{CloudEventData, Notice, chat};
 
 /// The body of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Body {
     /// The value of the header Content-Type.
     pub content_type: &'static str,
     /// A JSON object.
     pub json: String,
-    #[doc(hidden)]
     pub format: NotificationFormat,
 }
 

@@ -27,7 +27,6 @@ pub fn delay(earlier_retries: u32, asked: Option<Duration>, age: Duration) -> Op
 }
 
 /// How long a receiver gets no other request after one was given up. `asked` is its Retry-After.
-#[doc(hidden)]
 #[must_use]
 pub fn receiver_cooldown(asked: Option<Duration>) -> Duration {
     asked.unwrap_or_default().min(PERIOD)

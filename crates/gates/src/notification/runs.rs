@@ -63,7 +63,6 @@ pub fn of_run(run: &UpdateRun, new: &UpdateRunStatus, now: Timestamp) -> Vec<Not
 }
 
 /// As [`of_run`], with the metric checks of all runs that have this run's name.
-#[doc(hidden)]
 #[must_use]
 pub fn notices_for_run_with_checks(
     run: &UpdateRun,

@@ -9,7 +9,6 @@ use windlass_scheduler::selector::Selector;
 use crate::variables::LABEL;
 
 /// A cluster, as far as windows depend on it.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct ClusterStageAndLabels<'a> {
     /// Its stage. If it has none, the windows of all stages apply.
@@ -18,7 +17,6 @@ pub struct ClusterStageAndLabels<'a> {
 }
 
 /// The positions of a cluster's windows, each with the time zone from the cluster's label. Many clusters share it.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ApplicableWindows(pub(super) Vec<(usize, Option<&'static str>)>);
 

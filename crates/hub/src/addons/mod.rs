@@ -10,7 +10,6 @@ mod catalogue;
 mod choice;
 pub mod deletion;
 mod download_limiter;
-#[doc(hidden)]
 pub mod draft;
 pub mod envelope_digests;
 mod envelopes;

@@ -460,7 +460,6 @@ fn secrets_of(spec: &RepositorySpec) -> impl Iterator<Item = &str> {
 }
 
 /// Name of the placement of an Addon.
-#[doc(hidden)]
 #[must_use]
 pub fn addon_placement_name(addon: &Addon) -> String {
     match &addon.spec.placement.reference {

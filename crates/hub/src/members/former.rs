@@ -24,7 +24,6 @@ const KEY: &str = "cluster.json";
 /// The labels, taints and identity of a MemberCluster at its deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Former {
     /// The UID of the cluster's namespace `kube-system`, if the hub knew it.
     pub cluster_uid: Option<String>,

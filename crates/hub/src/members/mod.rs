@@ -64,8 +64,6 @@ use crate::observe::{Skipped, skipped};
 use crate::worker::{Next, run_worker};
 use crate::world::World;
 
-pub use crate::compat::members::*;
-
 /// Maximum number of clusters that are prepared for their agents at the same time.
 const PREPARING: usize = 32;
 

@@ -38,5 +38,3 @@ mod syncs;
 pub mod unreachable;
 mod write;
 pub mod write_failures;
-
-pub use crate::compat::placement::*;

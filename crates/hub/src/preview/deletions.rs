@@ -4,10 +4,8 @@
 //! [`read`] asks the hub, and no cluster. `dropped` compares what the bindings have delivered with the end of the
 //! rollout. The verdicts come from [`decide_deletion`], as in the hub.
 
-#[doc(hidden)]
 pub mod changes;
 mod dropped;
-#[doc(hidden)]
 pub mod eviction;
 mod read;
 mod retention;
@@ -33,14 +31,11 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
-#[doc(hidden)]
 pub use self::read::read_changes;
 use self::retention::RetentionSpan;
-pub use crate::compat::deletions::*;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Deletions {
     /// The objects, sorted by action. Those that hold data come first.
     pub objects: Vec<Deletion>,
@@ -51,7 +46,6 @@ pub struct Deletions {
 /// What happens to an object on some clusters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Deletion {
     /// Identifier of the object.
     #[serde(flatten)]
@@ -63,7 +57,6 @@ pub struct Deletion {
     pub clusters: Vec<String>,
     /// For a retained object, the first deadline on these clusters. If the retention has not begun, the earliest that
     /// it can be.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retained_until: Option<Time>,
 }
@@ -71,7 +64,6 @@ pub struct Deletion {
 /// What happens to an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Effect {
     /// The action that the hub takes.
     pub action: Action,
@@ -89,7 +81,6 @@ pub struct Effect {
 /// The action that the hub takes on a dropped or replaced object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Action {
     /// The object is deleted.
     Delete,
@@ -102,10 +93,8 @@ pub enum Action {
     /// The object stays, and belongs to no placement.
     Keep,
     /// The object stays until its deadline because it holds data, and is then deleted.
-    #[doc(hidden)]
     Retain,
     /// The object is retained now, and the placement wants it again.
-    #[doc(hidden)]
     TakeBack,
 }
 

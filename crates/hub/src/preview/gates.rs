@@ -44,7 +44,6 @@ use crate::select::divided::DivisionScope;
 
 /// The objects that are applied together with a placement.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Proposed {
     classes: BTreeMap<String, Result<Arc<Class>, Problem>>,
     /// New or changed update strategies.
@@ -140,7 +139,6 @@ pub async fn read(
 ///
 /// # Errors
 /// As for [`read_divided_workloads`].
-#[doc(hidden)]
 pub async fn read_with_state(
     client: &Client,
     proposal: Proposal,
@@ -155,7 +153,6 @@ pub async fn read_with_state(
 ///
 /// # Errors
 /// As for [`read_divided_workloads`].
-#[doc(hidden)]
 pub async fn read_extended(
     client: &Client,
     live: &mut HubState,
@@ -193,7 +190,6 @@ fn assume_namespace(live: &mut HubState, others: &[Placement]) {
 }
 
 /// What a user can know about the gates of a placement as it is on the hub.
-#[doc(hidden)]
 pub struct VisibleGates {
     /// None if the user may not read all that they refer to.
     pub gates: Option<Gates>,
@@ -205,7 +201,6 @@ pub struct VisibleGates {
 ///
 /// # Errors
 /// The hub did not answer.
-#[doc(hidden)]
 pub async fn read_visible_gates(
     client: &Client,
     visible: &mut Visible,

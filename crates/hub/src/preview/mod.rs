@@ -7,13 +7,11 @@
 mod change_forecast;
 mod deleting;
 pub mod deletions;
-#[doc(hidden)]
 pub mod dependents;
 mod division;
 pub mod gates;
 mod health;
 mod heartbeats;
-#[doc(hidden)]
 pub mod hooks;
 mod listed;
 mod live;
@@ -70,16 +68,13 @@ use self::moves::Moves;
 pub use self::runs::RunStep;
 use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
-#[doc(hidden)]
 pub use self::stored::latest_objects;
 pub use self::timing::timing_warning_with_gates;
 pub use self::variants::Rendered;
-#[doc(hidden)]
 pub use self::variants::override_names;
 use windlass_plan::planner::observed_state::ObservedState;
 
 use crate::caches::overrides::without_effect::Meant;
-pub use crate::compat::preview::*;
 
 /// The state of the hub, with the desired placement in the place of the existing one.
 pub struct HubState {
@@ -385,7 +380,6 @@ fn fill_preview(
 }
 
 /// The problems that the message of the condition Scheduled has after its count of clusters.
-#[doc(hidden)]
 #[must_use]
 pub fn scheduling_notes(live: &HubState, goal: &DesiredPlacement) -> Vec<String> {
     let Ok(selection) = &live.selection else {

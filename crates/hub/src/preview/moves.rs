@@ -20,7 +20,6 @@ use super::{HubState, stored};
 
 /// The moves that would happen if the health of all clusters stays as it is, and the replicas after them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Moves {
     /// The steps of the moves, in order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -29,7 +28,6 @@ pub struct Moves {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<Replicas>,
     /// The bake time, if clusters wait for it. The released type of a rollout has no field for it.
-    #[doc(hidden)]
     #[serde(rename = "bakeSeconds", skip_serializing_if = "Option::is_none")]
     pub bake_seconds: Option<i64>,
 }
@@ -37,7 +35,6 @@ pub struct Moves {
 /// The start or the end of a move.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Move {
     /// `Started`, `Finished` or `Cancelled`.
     pub phase: &'static str,
@@ -56,7 +53,6 @@ pub struct Move {
 
 /// The replicas of a divided workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Replicas {
     /// The workload's [`windlass_api::division::workload_key`].
     pub workload: String,
@@ -66,7 +62,6 @@ pub struct Replicas {
 
 /// The share of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Count {
     /// Name of the cluster.
     pub name: String,

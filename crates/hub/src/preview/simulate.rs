@@ -31,7 +31,6 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::moves::{Move, replica_counts};
 use super::{HubState, health};
-pub use crate::compat::simulate::*;
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.

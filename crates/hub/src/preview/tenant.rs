@@ -24,14 +24,12 @@ use super::live::{LiveState, Proposal, read_live_state};
 use super::{HubState, Target, Version, variants};
 
 /// The state of the hub, as far as the user can read it.
-#[non_exhaustive]
 pub struct Visible {
     /// The hub's state. If `refusal` is set, the clusters are placeholders, and the policy names them.
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
     /// Those of the observed state's bindings.
-    #[doc(hidden)]
     pub extensions: BindingExtensions,
     pub(super) is_edit_held: bool,
 }
@@ -39,7 +37,6 @@ pub struct Visible {
 /// The effects of a change that don't depend on the clusters.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Outline {
     /// The version of the resources that would be the latest.
     pub snapshot: Version,

@@ -14,7 +14,6 @@ use super::simulate::{is_in_progress, places_resources};
 use super::{End, HubState, Rollout};
 
 /// A warning if the hub may change other clusters than the simulated rollout does.
-#[doc(hidden)]
 #[must_use]
 pub fn timing_warning_with_gates(
     live: &HubState,

@@ -40,7 +40,6 @@ pub struct Outage {
 
 /// What an outage does to a placement that is on one of its clusters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Effect {
     /// Kind of the placement.
     pub kind: String,
@@ -62,7 +61,6 @@ pub struct Effect {
 }
 
 /// A placement at the end of an outage.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct OutageEndState {
     /// What has happened to it.
@@ -85,7 +83,6 @@ impl OutageEndState {
 }
 
 /// The direct dependencies of a placement.
-#[doc(hidden)]
 #[must_use]
 pub fn dependencies(placement: &Placement, gates: &GateState) -> Vec<Arc<Placement>> {
     resolve(placement, gates).unwrap_or_default()
@@ -152,7 +149,6 @@ impl Outage {
     }
 
     /// As [`Self::simulate`], with what other placements need to know.
-    #[doc(hidden)]
     #[must_use]
     pub fn simulate_end_state(
         &self,

@@ -13,5 +13,3 @@ pub(crate) mod left;
 pub(crate) mod packs;
 mod restarts;
 mod withheld;
-
-pub use crate::compat::pull::*;

@@ -45,7 +45,6 @@ pub struct Orphan {
 impl Orphan {
     /// The placement whose deletion by Argo CD or Flux has left the objects. Such an orphan has no
     /// [`Self::placement`], because bindings and Works of that name belong to a successor.
-    #[doc(hidden)]
     pub fn left_by(&self) -> Option<&String> {
         self.work.annotations().get(keys::LEFT_BY)
     }

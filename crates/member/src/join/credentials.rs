@@ -68,7 +68,6 @@ pub async fn request_token_for(
 }
 
 /// As [`request_token_for`], with the lifetime to ask for.
-#[doc(hidden)]
 pub async fn request_token_with_lifetime(
     server: &Client,
     namespace: &str,
@@ -209,7 +208,6 @@ pub fn secret(cluster: &str, kubeconfig: &Value, token: &Token, now: Timestamp) 
 
 /// Builds the Secret for a member whose tokens come from a credential provider. `extensions` are those of a cluster
 /// in a kubeconfig.
-#[doc(hidden)]
 #[must_use]
 pub fn provider_secret(
     cluster: &str,
@@ -229,7 +227,6 @@ pub fn provider_secret(
 }
 
 /// The credential provider that a Secret names.
-#[doc(hidden)]
 #[must_use]
 pub fn provider_name(secret: &Secret) -> Option<String> {
     let name = String::from_utf8_lossy(&secret.data.as_ref()?.get(PROVIDER_KEY)?.0);
@@ -237,7 +234,6 @@ pub fn provider_name(secret: &Secret) -> Option<String> {
 }
 
 /// Gives a stored Secret the credentials of a new one, and keeps its other labels and annotations.
-#[doc(hidden)]
 pub fn replace_credentials(live: &mut Secret, new: &Secret) {
     live.data.clone_from(&new.data);
     live.labels_mut().extend(new.labels().clone());
@@ -300,7 +296,6 @@ pub fn expiry(secret: &Secret) -> Option<Timestamp> {
 }
 
 /// The lifetime of the token in a Secret, if that is known.
-#[doc(hidden)]
 #[must_use]
 pub fn lifetime(secret: &Secret) -> Option<TokenLifetime> {
     if secret.annotations().get(keys::TOKEN_EXPIRES)? == NEVER {

@@ -3,6 +3,5 @@
 pub mod claim;
 pub mod credentials;
 pub mod install;
-#[doc(hidden)]
 pub mod lifetime;
 pub(crate) mod lock_client;

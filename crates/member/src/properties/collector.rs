@@ -91,7 +91,6 @@ impl Collector {
 
     /// Also watches the namespaces from now on. The first call waits a moment for their list, which saves the report
     /// that it is pending.
-    #[doc(hidden)]
     pub async fn watch_namespaces(&self) {
         if self.namespaces.get().is_some() {
             return;
@@ -116,7 +115,6 @@ impl Collector {
     }
 
     /// The state of the nodes, and the namespaces if they are watched.
-    #[doc(hidden)]
     #[must_use]
     pub fn hosting_state(&self) -> HostingState {
         let nodes = self.nodes.is_synced().then(|| self.nodes.list());
@@ -184,7 +182,6 @@ impl Collector {
     }
 
     /// Whether the list of the custom properties has arrived or failed.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_custom_listed(&self) -> bool {
         let cache = self.custom.lock();

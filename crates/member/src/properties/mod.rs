@@ -9,7 +9,6 @@ mod workload;
 
 pub use collector::Collector;
 pub use custom::{CUSTOM_VALID, Custom};
-#[doc(hidden)]
 pub use hosting::HostingState;
 pub use values::{
     CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, Properties, VERSION, collected, set_value,

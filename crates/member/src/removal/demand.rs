@@ -23,7 +23,6 @@ use windlass_render::services::Route;
 
 /// What the hub knows about an object that a placement no longer places on a cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Assessment {
     /// Why the placement no longer places the object.
     pub cause: Cause,
@@ -37,16 +36,13 @@ pub struct Assessment {
     /// Whether the engine may act on the assessment.
     pub freshness: Freshness,
     /// How long the object stays if it would take a bound claim or a volume with it.
-    #[doc(hidden)]
     pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub.
-    #[doc(hidden)]
     pub is_deleted_on_hub: bool,
 }
 
 /// How recent an [`Assessment`] is. An agent has to ask the hub for it, and does not wait for the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Freshness {
     /// The hub made the assessment a moment ago.
     Current,
@@ -88,7 +84,6 @@ impl Assessment {
     }
 }
 
-#[doc(hidden)]
 impl From<HubFacts> for Assessment {
     fn from(facts: HubFacts) -> Self {
         Self {
@@ -103,7 +98,6 @@ impl From<HubFacts> for Assessment {
     }
 }
 
-#[doc(hidden)]
 impl From<Assessment> for HubFacts {
     fn from(assessment: Assessment) -> Self {
         Self {
@@ -142,109 +136,88 @@ pub trait Demand: Send + Sync {
     fn ask_again(&self) {}
 
     /// Reports what a sync or a step of a removal has learned about the placement's data.
-    #[doc(hidden)]
     fn report_data(&self, _report: DataReport) {}
 
     /// The counts of the desired state, if it divides replicas and the caller acts on [`Self::report_replicas`].
-    #[doc(hidden)]
     fn counts(&self) -> Option<&ReplicaCountsRevision> {
         None
     }
 
     /// Reports what the cluster runs after a sync.
-    #[doc(hidden)]
     fn report_replicas(&self, _report: ReplicaReport) {}
 
     /// Which copies the desired state may change that its binding has not placed.
-    #[doc(hidden)]
     fn may_replace(&self) -> MayReplace {
         MayReplace::Anything
     }
 
     /// Reports that the sync has changed nothing, because of such a copy.
-    #[doc(hidden)]
     fn report_found_copy(&self, _copy: FoundCopy) {}
 
     /// Whether the desired state is a rollback, which has its own hooks.
-    #[doc(hidden)]
     fn direction(&self) -> RolloutDirection {
         RolloutDirection::Forward
     }
 
     /// Whether the cluster itself leaves, so that [`crate::Member::kept`] must check the released objects.
-    #[doc(hidden)]
     fn is_cluster_leaving(&self) -> bool {
         true
     }
 
     /// Whether a user has told the removal to run no hooks.
-    #[doc(hidden)]
     fn skips_delete_hooks(&self) -> bool {
         false
     }
 
     /// The `pre-delete` hooks of a deleted Addon, if the cluster's version lacks them.
-    #[doc(hidden)]
     fn late_hooks(&self) -> Option<&LateHooks> {
         None
     }
 
     /// Reports the state of a version's hooks after a sync, if it has any.
-    #[doc(hidden)]
     fn report_hooks(&self, _report: HookReport) {}
 
     /// Whether the placement lets its objects be recreated when an immutable field changes.
-    #[doc(hidden)]
     fn allows_recreation(&self) -> bool {
         false
     }
 
     /// Whether a workload restarts when a placed ConfigMap or Secret that it uses changes.
-    #[doc(hidden)]
     fn restarts_on_config_change(&self) -> bool {
         false
     }
 
     /// Reports the workloads whose Pods keep an old value of a ConfigMap or Secret.
-    #[doc(hidden)]
     fn report_old_values(&self, _workloads: Vec<ManifestId>) {}
 
     /// Reports the available workloads that keep Pods of an earlier version.
-    #[doc(hidden)]
     fn report_outdated_pods(&self, _workloads: Vec<OutdatedPods>) {}
 
     /// Reports the placed objects that the cluster's own Argo CD or Flux tracks.
-    #[doc(hidden)]
     fn report_tracked(&self, _objects: Vec<ManifestId>) {}
 
     /// Reports the CRDs that stay although the chart's have more.
-    #[doc(hidden)]
     fn report_kept_crds(&self, _kept: Vec<KeptCrd>) {}
 
     /// The placements whose objects the desired state takes, because this placement is their new name.
-    #[doc(hidden)]
     fn predecessors(&self) -> &[Parent] {
         &[]
     }
 
     /// For a new copy: the routes that have worked on another cluster, and that the desired state may cut off.
-    #[doc(hidden)]
     fn inherited_routes(&self) -> &[Route] {
         &[]
     }
 
     /// The objects that belong to the app, and that the desired state lacks.
-    #[doc(hidden)]
     fn related(&self) -> &[ManifestId] {
         &[]
     }
 
     /// Reports which of those the cluster lacks, too.
-    #[doc(hidden)]
     fn report_missing(&self, _missing: Vec<ManifestId>) {}
 
     /// Reports the first custom resource that waits for its first status.
-    #[doc(hidden)]
     fn report_without_status(&self, _object: Option<ManifestId>) {}
 }
 

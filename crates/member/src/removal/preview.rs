@@ -27,7 +27,6 @@ use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
 use crate::rules::marks::{OWNER_KIND, release};
 
 /// What a removal would do with one object.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct RemovalPreview {
     pub id: ManifestId,
@@ -35,7 +34,6 @@ pub struct RemovalPreview {
 }
 
 /// The effect of a removal on an object.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum RemovalAction {
     Delete {

@@ -41,8 +41,6 @@
 //! Callers mark and compare their objects in their own ways, and word refusals themselves. With `whenToApply:
 //! IfNotDrifted`, the hub reports drift instead of restoring an object that exists.
 
-pub use crate::compat::decision::*;
-
 /// Who owns an object, according to its marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ownership {

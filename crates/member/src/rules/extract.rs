@@ -65,7 +65,6 @@ pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
 }
 
 /// What people's tools have last applied of an object, as far as it records that. `live` has its managedFields.
-#[doc(hidden)]
 #[must_use]
 pub fn last_applied_by_tools(live: &DynamicObject) -> Option<Value> {
     let fields = |of_tools: bool| {

@@ -23,8 +23,6 @@ pub use windlass_status::managed_fields::{Fields, unite, without};
 
 use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, precondition_op};
 
-pub use crate::compat::ownership::*;
-
 /// The patch that prepares an object for an apply: it moves the ownership of fields, and removes owners that no
 /// longer exist. None if there is nothing to do. `live` has its managedFields.
 #[must_use]

@@ -18,7 +18,6 @@ use crate::sync::item::{COMPARE_INTERVAL, WAIT};
 use crate::watch::unmarked::{ObjectRead, UnlabelledLookup, UnlabelledWatches, WatchCoverage};
 
 /// The state of such a copy.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ObservedCopy {
     /// None if the cluster has none of its workloads.

@@ -15,7 +15,6 @@ use windlass_status::processing::{
 
 use super::report::Report;
 use super::{health_rules, kept, proven, refused};
-pub use crate::compat::clock::*;
 use crate::content::Content;
 use crate::works::read::Reading;
 
@@ -83,7 +82,6 @@ impl Terms {
     }
 
     /// As [`Self::status`], with the further fields. `extension` has those of the binding.
-    #[doc(hidden)]
     pub fn extended_status(
         &self,
         binding: &Binding,
@@ -100,7 +98,6 @@ impl Terms {
     }
 
     /// As [`Self::status`], while the Windlass agent has not answered. Its last report still holds.
-    #[doc(hidden)]
     #[must_use]
     pub fn status_awaiting_agent(
         &self,
@@ -131,7 +128,6 @@ impl Terms {
     }
 
     /// As [`after_transient_error`], with the further fields.
-    #[doc(hidden)]
     #[must_use]
     pub fn after_transient_error(
         &self,

@@ -52,7 +52,6 @@ fn is_available_untracked(conditions: &[Condition]) -> bool {
 
 impl Report<'_> {
     /// Adds the condition while the wait lasts, and returns when to check again. Call this once Available is set.
-    #[doc(hidden)]
     pub fn await_status(
         &mut self,
         awaited: Option<AwaitedStatus<'_>>,

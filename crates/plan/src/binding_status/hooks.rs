@@ -16,7 +16,6 @@ use crate::identifier::id_of;
 
 impl Report<'_> {
     /// Call this after [`Self::diagnosed`].
-    #[doc(hidden)]
     pub fn set_hook_status(&mut self, report: &HookReport) {
         let message = report.message.clone();
         let reason = match report.state {

@@ -14,7 +14,6 @@ use crate::restarts::workloads_text;
 use crate::{kept_crds, outdated_pods, tracked};
 
 impl Report<'_> {
-    #[doc(hidden)]
     pub fn set_tracked(&mut self, objects: &[ManifestId]) {
         if !objects.is_empty() {
             self.add_condition(
@@ -26,7 +25,6 @@ impl Report<'_> {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_kept_crds(&mut self, kept: &[KeptCrd]) {
         if let Some(message) = kept_crds::binding_message(kept) {
             self.add_condition(
@@ -38,7 +36,6 @@ impl Report<'_> {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_restart_required(&mut self, workloads: &[ManifestId]) {
         if !workloads.is_empty() {
             self.add_condition(
@@ -50,7 +47,6 @@ impl Report<'_> {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_outdated_pods(&mut self, workloads: &[OutdatedPods]) {
         if !workloads.is_empty() {
             self.add_condition(
@@ -62,7 +58,6 @@ impl Report<'_> {
         }
     }
 
-    #[doc(hidden)]
     pub fn set_resources_missing(&mut self, missing: &[ManifestId]) {
         if !missing.is_empty() {
             self.add_condition(

@@ -211,7 +211,6 @@ fn workload_replica_statuses(
 
 impl Report<'_> {
     /// Reports what the cluster runs of these manifests.
-    #[doc(hidden)]
     pub fn set_observed_replicas(
         &mut self,
         manifests: &[Arc<Manifest>],

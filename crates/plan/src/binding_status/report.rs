@@ -287,7 +287,6 @@ pub fn ignored(placement: &Placement) -> Vec<IgnoredDifferences> {
 
 impl Report<'_> {
     /// Adds the objects that only the hub knows to be unavailable to an agent's report, once all are applied.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_unavailable(&self, mut reading: Reading, objects: &[ManifestOutcome]) -> Reading {
         let failed = report::conditions(objects, &[]);
@@ -314,7 +313,6 @@ impl Report<'_> {
 }
 
 /// Whether a pre hook keeps the version that a status is about from the cluster.
-#[doc(hidden)]
 #[must_use]
 pub fn is_blocked_by_pre_hook(of: &BindingStatus) -> bool {
     let conditions = of.conditions.as_deref().unwrap_or_default();

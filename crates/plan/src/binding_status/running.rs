@@ -73,7 +73,6 @@ pub fn correct(binding: &Binding, status: &mut BindingStatus, recorded: u64) {
 }
 
 /// What the AppliedWork of a placement records, as an index of its snapshots.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordedIndex {
     Nothing,

@@ -20,7 +20,6 @@ pub fn serving_condition(all: &[Condition]) -> Option<&Condition> {
 
 impl Report<'_> {
     /// Keeps the time if the cluster still serves. Call it after the objects' results.
-    #[doc(hidden)]
     pub fn set_serving(&mut self, replicas: &ReplicaReport) {
         let all = self.status.conditions.as_deref().unwrap_or_default();
         if is_true(all, Stage::Available.as_str())

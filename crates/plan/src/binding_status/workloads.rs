@@ -42,7 +42,6 @@ const MOST_EARLIER: usize = 8;
 
 impl Report<'_> {
     /// Names what was sent. [`complete_running`] decides whether the cluster has it.
-    #[doc(hidden)]
     pub fn set_sent(&mut self, version: RunningVersion) {
         self.extension.running = Some(RunningStatus {
             version,

@@ -5,7 +5,6 @@ use std::fmt;
 use windlass_api::ObjectKey;
 
 use super::version::Version;
-pub use crate::compat::missing::*;
 
 /// Why an override's current version has no snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -9,7 +9,6 @@
 
 use windlass_api::scoped::Binding;
 
-pub use crate::compat::permission::*;
 pub use crate::effect::Effect;
 use crate::record::OVERRIDES_MAY;
 

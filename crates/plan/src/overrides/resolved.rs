@@ -227,7 +227,6 @@ impl Resolved {
     }
 
     /// The keys of those overrides, and of the ones whose version has no snapshot yet.
-    #[doc(hidden)]
     pub fn applicable(&self) -> impl Iterator<Item = ObjectKey> {
         let pending = self.pending.iter().map(|it| &it.version);
         let versions = self.current.iter().chain(pending);
@@ -360,7 +359,6 @@ impl Resolved {
     }
 
     /// Whether the current labels and values of a binding's cluster would give it other manifests.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_relevant_label_change(&self, binding: &Binding) -> bool {
         self.effect_of(binding) != self.effect(&binding.spec)
@@ -421,7 +419,6 @@ impl Resolved {
     }
 
     /// The current labels and values of a cluster.
-    #[doc(hidden)]
     #[must_use]
     pub fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
         static NONE: BTreeMap<String, String> = BTreeMap::new();

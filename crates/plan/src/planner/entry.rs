@@ -163,7 +163,6 @@ pub fn summary_after(observed: &ObservedState, plan: &PlacementPlan) -> Summary 
 
 impl GatePlan {
     /// As [`summary_after`], but during a rollback it counts the clusters that are back.
-    #[doc(hidden)]
     #[must_use]
     pub fn summary_after(&self, observed: &ObservedState, plan: &PlacementPlan) -> Summary {
         let towards = self.report.target.as_ref().and_then(|_| {

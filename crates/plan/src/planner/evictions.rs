@@ -133,7 +133,6 @@ impl HeldDrain<'_> {
 }
 
 /// Whether `windlass drain` has created an eviction. KubeFleet's tool uses such names, too, but can't ask for a wait.
-#[doc(hidden)]
 #[must_use]
 pub fn is_from_drain(eviction: &Eviction) -> bool {
     let (spec, name) = (&eviction.spec, eviction.name_any());

@@ -41,7 +41,6 @@ const RECORDS: usize = 4;
 /// What the class and the dependencies of a placement would do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Forecast {
     /// The class, if the placement can use it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,7 +56,6 @@ pub struct Forecast {
     pub dependencies: Vec<Waiting>,
     /// The paused clusters that would not be changed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub paused_clusters: Option<Notice>,
     /// Whether a problem, a pause, a window or a dependency holds back a change on a cluster.
     pub holds_back: bool,
@@ -74,7 +72,6 @@ pub struct Forecast {
 
 /// A class that applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct UsedClass {
     /// Name of the class.
     pub name: String,
@@ -84,7 +81,6 @@ pub struct UsedClass {
 
 /// The reason and the message of a condition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Notice {
     /// A [`GateReason`].
     pub reason: &'static str,
@@ -95,7 +91,6 @@ pub struct Notice {
 /// Windows that allow no update.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ClosedWindow {
     /// When updates may start again; none if no window is scheduled to open.
     pub opens_at: Option<Time>,
@@ -105,7 +100,6 @@ pub struct ClosedWindow {
 
 /// Clusters that wait for the same dependency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Waiting {
     /// Names of the clusters.
     pub clusters: Vec<String>,
@@ -115,7 +109,6 @@ pub struct Waiting {
 
 /// Clusters that get their first version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct NewClusters {
     /// Names of the clusters.
     pub clusters: Vec<String>,

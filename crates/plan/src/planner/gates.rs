@@ -4,7 +4,6 @@ pub(crate) mod auto_run_record;
 pub(super) mod decided;
 pub(super) mod division_report;
 pub(super) mod hold;
-#[doc(hidden)]
 pub mod lag;
 pub(super) mod move_report;
 mod read;
@@ -34,7 +33,6 @@ pub use self::read::clusters_with_a_version;
 use self::report::Report;
 pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
-#[doc(hidden)]
 pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;
 use super::scheduled_copies;
@@ -54,7 +52,6 @@ pub struct Gates {
     pub(super) last_valid: Option<Arc<Class>>,
     pub(super) decided: Decided,
     /// Those of the observed state's bindings. That released type has no field for them.
-    #[doc(hidden)]
     pub extensions: BindingExtensions,
     /// The further fields of the placement's stored status.
     pub(super) previous_extension: PlacementExtension,
@@ -91,12 +88,10 @@ pub struct Gates {
     /// The fleet's failover rate limit.
     pub brake: Brake,
     /// The clusters whose permission to fail over counts although it is from before [`Brake::since`].
-    #[doc(hidden)]
     pub confirmed: BTreeSet<String>,
     /// The placement has unfinished evictions that the observed state leaves out, because they can't be decided now.
     pub omits_evictions: bool,
     /// The UIDs of the bindings that unfinished evictions have begun to delete.
-    #[doc(hidden)]
     pub evicting: BTreeSet<String>,
 }
 
@@ -133,15 +128,12 @@ impl Due {
 
 /// The writes for a placement's class, in order. They follow those of its update runs.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct GatePlan {
     /// A new value of the placement's annotation [`windlass_api::class::AUTO_RUN_RECORD`].
     pub record: Option<String>,
     /// Other annotations of the placement to set, for the decisions of users.
-    #[doc(hidden)]
     pub annotations: Vec<(&'static str, String)>,
     /// For the placements that depend on this one, if there are any.
-    #[doc(hidden)]
     pub lag: Option<RolloutLag>,
     /// An automatic run to create. It starts after a later plan has added it to the record.
     pub run: Option<UpdateRun>,
@@ -156,14 +148,12 @@ pub struct GatePlan {
     /// Failovers and other moves.
     pub moves: MovePlan,
     /// The further fields of the planned status.
-    #[doc(hidden)]
     pub status_extension: PlacementExtension,
     pub(super) report: Report,
 }
 
 impl GatePlan {
     /// Whether clusters wait for the bake time of a rolling update.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_baking(&self) -> bool {
         self.report.baking.is_some()
@@ -189,7 +179,6 @@ impl Gates {
     }
 
     /// Whether the placement has neither a class nor dependencies, and is not paused.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.class.is_none()

@@ -426,7 +426,6 @@ fn overrides_of_retry(
 }
 
 /// Whether a run belongs to a placement, and not to an earlier one of the same name.
-#[doc(hidden)]
 #[must_use]
 pub fn is_run_of(placement: &Placement, run: &UpdateRun) -> bool {
     placement_of_run(run) == ObjectKey::of(placement)

@@ -1,8 +1,7 @@
 //! Plans the snapshots, bindings, update runs and status of one placement. [`plan`] is the only entry.
 //!
 //! The planner has one value per cluster (`cluster`). The list in `steps` refines these values, and `writes` turns them
-//! into bindings. This module is no public API. But the items that `crate::compat` exports were released, so they
-//! can't change.
+//! into bindings.
 
 mod auto_run;
 pub mod bake;
@@ -42,7 +41,6 @@ mod renumbered;
 mod replicas;
 pub mod resource_snapshots;
 pub mod retention;
-#[doc(hidden)]
 pub mod rollback;
 pub(crate) mod rolling;
 pub mod runs;

@@ -154,7 +154,6 @@ impl ObservedState {
     }
 
     /// The bindings that decisions count: all but those that only retain objects.
-    #[doc(hidden)]
     pub fn active_bindings(&self) -> impl Iterator<Item = &Arc<Binding>> {
         self.bindings
             .iter()
@@ -174,7 +173,6 @@ impl ObservedState {
     }
 
     /// Whether the last decision stays in force because Argo CD or Flux has not finished writing.
-    #[doc(hidden)]
     #[must_use]
     pub const fn awaits_sync(&self) -> bool {
         self.snapshot_waits && matches!(self.unselected, Some(SelectError::Unwritten(_)))

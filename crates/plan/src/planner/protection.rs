@@ -39,7 +39,6 @@ pub fn is_protected(placement: &Placement) -> bool {
 }
 
 /// Whether protection makes the placement's deletion wait. A tool's deletion must finish, so it leaves the objects.
-#[doc(hidden)]
 #[must_use]
 pub fn holds_deletion(placement: &Placement) -> bool {
     is_protected(placement) && !is_deleted_by_tool(placement)

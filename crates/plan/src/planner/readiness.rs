@@ -362,7 +362,6 @@ fn report_failed_index(
 }
 
 /// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
-#[doc(hidden)]
 #[must_use]
 pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) -> Option<u64> {
     let list = status.conditions.as_deref()?;

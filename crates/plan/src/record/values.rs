@@ -129,7 +129,6 @@ impl AnnotationValue for LastGoodVersion {
 }
 
 /// A resource snapshot's name, and the start of its hash.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotHash {
     pub(super) name: String,
@@ -164,7 +163,6 @@ impl AnnotationValue for SnapshotHash {
 }
 
 /// Short digests of the content of versions, the most recently used first.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ContentHistory(Vec<String>);
 
@@ -274,7 +272,6 @@ impl AnnotationValue for AbandonMarker {
 }
 
 /// That a rollback has given a binding its version.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RollbackMarker;
 
@@ -289,7 +286,6 @@ impl AnnotationValue for RollbackMarker {
 }
 
 /// A cluster's part in the bake time of a version.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BakeRecord {
     pub role: BakeRole,
@@ -297,7 +293,6 @@ pub struct BakeRecord {
     pub version: String,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BakeRole {
     /// It is in the first batch.
@@ -334,7 +329,6 @@ impl AnnotationValue for BakeRecord {
 }
 
 /// What the hub expects on a cluster that gets a version without its turn.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Provisional {
     /// No copy of the app.
@@ -435,7 +429,6 @@ impl PinnedLabels {
 }
 
 /// The cluster whose place in update runs a replacement has taken.
-#[doc(hidden)]
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 pub struct InheritedStage {
     pub cluster: String,

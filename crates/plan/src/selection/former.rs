@@ -11,7 +11,6 @@ use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::written::Written;
 use super::{admitted, authored, local};
-pub use crate::compat::former::*;
 
 /// The number of the current selection rules. The annotation [`labels::SELECTION_RULES`] of a snapshot contains the
 /// number of its own.
@@ -19,7 +18,6 @@ pub const RULES: &str = "5";
 
 /// Whether exactly the current rules have made a snapshot. [`Edition::Latest`] also covers number 4, which placed
 /// values of the hub's admission.
-#[doc(hidden)]
 #[must_use]
 pub fn is_made_by_current_rules(master: Option<&SnapshotMeta>) -> bool {
     master.and_then(|it| crate::snapshots::annotation(it, labels::SELECTION_RULES)) == Some(RULES)
@@ -27,7 +25,6 @@ pub fn is_made_by_current_rules(master: Option<&SnapshotMeta>) -> bool {
 
 /// The selection rules of a snapshot, oldest first. They also decide how its envelopes are opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Edition {
     /// The rules of KubeFleet and of early hubs: they also place what the hub's own cluster has written.
     First,
@@ -142,7 +139,6 @@ pub fn keep(written: &Written, mut object: Value) -> (Manifest, Option<Former>) 
 }
 
 /// A selected object in its current and earlier stored forms.
-#[non_exhaustive]
 pub struct Forms {
     /// The object as it is placed.
     pub manifest: Manifest,

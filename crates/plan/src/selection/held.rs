@@ -42,7 +42,6 @@ const NAMED: usize = 5;
 
 /// Why an object stays although the selection does not contain it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Why {
     /// The hub's flags exclude the object's kind.
     KindExcluded,
@@ -86,7 +85,6 @@ impl Why {
 
 /// What the hub's watches show of an object.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Sighting {
     /// The placement has no watch of the object's kind.
     Unwatched,
@@ -98,7 +96,6 @@ pub enum Sighting {
 
 /// What happens to an object that the selection no longer finds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Verdict {
     /// The object leaves the placement.
     Goes,

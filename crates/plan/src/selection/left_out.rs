@@ -13,7 +13,6 @@ const NAMED: usize = 5;
 /// Why clusters don't get an object or a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Reason {
     /// Earlier selection rules, which made the latest version, left out the object or field.
     EarlierRules,
@@ -44,19 +43,14 @@ pub enum Reason {
     /// The object is being deleted.
     Deleting,
     /// The object is an envelope from `windlass place` that the placement doesn't list with this content.
-    #[doc(hidden)]
     OfApp,
     /// The object belongs to the app, and no selector matches it.
-    #[doc(hidden)]
     NotSelected,
     /// The object applies the placement, or is a source or a Secret for that.
-    #[doc(hidden)]
     OfTool,
     /// The object may belong to an applier or a source that does not exist.
-    #[doc(hidden)]
     MaybeOfTool,
     /// The object is a hook of Argo CD or Helm.
-    #[doc(hidden)]
     ToolHook,
 }
 
@@ -134,7 +128,6 @@ impl Reason {
 
 /// An object or a field that clusters don't get.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct LeftOut {
     /// Why clusters don't get the object or field.
     pub reason: Reason,

@@ -1,17 +1,13 @@
 //! Which objects a placement selects, and in which form they are stored.
 
 mod admitted;
-#[doc(hidden)]
 pub mod app_secrets;
 pub mod authored;
 #[cfg(test)]
 mod authored_test;
-#[doc(hidden)]
 pub mod authors;
 pub mod chosen;
-#[doc(hidden)]
 pub mod counts;
-#[doc(hidden)]
 pub mod emptied;
 pub mod enveloped;
 pub mod error;
@@ -21,19 +17,16 @@ pub mod held;
 mod held_test;
 pub mod interest;
 pub mod left_out;
-#[doc(hidden)]
 pub mod listed;
 pub mod local;
 pub mod matcher;
 pub mod order;
 pub mod outcome;
-#[doc(hidden)]
 pub mod proposed;
 pub mod renders;
 pub mod rules;
 pub mod sanitise;
 pub mod skipped;
-#[doc(hidden)]
 pub mod tool_objects;
 pub mod waiting;
 pub mod written;

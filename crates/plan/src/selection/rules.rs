@@ -149,14 +149,12 @@ impl ApiFilter {
     }
 
     /// Makes previews treat some objects as applied.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_proposed(mut self, proposed: ProposedObjects) -> Self {
         self.proposed = Arc::new(proposed);
         self
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn proposed(&self) -> &ProposedObjects {
         &self.proposed

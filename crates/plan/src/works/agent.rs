@@ -17,7 +17,6 @@
 #[cfg(test)]
 mod format_test;
 pub mod order;
-#[doc(hidden)]
 pub mod orphans;
 pub mod question;
 pub mod report;
@@ -35,21 +34,18 @@ use crate::legacy;
 pub use crate::legacy::SIGNATURE;
 
 /// Whether the agent that wrote an `agentStatus` can read packs; none before its first report.
-#[doc(hidden)]
 #[must_use]
 pub fn supports_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
     has_capability(agents, condition_types::READS_PACKS)
 }
 
 /// Whether the agent that wrote an `agentStatus` runs hooks; none before its first report.
-#[doc(hidden)]
 #[must_use]
 pub fn supports_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
     has_capability(agents, condition_types::RUNS_HOOKS)
 }
 
 /// Whether the agent that wrote an `agentStatus` restarts workloads for new values; none before its first report.
-#[doc(hidden)]
 #[must_use]
 pub fn supports_restarts(agents: Option<&[AgentStatus]>) -> Option<bool> {
     has_capability(agents, condition_types::RESTARTS_WORKLOADS)
@@ -74,7 +70,6 @@ fn has_windlass_agent_reason(conditions: &[Condition]) -> bool {
 
 /// The program that applies a cluster's Works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum AgentKind {
     /// `windlass agent`.
     Windlass,
@@ -100,7 +95,6 @@ impl AgentKind {
 }
 
 /// How objects reach a cluster.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeliveryKind {
     /// The hub applies them.

@@ -1,6 +1,5 @@
 //! Distributes the manifests of a version over the Works for the Windlass agent. Pure.
 
-#[doc(hidden)]
 pub mod packed;
 
 use std::sync::Arc;

@@ -124,7 +124,6 @@ impl WorkMeta {
     }
 
     /// Whether the Work is a pack ([`super::packs`]).
-    #[doc(hidden)]
     #[must_use]
     pub fn is_pack(&self) -> bool {
         self.mark(keys::PACKED).is_some()
@@ -219,7 +218,6 @@ fn trim_labels_and_annotations(work: &mut WorkMeta) {
 }
 
 /// Whether an entry says more than that its object is fine.
-#[doc(hidden)]
 #[must_use]
 pub fn needs_reporting(manifest: &ManifestCondition) -> bool {
     has_details(manifest)
@@ -230,7 +228,6 @@ pub fn needs_reporting(manifest: &ManifestCondition) -> bool {
 }
 
 /// Whether an entry reports anything besides its conditions.
-#[doc(hidden)]
 #[must_use]
 pub const fn has_details(manifest: &ManifestCondition) -> bool {
     manifest.drift_details.is_some()

@@ -4,11 +4,9 @@ pub mod agent;
 pub mod layout;
 pub mod meta;
 pub mod names;
-#[doc(hidden)]
 pub mod packs;
 pub mod plan;
 pub mod read;
-#[doc(hidden)]
 pub mod restarts;
 pub mod retain;
 pub mod withheld;

@@ -53,7 +53,6 @@ pub struct Group {
 
 impl Group {
     /// Whether the Work is a pack.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_pack(&self) -> bool {
         self.part >= packs::FIRST_PART
@@ -148,7 +147,6 @@ impl Plan {
     }
 
     /// Whether all desired Works exist with their content.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_written(&self) -> bool {
         let is_due = |item: &Item| item.changes_content() || matches!(item.act, Act::Wait);
@@ -331,7 +329,6 @@ pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
 }
 
 /// As [`build`], for our agent, which drops tracking marks itself. `pack` returns what [`packs::pack`] does.
-#[doc(hidden)]
 #[must_use]
 pub fn build_work_with_packer(
     desired: &DesiredWorks,

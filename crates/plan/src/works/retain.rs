@@ -35,7 +35,6 @@ const MAX_PARTS: usize = 10_000;
 
 /// A Work with its manifests.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Carried {
     /// The Work's metadata and status.
     pub work: Arc<WorkMeta>,
@@ -266,7 +265,6 @@ pub fn contents<'a>(
 }
 
 /// Whether the manifests that stay, or those that are dropped, leave something in a Namespace or CRD that keeps it.
-#[doc(hidden)]
 #[must_use]
 pub fn expected_contents<'a, 'b>(
     container: &Manifest,
@@ -304,7 +302,6 @@ pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
 
 /// What an agent would delete with an object, as far as manifests show it. A declared claim counts as bound. `others`
 /// are the objects that go at the same time.
-#[doc(hidden)]
 #[must_use]
 pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> AffectedVolumes {
     let has_claims = |it: &Manifest| {
@@ -319,14 +316,12 @@ pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> Af
 
 /// Whether an object may take claims with it that no manifest shows: a database of an operator, its definition, or a
 /// Namespace.
-#[doc(hidden)]
 #[must_use]
 pub fn may_own_unseen_claims(id: &ManifestId) -> bool {
     is_custom(&id.group) || is_container(id)
 }
 
 /// The objects in the Works that declare a claim or a volume, sorted.
-#[doc(hidden)]
 #[must_use]
 pub fn holders(works: &DesiredWorks) -> Vec<VolumeHolder> {
     let mut all = Vec::new();
@@ -342,7 +337,6 @@ pub fn holders(works: &DesiredWorks) -> Vec<VolumeHolder> {
 }
 
 /// Whether a dropped workload may hold what a desired one needs. An agent does not report why a workload fails.
-#[doc(hidden)]
 #[must_use]
 pub fn may_block_desired_workload(old: &Manifest, desired: &[Arc<Manifest>]) -> bool {
     let version: Vec<_> = desired.iter().map(|it| (&it.id, &it.object)).collect();
@@ -359,7 +353,6 @@ pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
 }
 
 /// Sets or removes an annotation of a manifest.
-#[doc(hidden)]
 #[must_use]
 pub fn with_annotation(manifest: &Manifest, key: &str, value: Option<&str>) -> Arc<Manifest> {
     let mut object = manifest.object.clone();

@@ -50,7 +50,6 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
 ///
 /// # Errors
 /// See [`manifests_with_live_values`].
-#[doc(hidden)]
 pub fn preserve_generated_values(
     manifests: &[Arc<Manifest>],
     works: &[Work],

@@ -11,7 +11,6 @@ use super::workload::{Workload, WorkloadKind};
 
 /// A kind that a diagnosis lists. Lists must be added to [`Evidence`] in this order, so that owners come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Source {
     /// The revisions of Deployments.
     ReplicaSets,

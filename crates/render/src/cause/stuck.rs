@@ -23,7 +23,6 @@ use super::{Finding, wording};
 
 /// A Pod that must be deleted before its StatefulSet can continue.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StuckPod {
     /// The Pod's namespace.
     pub namespace: String,

@@ -11,7 +11,6 @@ use crate::manifest::ManifestId;
 
 /// The state of a workload. It determines whether the hub lists the workload's Pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum State {
     /// The workload is available, complete or suspended.
     Healthy,
@@ -139,7 +138,6 @@ impl Workload {
     }
 
     /// The workload with crashes that its status doesn't show.
-    #[doc(hidden)]
     #[must_use]
     pub const fn between_crashes(mut self, outside_loop: Option<u32>) -> Self {
         self.state = State::Waiting;
@@ -148,7 +146,6 @@ impl Workload {
     }
 
     /// Whether one of its Pods is known to be in a crash loop.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_crash_looping(&self) -> bool {
         self.outside_loop.is_some()

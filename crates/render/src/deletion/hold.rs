@@ -8,7 +8,6 @@ use crate::manifest::ManifestId;
 
 /// Why an object stays with its placement for now.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Hold {
     /// The object must not be deleted to change an immutable field.
     Immutable,
@@ -33,10 +32,8 @@ pub enum Hold {
     /// The Namespace or CRD contains the given object, which belongs to another placement.
     Placed(String),
     /// The unfinished Pod with the given name refers to the object.
-    #[doc(hidden)]
     InUse(String),
     /// The object holds data, and its retention has not ended.
-    #[doc(hidden)]
     Retained {
         /// When the retention began.
         since: Timestamp,
@@ -44,13 +41,10 @@ pub enum Hold {
         until: Timestamp,
     },
     /// A retained object of the same placement needs the object.
-    #[doc(hidden)]
     ForRetained,
     /// The Namespace or CRD contains the given object, which another placement retains.
-    #[doc(hidden)]
     RetainedInside(String),
     /// The object holds data, and only a rollback has dropped it.
-    #[doc(hidden)]
     RolledBack,
 }
 

@@ -25,7 +25,6 @@ fn is_volume_snapshot(id: &ManifestId) -> bool {
 
 /// Whether deleting an object may delete data although it owns no claim. A cluster's own Argo CD or Flux prunes all that
 /// a deleted applier has applied.
-#[doc(hidden)]
 #[must_use]
 pub fn may_hold_data_without_claims(id: &ManifestId) -> bool {
     let appliers = [
@@ -45,7 +44,6 @@ pub fn is_container(id: &ManifestId) -> bool {
 }
 
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
-#[doc(hidden)]
 #[must_use]
 pub fn contains(container: &ManifestId, object: &Value, id: &ManifestId) -> bool {
     let spec = &object["spec"];
@@ -56,7 +54,6 @@ pub fn contains(container: &ManifestId, object: &Value, id: &ManifestId) -> bool
 }
 
 /// Whether the object is a CustomResourceDefinition.
-#[doc(hidden)]
 #[must_use]
 pub fn is_crd(id: &ManifestId) -> bool {
     id.group == "apiextensions.k8s.io" && id.kind == "CustomResourceDefinition"
@@ -81,7 +78,6 @@ pub fn is_workload(id: &ManifestId) -> bool {
 }
 
 /// Whether a Pod that refers to the object can't start without it.
-#[doc(hidden)]
 #[must_use]
 pub fn is_pod_dependency(id: &ManifestId) -> bool {
     id.group.is_empty() && matches!(id.kind.as_str(), "ConfigMap" | "Secret" | "ServiceAccount")
@@ -104,7 +100,6 @@ pub(super) fn is_needed_for_serving(id: &ManifestId) -> bool {
 
 /// Whether an object can keep others from working, so that a revert must be able to remove it. Of a custom resource,
 /// only the name of its kind or group tells that.
-#[doc(hidden)]
 #[must_use]
 pub fn can_block_other_objects(id: &ManifestId) -> bool {
     const ENDINGS: [&str; 8] = [

@@ -96,7 +96,6 @@ pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 ///
 /// A run with state Stop starts no more clusters. It waits for those in progress, and is then stopped. This undoes
 /// nothing, and wait times continue.
-#[doc(hidden)]
 #[must_use]
 pub fn next_step(view: &RunView<'_>, input: &RunInput<'_>, now: Timestamp) -> RunPlan {
     let mut plan = RunPlan {

@@ -47,7 +47,6 @@ pub fn start_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus
 }
 
 /// Whether a cluster of a rollback keeps its version, because it had no other, or is behind the target.
-#[doc(hidden)]
 #[must_use]
 pub fn has_nothing_to_go_back_to(cluster: &ClusterStatus) -> bool {
     let skipped = stamp::find(&cluster.conditions, RunCondition::Skipped);

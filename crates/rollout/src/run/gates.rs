@@ -15,7 +15,6 @@ use windlass_status::runs::is_changed_by_run;
 use super::stamp;
 
 /// The gates of a run and of its stages.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct RunGates {
     /// What every cluster waits for before it changes.
@@ -57,7 +56,6 @@ impl Wait {
     }
 
     /// An expected wait of one cluster.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_cluster(for_what: &str, cluster: &str) -> Self {
         Self::expected(format!("{for_what} on cluster {cluster}"))
@@ -157,7 +155,6 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
 }
 
 /// When the first changed cluster of a stage became available.
-#[doc(hidden)]
 #[must_use]
 pub fn first_change_available_at(stage: &StageStatus) -> Option<Timestamp> {
     let changed = stage.clusters.iter().filter(|it| is_changed_by_run(it));

@@ -31,21 +31,15 @@ mod view;
 mod walk;
 
 pub use advance::{fail, hold, is_initialized, is_over, next_step};
-#[doc(hidden)]
 pub use back::has_nothing_to_go_back_to;
 pub use gates::{RunGates, Wait, available_since, first_change_available_at, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
-#[doc(hidden)]
 pub use paused::PausedCluster;
 pub use room::may_be_compressed;
-#[doc(hidden)]
 pub use stage::concurrency_limit;
-#[doc(hidden)]
 pub use stamp::ConditionStamp;
 pub use view::{
     Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, RunAbortReason, RunBinding,
     RunCluster, RunInput, RunPlan, RunView, Stability, Target, version_of,
 };
-
-pub use crate::compat::run::{Exceptions, Gates, advance, advance_with};

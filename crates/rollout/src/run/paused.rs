@@ -23,7 +23,6 @@ use super::stamp::{self, ConditionStamp};
 const NAMED: usize = 3;
 
 /// A cluster that a user has paused.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PausedCluster {
     pub pause: Pause,

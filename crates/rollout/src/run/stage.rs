@@ -323,7 +323,6 @@ fn least_stable_cluster(
 }
 
 /// How many clusters of a stage can be in progress; none if the value is neither a number nor a percentage.
-#[doc(hidden)]
 #[must_use]
 pub fn concurrency_limit(config: &StageConfig, total: usize) -> Option<usize> {
     match &config.max_concurrency {

@@ -12,7 +12,6 @@ pub use windlass_status::runs::{find, is};
 pub type RunConditionList = Option<Vec<Condition>>;
 
 /// The generation and time for conditions.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct ConditionStamp {
     /// Generation of the run.

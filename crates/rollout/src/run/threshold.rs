@@ -37,7 +37,6 @@ fn is_status_missing(why: &Condition) -> bool {
 impl RunBinding<'_> {
     /// Whether a run takes the cluster for ready. Of the objects that can't be tracked, it waits only for those that
     /// lack their first status.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_ready(&self) -> bool {
         matches!(self.readiness, Readiness::Ready | Readiness::ReadyAt(_))

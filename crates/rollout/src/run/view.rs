@@ -41,7 +41,6 @@ pub struct RunView<'a> {
 }
 
 /// What a run must know besides its [`RunView`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct RunInput<'a> {
     /// One value per cluster. A cluster without an entry is [`RunCluster::ORDINARY`].
@@ -55,13 +54,10 @@ pub struct RunInput<'a> {
     /// The replicas of draining clusters can move only to clusters that have no version yet.
     pub needs_new_cluster: bool,
     /// The threshold of the placement's class.
-    #[doc(hidden)]
     pub threshold: Option<FailureThreshold>,
     /// Why the run ends early, and takes its clusters back.
-    #[doc(hidden)]
     pub abort: Option<RunAbortReason>,
     /// The run brings back an earlier version, so it needs no task that guards nothing, and never undoes itself.
-    #[doc(hidden)]
     pub is_rollback: bool,
     /// A cluster has never run what it gets. Even a rollback then needs the tasks of the stages that it leaves alone.
     pub has_new_content: bool,
@@ -75,7 +71,6 @@ impl<'a> RunInput<'a> {
 }
 
 /// What a run must know about a cluster besides the spec of its binding.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct RunCluster {
     /// What it waits for before it gets the run's version.
@@ -160,11 +155,9 @@ impl RunCluster {
 
 /// The longest time for which a cluster must be available without interruption before others follow. Even a
 /// healthy app may never manage the hours that a stage can wait.
-#[doc(hidden)]
 pub const MAX_BAKE_TIME: SignedDuration = SignedDuration::from_secs(60);
 
 /// How long a cluster has been available without interruption. A greater value is worse.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stability {
     /// For at least [`MAX_BAKE_TIME`], as far as the hub knows.
@@ -174,7 +167,6 @@ pub enum Stability {
 }
 
 /// A cluster that is not available.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterUnavailability {
     /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
@@ -182,7 +174,6 @@ pub struct ClusterUnavailability {
 }
 
 /// Why a run ends early although nothing has failed.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct RunAbortReason {
     /// The reason of the run's condition Aborted.

@@ -16,7 +16,6 @@ const UNDECIDED: [&str; 2] = [reasons::ROLLOUT_PENDING, reasons::SNAPSHOT_PENDIN
 /// The gates of a placement. Without a class and dependencies, all fields are empty.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Gates<'a> {
     /// Name of the PlacementClass.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -47,7 +47,6 @@ impl Replicas {
     }
 
     /// As [`Self::of`], without the outdated numbers of the clusters that the placement reports as unreachable.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_placement<'a>(
         placement: &Placement,

@@ -17,7 +17,6 @@ use crate::table::{cells, line, table};
 
 /// An object that a cluster retains.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[non_exhaustive]
 pub struct RetainedObjectRow {
     /// Identifier of the object.
     #[serde(flatten)]

@@ -21,7 +21,6 @@ use crate::timeouts::{Clocks, Ends, Running};
 /// A placement's status in JSON and YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct View<'a> {
     placement: &'a str,
     /// The placement's namespace. Absent for a ClusterResourcePlacement.
@@ -68,7 +67,6 @@ impl View<'_> {
     }
 
     /// Adds the versions, and what each cluster runs.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_running(
         mut self,
@@ -82,7 +80,6 @@ impl View<'_> {
     }
 
     /// Adds the retained objects.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_retained(self, retained: Vec<retained::RetainedObjectRow>) -> Self {
         Self { retained, ..self }
@@ -91,7 +88,6 @@ impl View<'_> {
 
 /// The placement on one cluster.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct Cluster<'a> {
     /// The cluster's name. Null if the scheduler found no cluster for this entry.
     cluster: Option<&'a str>,
@@ -133,7 +129,6 @@ impl<'a> Cluster<'a> {
 /// The processing clock of a cluster or an object.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Clock<'a> {
     /// When processing began. Null while the clock is stopped.
     pub processing_since: Option<Time>,
@@ -160,7 +155,6 @@ impl<'a> Clock<'a> {
 
 /// The condition that summarizes a status.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct ConditionView<'a> {
     condition: &'a str,
     /// `True`, `False` or `Unknown`.

@@ -14,7 +14,6 @@ const DIGITS: usize = 4;
 /// One check of one stage.
 #[derive(Serialize, Clone)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Check {
     /// The check's name in the class.
     pub name: String,

@@ -12,7 +12,6 @@ use crate::table::line;
 const STARTS: &str = "a check starts when the clusters of its stage are available";
 
 /// The check that a user names.
-#[non_exhaustive]
 pub struct Request<'a> {
     check: &'a str,
     stage: Option<&'a str>,

@@ -10,7 +10,6 @@ use crate::tone::Tone;
 
 /// The state of an update run.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Phase {
     /// The hub has not seen the run yet.
     Pending,
@@ -103,7 +102,6 @@ impl Phase {
 /// Why the hub has created a run.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum AutoRun {
     /// The run rolls out a new version.
     Version,
@@ -131,7 +129,6 @@ impl AutoRun {
 
 /// The state of a stage.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StageState {
     /// The run has not reached the stage.
     Pending,
@@ -179,7 +176,6 @@ impl StageState {
 
 /// The state of an approval or a timed wait.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum TaskState {
     /// The run has not reached the task.
     Pending,
@@ -209,7 +205,6 @@ impl TaskState {
 
 /// The state of a metric check.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CheckState {
     /// The run waits for more measurements.
     Measuring,
@@ -238,7 +233,6 @@ impl CheckState {
 
 /// The state of a cluster in a stage.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ClusterState {
     /// The run has not reached the cluster.
     Pending,

@@ -8,7 +8,6 @@ use super::view::{self, View};
 use crate::table::line;
 
 /// The change that stops or resumes a run.
-#[non_exhaustive]
 pub enum Step {
     /// No change is needed, for this reason.
     Nothing(String),

@@ -141,7 +141,6 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
 }
 
 /// As [`show`], with a row for each group of clusters.
-#[doc(hidden)]
 #[must_use]
 pub fn summary(run: &View, flags: &str, now: Timestamp) -> String {
     let joined = counted(&run.joined_clusters);

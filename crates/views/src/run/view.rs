@@ -25,7 +25,6 @@ type OptionalConditions = Option<Vec<Condition>>;
 /// An update run, as the CLI and the dashboard show it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct View {
     /// The run's name.
     pub run: String,
@@ -78,7 +77,6 @@ pub struct View {
 
 /// The numbers of clusters, by result.
 #[derive(Serialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Counts {
     /// Clusters that were changed successfully.
     #[serde(rename = "doneClusters")]
@@ -119,7 +117,6 @@ enum StageChangeKind {
 
 /// A stage of a run or of its rollback.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct Stage {
     /// The stage's name from the strategy, or `(removal)`.
     pub name: String,
@@ -155,7 +152,6 @@ impl Stage {
 /// An approval or a timed wait, before or after a stage.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Task {
     /// Whether the task runs `before` or `after` its stage.
     pub when: &'static str,
@@ -179,7 +175,6 @@ pub struct Task {
 
 /// A cluster in a stage.
 #[derive(Serialize)]
-#[non_exhaustive]
 pub struct Cluster {
     /// Name of the MemberCluster.
     pub name: String,
@@ -203,7 +198,6 @@ impl View {
     }
 
     /// What people should know before they approve: the version, its images, a newer one, and decisions of users.
-    #[doc(hidden)]
     pub fn notes_for_approvers(&self) -> Vec<&str> {
         let all = self
             .version
@@ -215,13 +209,11 @@ impl View {
     }
 
     /// The name of the run's version, if that has one.
-    #[doc(hidden)]
     pub fn version_note(&self) -> Option<&str> {
         self.version.as_deref()
     }
 
     /// Says that a newer version waits, if one does.
-    #[doc(hidden)]
     pub fn newer_version_note(&self) -> Option<&str> {
         self.newer_version.as_deref()
     }

@@ -7,7 +7,6 @@ mod links;
 mod page;
 mod registry_tables;
 
-use self::links::is_pointer;
 use self::page::{Page, pages};
 
 const README_WORDS: usize = 600;
@@ -21,7 +20,7 @@ fn words(page: &Page) -> usize {
 }
 
 fn guides() -> impl Iterator<Item = &'static Page> {
-    let all = pages().iter().filter(|page| !is_pointer(&page.path));
+    let all = pages().iter();
     all.filter(|page| page.folder() == "docs/guides")
 }
 
@@ -103,7 +102,6 @@ fn every_page_is_in_the_sidebar_and_in_the_contents() {
     for page in pages()
         .iter()
         .filter(|page| page.path.starts_with("docs/") && page.folder() != "docs")
-        .filter(|page| !is_pointer(&page.path))
     {
         assert!(
             sidebar.contains(&page.path),

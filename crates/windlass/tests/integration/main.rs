@@ -1,3 +1,1 @@
 //! Tests the public paths of the workspace. The program `simulation` tests the whole hub.
-
-mod public_paths;

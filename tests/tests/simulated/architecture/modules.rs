@@ -1,8 +1,7 @@
 //! Finds import cycles between modules by scanning the source text of a crate.
 //!
 //! Sibling modules must have an order: each, with its submodules, may import only from earlier siblings. A parent and
-//! its children may import each other. Re-exports are followed to their source. Test code is ignored, and so
-//! is `compat`, which modules name only to export its items at their released paths.
+//! its children may import each other. Re-exports are followed to their source. Test code is ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -46,9 +45,6 @@ pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<Stri
         for to in used.used.iter().map(|path| resolve(path, &names, 8)) {
             let common = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
             if let (Some(one), Some(other)) = (from.get(common), to.get(common)) {
-                if common == 0 && [one, other].iter().any(|name| *name == "compat") {
-                    continue;
-                }
                 let siblings = edges.entry(from[..common].to_vec()).or_default();
                 let of_one = siblings.entry(one.clone()).or_default();
                 of_one.insert(other.clone());
@@ -315,14 +311,6 @@ pub fn cycles_through_reexports_and_submodules_are_found() {
                 ("b.rs", "use crate::a::x::X;"),
             ],
             1,
-        ),
-        (
-            "of released paths",
-            &[
-                ("a.rs", "pub use crate::compat::a::*;"),
-                ("compat.rs", "use crate::a::A;"),
-            ],
-            0,
         ),
         (
             "of tests",

@@ -49,7 +49,6 @@ impl OutageNews {
 
 impl WhatIf {
     /// The default text. [`Self::text`] has a row for each placement.
-    #[doc(hidden)]
     #[must_use]
     pub fn summary(&self) -> String {
         let lost = &self.without_copy;

@@ -31,7 +31,6 @@ impl SnapshotClusterRules {
 
 impl Resolved {
     /// Adds the rules within a placement's snapshots, and within the objects that it selects now.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_cluster_rules(
         self,
@@ -62,13 +61,11 @@ impl Resolved {
     }
 
     /// Whether the selection or any snapshot has rules.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_cluster_rules(&self) -> bool {
         self.tables.rules_text().next().is_some()
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn cluster_rules(&self, snapshot: &str) -> &[ClusterRules] {
         self.tables

@@ -19,7 +19,6 @@ use crate::planner::runs::{RunFacts, RunPlanner};
 /// An automatic run that would start.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Run {
     /// Index of the snapshot that it rolls out.
     pub index: u64,
@@ -40,7 +39,6 @@ pub struct Run {
 /// A stage of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Stage {
     /// Name of the stage.
     pub name: String,
@@ -62,7 +60,6 @@ pub struct Stage {
 /// A metric check of a stage.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Check {
     /// Name of the check.
     pub name: String,

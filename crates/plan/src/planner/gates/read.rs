@@ -37,7 +37,6 @@ use crate::removal::selected;
 impl Gates {
     /// Reads the gates of an observed state. It asks only for the objects that the placement needs, because each costs
     /// a preview a request.
-    #[doc(hidden)]
     #[must_use]
     pub fn from_source(observed: &ObservedState, source: &dyn GateSource) -> Self {
         let (placement, key) = (&*observed.placement, observed.key());

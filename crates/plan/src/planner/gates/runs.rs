@@ -93,7 +93,6 @@ pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
 }
 
 /// As [`check_name`]. A dry run has another name, so a check that gets its effect during a run is measured anew.
-#[doc(hidden)]
 #[must_use]
 pub fn metric_check_name(run: &UpdateRun, stage: &str, check: &str, is_dry_run: bool) -> String {
     let suffix = if is_dry_run { "-dry" } else { "" };
@@ -101,7 +100,6 @@ pub fn metric_check_name(run: &UpdateRun, stage: &str, check: &str, is_dry_run: 
 }
 
 /// Whether a check has let its stage go on, or has stopped it. A dry run does neither, so it only has to exist.
-#[doc(hidden)]
 #[must_use]
 pub fn has_verdict(object: &MetricCheck) -> bool {
     let phase = object

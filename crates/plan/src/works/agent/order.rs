@@ -27,7 +27,6 @@ const MAX_BYTES: usize = 200 * 1024;
 /// What an agent must do with a placement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Order {
     /// The placement.
     pub parent: Parent,
@@ -36,18 +35,15 @@ pub struct Order {
     /// Whether the agent delivers or removes.
     pub task: Task,
     /// A removal runs no hooks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_delete_hooks: bool,
     /// For a removal: the `pre-delete` hooks that the cluster's version lacks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub late_hooks: Option<Box<LateHooks>>,
 }
 
 /// Whether an agent delivers or removes a placement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Task {
     /// Deliver this version.
     #[serde(alias = "DeliverWithHooks", alias = "DeliverPacks")]
@@ -67,7 +63,6 @@ pub enum Task {
 /// A version of a placement, without the manifests that are in its Works.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Version {
     /// Digest of the whole desired state, as in push mode.
     pub digest: Digest,
@@ -88,39 +83,30 @@ pub struct Version {
     /// The hub's records, which show whether it knows the version on the cluster.
     pub known: Known,
     /// The counts of divided replicas.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counts: Option<ReplicaCountsRevision>,
     /// Set if the version has hooks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direction: Option<RolloutDirection>,
     /// Objects may be recreated when an immutable field changes.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_recreation: bool,
     /// A workload restarts when a ConfigMap or Secret that it uses changes.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarts_on_config_change: bool,
     /// The objects that belong to the app, and that the version lacks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<ManifestId>,
     /// For a new copy: the routes that have worked on another cluster, and that the version may cut off.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inherited_routes: Vec<Route>,
     /// The placements whose objects the version takes, because this placement is their new name.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub predecessors: Vec<Parent>,
     /// The positions of the manifests that the hub vouches for, as far as that matters to an agent.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub vouched: Vec<usize>,
     /// Which copies the version may change that its binding has not placed.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
     pub may_replace: MayReplace,
 }
@@ -128,7 +114,6 @@ pub struct Version {
 /// One Work of a version.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Part {
     /// Name of the Work.
     pub name: String,
@@ -138,14 +123,12 @@ pub struct Part {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub envelope: Option<EnvelopeIdentifier>,
     /// The Work is a pack.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_packed: bool,
 }
 
 /// Where a manifest of a version is.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Place {
     /// It is the next one in the Work with this index.
     Work(usize),
@@ -155,7 +138,6 @@ pub enum Place {
 
 /// A manifest of a version, with its position in the Works.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Placed {
     /// The manifest.
     pub manifest: Arc<Manifest>,
@@ -165,7 +147,6 @@ pub struct Placed {
 
 /// Identifies a desired state without its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OrderId {
     /// Digest of the text. A report names its desired state with it.
     pub text: Digest,
@@ -317,7 +298,6 @@ impl Version {
     }
 
     /// Whether the objects are in packs.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_packs(&self) -> bool {
         self.works.iter().any(|it| it.is_packed)

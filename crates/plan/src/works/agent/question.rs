@@ -18,7 +18,6 @@ pub const MAX_OBJECTS: usize = 10_000;
 /// The objects that an agent may have to remove or replace.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Question {
     /// A random value. An answer with it was written after the question.
     pub id: String,
@@ -67,7 +66,6 @@ impl Question {
 /// What the hub knows about an object that a placement no longer places.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Facts {
     /// Why the placement no longer places the object.
     pub cause: Cause,
@@ -78,11 +76,9 @@ pub struct Facts {
     /// The placement must keep the object if it got it in an ownership transfer.
     pub keeps_inherited: bool,
     /// How long the object stays if it would take a bound claim or a volume with it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_off")]
     pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted_on_hub: bool,
 }
@@ -91,7 +87,6 @@ fn is_off(retention: &DataRetention) -> bool {
     *retention == DataRetention::Off
 }
 
-#[doc(hidden)]
 impl From<HubFacts> for Facts {
     fn from(facts: HubFacts) -> Self {
         Self {
@@ -105,7 +100,6 @@ impl From<HubFacts> for Facts {
     }
 }
 
-#[doc(hidden)]
 impl From<Facts> for HubFacts {
     fn from(facts: Facts) -> Self {
         Self {
@@ -122,7 +116,6 @@ impl From<Facts> for HubFacts {
 /// The hub's answer to a [`Question`]. The hub keeps it up to date while the question is in the agent's report.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Answer {
     /// The question's ID.
     pub question: String,

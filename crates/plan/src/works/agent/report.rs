@@ -31,7 +31,6 @@ use crate::lists::LIMIT;
 /// An agent's report on a placement.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AgentReport {
     /// Digest of the text of the desired state that the report is about.
     pub order: Digest,
@@ -47,47 +46,36 @@ pub struct AgentReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<Revision>,
     /// In a report with hooks: the version whose delivery has begun and not ended.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<Revision>,
     /// What the attempt has learned about the placement's data.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<DataReport>,
     /// What the cluster runs, if replicas are divided or a workload is not available.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<ReplicaReport>,
     /// The state of the version's hooks, if it has any.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hooks: Option<HookReport>,
     /// The related objects of the desired state that the cluster lacks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
     /// The workloads whose Pods keep an old value of a ConfigMap or Secret.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub old_values: Vec<ManifestId>,
     /// The available workloads that keep Pods of an earlier version.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outdated_pods: Vec<OutdatedPods>,
     /// The placed objects that the cluster's own Argo CD or Flux tracks.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tracked: Vec<ManifestId>,
     /// The CRDs that stay although the chart's have more.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept_crds: Vec<KeptCrd>,
     /// The first custom resource that has no status although its kind has one.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_status: Option<ManifestId>,
     /// The copy that the desired state may not replace.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<FoundCopy>,
 }
@@ -125,7 +113,6 @@ impl AgentReport {
 
 /// The result of an agent's attempt to carry out a desired state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum State {
     /// The agent has applied or compared the objects.
     Delivered(Results),
@@ -150,7 +137,6 @@ pub enum State {
 /// An object that an agent has deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Deleted {
     /// The object.
     pub id: ManifestId,
@@ -172,7 +158,6 @@ impl Deleted {
     }
 
     /// The records of all claims that a deletion takes with it.
-    #[doc(hidden)]
     pub fn for_volume_claims(permit: &Permit) -> impl Iterator<Item = Self> {
         permit.deleted_volume_claims().map(|(id, uid)| Self {
             id: id.clone(),
@@ -186,7 +171,6 @@ impl Deleted {
 /// that many of each sort have details.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct Results {
     /// One result per manifest, as series of equal entries.
     objects: Vec<(usize, AgentObjectResult)>,

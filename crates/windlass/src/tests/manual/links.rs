@@ -3,37 +3,10 @@
 use super::page::{Page, Target, pages};
 use crate::tests::repository::{files, root};
 
-/// The pages that released binaries and charts name. Their paths must keep leading to the content.
-const PRINTED_BY_RELEASES: [&str; 16] = [
-    "convert",
-    "dashboard",
-    "deploy",
-    "discover",
-    "failover",
-    "flags",
-    "gates",
-    "gitops",
-    "guides/report-back",
-    "monitoring",
-    "move-from-kubefleet",
-    "performance",
-    "report-back",
-    "roll-out-in-stages",
-    "security",
-    "upgrade",
-];
-
-pub(super) fn is_pointer(path: &str) -> bool {
-    PRINTED_BY_RELEASES
-        .iter()
-        .any(|name| path == format!("docs/{name}.md"))
-}
-
 fn problem(target: &Target) -> Option<&'static str> {
     let page = pages().iter().find(|page| page.path == target.path);
     match (page, &target.anchor) {
         _ if !root().join(&target.path).exists() => Some("doesn't exist"),
-        _ if is_pointer(&target.path) => Some("has moved"),
         (Some(page), Some(anchor)) if !page.anchors.contains(anchor) => Some("has no such heading"),
         _ => None,
     }
@@ -66,7 +39,6 @@ fn broken_links_are_found() {
         ("[a](../../README.md) `[b](no.md)`", 0),
         ("[a](concepts.md)", 1),
         ("[a](../start/concepts.md#nothing)", 1),
-        ("[a](../gates.md)", 1),
         ("| a |\n|---|\n| ![b](no.png) |", 1),
         (
             "<picture>\n<source srcset=\"no.png\">\n<img src=\"no.png\">\n</picture>",
@@ -124,18 +96,8 @@ fn source_paths_on_the_pages_exist() {
 }
 
 #[test]
-fn each_path_that_a_release_prints_has_a_pointer() {
-    let (pointers, others): (Vec<&Page>, Vec<&Page>) =
-        pages().iter().partition(|page| is_pointer(&page.path));
-    assert_eq!(pointers.len(), PRINTED_BY_RELEASES.len());
-    for page in pointers {
-        assert!(
-            page.text.lines().count() == 1 && !page.links.is_empty(),
-            "{} is no pointer",
-            page.path
-        );
-    }
-    let at_the_top = others.iter().filter(|page| page.folder() == "docs");
+fn pages_are_in_folders() {
+    let at_the_top = pages().iter().filter(|page| page.folder() == "docs");
     assert_eq!(
         Vec::from_iter(at_the_top.map(|page| &page.path)),
         ["docs/README.md", "docs/SUMMARY.md"],

@@ -1,3 +1,0 @@
-//! The package `windlass` under its former name.
-
-pub use current::{execute, main};
