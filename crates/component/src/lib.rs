@@ -31,6 +31,8 @@
 //!
 //! - **Components and Runtimes:** this crate, `crates/operator`; both write objects in `object.rs`.
 
+#![warn(missing_docs)]
+
 pub mod backoff;
 pub mod component;
 pub mod controller;

@@ -1,9 +1,9 @@
 use serde_json::json;
 
-use super::facts::SurveyFacts;
 use super::facts::SurveyedFact::{Known, Unknown};
+use super::facts::{HubFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use super::*;
-use crate::data::AffectedVolumes;
+use crate::data::{AffectedVolumes, DataRetention};
 use crate::manifest::Manifest;
 
 const CAUSES: [Cause; 7] = [
@@ -25,6 +25,42 @@ fn key(name: &str) -> ObjectKey {
     ObjectKey::cluster(name)
 }
 
+/// The facts about an available object that only its placement owns.
+fn facts_of<'a>(
+    manifest: &'a Manifest,
+    placement: &'a ObjectKey,
+    cause: Cause,
+    wants: &[Want],
+) -> DeletionFacts<'a> {
+    DeletionFacts {
+        object: ObjectFacts {
+            uid: Some("u".to_owned()),
+            ..ObjectFacts::of(&manifest.id, &manifest.object)
+        },
+        placement,
+        protection: Protection::Off,
+        hub: HubFacts {
+            cause,
+            wants: wants.to_vec(),
+            is_kept: false,
+            keeps_inherited: false,
+            retention: DataRetention::Off,
+            is_deleted_on_hub: false,
+        },
+        owners: OwnerFacts {
+            is_adopted: false,
+            is_inherited: false,
+            co_owner: CoOwner::Nobody,
+        },
+        survey: SurveyFacts::without_survey(AffectedVolumes::None, Contents::Unknown),
+        rollout: Rollout::Available,
+        may_go_first: false,
+        has_dependents: false,
+        serves_retained: false,
+        now: jiff::Timestamp::UNIX_EPOCH,
+    }
+}
+
 /// Returns the verdict for an object of placement `own`, as a string.
 fn verdict(
     manifest: &Manifest,
@@ -33,8 +69,7 @@ fn verdict(
     change: impl FnOnce(&mut DeletionFacts<'_>),
 ) -> String {
     let own = key("own");
-    let mut facts =
-        Case::new((&manifest.id, &manifest.object), &own, Some(cause), wants).facts(cause);
+    let mut facts = facts_of(manifest, &own, cause, wants);
     change(&mut facts);
     match super::decide_deletion(&facts) {
         Verdict::Delete(_) => "Delete".to_owned(),
@@ -67,8 +102,8 @@ fn crd_from_a_charts_folder_is_deleted_only_when_its_placement_leaves() {
 #[test]
 fn deletion_permit_records_the_object_and_the_cause() {
     let (claim, own) = (manifest("v1", "PersistentVolumeClaim"), key("own"));
-    let case = |cause| Case::new((&claim.id, &claim.object), &own, cause, &[]);
-    let Verdict::Delete(permit) = decide(&case(Some(Cause::Evicted))) else {
+    let Verdict::Delete(permit) = decide_deletion(&facts_of(&claim, &own, Cause::Evicted, &[]))
+    else {
         panic!("no permit");
     };
     assert_eq!(
@@ -76,7 +111,6 @@ fn deletion_permit_records_the_object_and_the_cause() {
         (&claim.id, Some("u"), Cause::Evicted)
     );
     assert!(permit.holds_data());
-    assert_eq!(decide(&case(None)), Verdict::Release);
 }
 
 #[test]

@@ -274,9 +274,6 @@ impl AgentSyncEngine {
                 self.remove(name, *mode, placement_uid.as_deref(), &*references)
                     .await
             }
-            _ => Ok(unsupported_attempt(
-                "the agent does not know the hub's order",
-            )),
         }
     }
 

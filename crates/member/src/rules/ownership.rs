@@ -397,7 +397,7 @@ mod tests {
             scale,
         ]));
         let none = BTreeSet::new();
-        let patch = takeover_fields(&live, FIELD_MANAGER, &none, &manifest).unwrap();
+        let patch = takeover_fields_except(&live, FIELD_MANAGER, &none, &manifest, &none).unwrap();
         let patch = serde_json::to_value(patch).unwrap();
         let owned: Vec<_> = patch[1]["value"]
             .as_array()
@@ -422,7 +422,7 @@ mod tests {
             ]
         );
         let ours = object(json!([entry(FIELD_MANAGER, "Apply", data("f:a"))]));
-        assert!(takeover_fields(&ours, FIELD_MANAGER, &none, &manifest).is_none());
+        assert!(takeover_fields_except(&ours, FIELD_MANAGER, &none, &manifest, &none).is_none());
     }
 
     #[test]

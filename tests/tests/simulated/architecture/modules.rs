@@ -280,7 +280,7 @@ fn cycle(parent: &Module, edges: &BTreeMap<String, BTreeSet<String>>) -> Option<
 pub fn cycles_through_reexports_and_submodules_are_found() {
     let folder = std::env::temp_dir().join(format!("modules-{}", std::process::id()));
     type Files<'a> = &'a [(&'a str, &'a str)];
-    let cases: [(&str, Files<'_>, usize); 6] = [
+    let cases: [(&str, Files<'_>, usize); 5] = [
         (
             "none",
             &[("a.rs", "use super::b::B;"), ("b.rs", "// crate::a")],

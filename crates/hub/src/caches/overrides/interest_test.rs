@@ -347,8 +347,9 @@ async fn repeated_store_failure_wakes_placements_only_once() {
         }
     };
     let why = || {
-        let missing = fleet.overrides.versions_of(&binding.spec).remove(0);
-        missing.unwrap_err().to_string()
+        let key = windlass_plan::owner::named_by(&binding.spec).remove(0);
+        assert!(fleet.overrides.version(&key).is_none());
+        fleet.overrides.explain_missing_snapshot(key).to_string()
     };
     assert_eq!(fleet.overrides.store_failure(&of), StoreFailure::None);
     for (error, expected, trouble) in [

@@ -9,6 +9,7 @@ use windlass_plan::content::Content;
 use windlass_plan::overrides::permission;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
+use windlass_plan::record::OVERRIDES_MAY;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::manifest::Source;
 
@@ -194,12 +195,12 @@ fn delete_override_is_listed_until_it_is_rolled_out() {
     let overrides = scene.live.picture.overrides.clone();
     let binding = Arc::make_mut(&mut scene.live.picture.bindings[0]);
     overrides.lists(&binding.spec).set(&mut binding.spec);
-    permission::grant(binding, overrides.effect(&binding.spec));
+    OVERRIDES_MAY.set(binding, overrides.effect(&binding.spec).as_ref());
     assert_eq!(scene.lines(), NOTHING);
 
     // The binding refers to the same override, but the cluster's earlier labels gave it a different effect.
     let binding = Arc::make_mut(&mut scene.live.picture.bindings[0]);
-    permission::grant(binding, Some(permission::Effect::Nothing));
+    OVERRIDES_MAY.set(binding, Some(&permission::Effect::Nothing));
     assert_eq!(scene.lines(), ["delete data a override DATA"]);
 }
 
