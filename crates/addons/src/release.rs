@@ -77,7 +77,8 @@ pub struct Release {
     pub details: AddonStatusExtension,
 }
 
-/// The digest of a render's inputs. Without options, it is that of earlier hubs, so an upgrade renders nothing.
+/// The digest of a render's inputs. Options that have their defaults don't count. The status stores the digest, so
+/// another format would render every Addon again.
 #[must_use]
 pub fn digest(request: &RenderRequest, options: &AddonSpecExtension, helm: &str) -> Digest {
     let effective = AddonSpecExtension {

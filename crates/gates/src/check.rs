@@ -78,7 +78,7 @@ impl Check {
             max,
             spec.on_no_data.unwrap_or_default()
         ]);
-        // A check without these keeps the digest that earlier releases have stored.
+        // Settings that have their defaults don't count. Another format would discard all stored measurements.
         let (headers, on_warnings) = (
             &spec.prometheus.headers,
             spec.on_warnings.unwrap_or_default(),

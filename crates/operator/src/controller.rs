@@ -19,8 +19,8 @@ use windlass_status::transitions::Transition;
 use crate::evaluate::{Failure, Pass, View, deployment, evaluate};
 use crate::events;
 use crate::metrics::Metrics;
-use crate::objects::{Deadline, Kind, objects_with};
-use crate::owned::{Owner, RuntimeObject, variables};
+use crate::objects::{Deadline, Kind};
+use crate::owned::{Owner, RuntimeObject, desired_objects};
 use crate::world::OperatorCaches;
 
 /// Field manager of every write, and name of the lease.
@@ -108,12 +108,12 @@ impl Controller {
             Ok(_) => {}
         }
         let deployment = self.world.owned_object(Kind::Deployment, &key);
-        let variables = variables(runtime, self.deadline, deployment.as_ref());
+
         let owner = Owner {
             name: &key.name,
             uid: runtime.metadata.uid.as_deref().unwrap_or_default(),
         };
-        let objects: Vec<_> = objects_with(runtime, self.deadline, variables)
+        let objects: Vec<_> = desired_objects(runtime, self.deadline, deployment.as_ref())
             .into_iter()
             .map(|owned| RuntimeObject {
                 kind: owned.kind,

@@ -118,20 +118,23 @@ impl Default for Deadline {
     }
 }
 
-/// Which environment variables the pods get.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Variables {
-    /// Only `RUNTIME_*`, as in earlier versions of the operator.
-    Neutral,
-    /// `RUNTIME_*`, and the `TRUSSIUM_*` variables that Trussium's image reads.
-    All,
-}
-
 /// Returns the objects of a Runtime, in apply order. The list is empty if the Runtime has no name, namespace or UID. A
 /// Runtime from the API server has all three.
 #[must_use]
-pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables) -> Vec<Owned> {
-    let Some(parent) = OwningRuntime::new(runtime, variables) else {
+pub fn objects(runtime: &Runtime, deadline: Deadline) -> Vec<Owned> {
+    objects_with(runtime, deadline, |_| true)
+}
+
+/// Whether the Pods get the operator's variable with this name.
+type VariableFilter = fn(&str) -> bool;
+
+/// As [`objects`], with only some of the operator's variables.
+pub(crate) fn objects_with(
+    runtime: &Runtime,
+    deadline: Deadline,
+    has_variable: VariableFilter,
+) -> Vec<Owned> {
+    let Some(parent) = OwningRuntime::new(runtime, has_variable) else {
         return Vec::new();
     };
     let data = parent.environment(&runtime.spec);
@@ -164,16 +167,16 @@ struct OwningRuntime<'a> {
     name: &'a str,
     namespace: &'a str,
     uid: &'a str,
-    variables: Variables,
+    has_variable: VariableFilter,
 }
 
 impl<'a> OwningRuntime<'a> {
-    fn new(runtime: &'a Runtime, variables: Variables) -> Option<Self> {
+    fn new(runtime: &'a Runtime, has_variable: VariableFilter) -> Option<Self> {
         Some(Self {
             name: runtime.metadata.name.as_deref()?,
             namespace: runtime.metadata.namespace.as_deref()?,
             uid: runtime.metadata.uid.as_deref()?,
-            variables,
+            has_variable,
         })
     }
 
@@ -239,11 +242,8 @@ impl<'a> OwningRuntime<'a> {
         let mut given = Map::new();
         for (neutral, trussium, value) in entries {
             let Some(value) = value else { continue };
-            let names = match self.variables {
-                Variables::Neutral => [neutral, ""],
-                Variables::All => [neutral, trussium],
-            };
-            for name in names.into_iter().filter(|name| !name.is_empty()) {
+            let names = [neutral, trussium].into_iter();
+            for name in names.filter(|name| !name.is_empty() && (self.has_variable)(name)) {
                 given.insert(name.to_owned(), value.as_str().into());
             }
         }

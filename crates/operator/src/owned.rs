@@ -28,9 +28,10 @@ use windlass_member::decision::{
 };
 use windlass_member::manifest::Manifest;
 use windlass_member::object::{annotation, as_json};
+use windlass_migrate::runtime::is_in_all_pods;
 
 use crate::extras;
-use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, objects_with};
+use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Owned, objects, objects_with};
 
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -172,24 +173,27 @@ pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> 
         .or_else(|| find_forbidden_addition(kind, wanted, live))
 }
 
-/// Selects the environment variables of a Runtime's Pods. Pods from an earlier operator version keep their variables
-/// until something else in them changes, so an upgrade restarts no Pod.
+/// The objects of a Runtime whose Deployment is `live`. A variable that the operator adds restarts no Pod by itself,
+/// but comes with the next change of the Pods.
 #[must_use]
-pub fn variables(runtime: &Runtime, deadline: Deadline, live: Option<&DynamicObject>) -> Variables {
-    let neutral = objects_with(runtime, deadline, Variables::Neutral);
-    let mut deployments = neutral
-        .into_iter()
-        .filter(|owned| owned.kind == Kind::Deployment);
-    let (Some(live), Some(mut deployment)) = (live, deployments.next()) else {
-        return Variables::All;
-    };
-    let template = deployment.manifest["spec"]["template"].take();
-    deployment.manifest["spec"] = json!({ "template": template });
-    deployment.manifest["metadata"] = json!({ "name": runtime.metadata.name });
-    match compare::first_difference(&Manifest::of_snapshot(deployment.manifest), live) {
-        None => Variables::Neutral,
-        Some(_) => Variables::All,
+pub fn desired_objects(
+    runtime: &Runtime,
+    deadline: Deadline,
+    live: Option<&DynamicObject>,
+) -> Vec<Owned> {
+    let reduced = objects_with(runtime, deadline, is_in_all_pods);
+    let deployment = reduced.iter().find(|it| it.kind == Kind::Deployment);
+    match deployment.zip(live) {
+        Some((deployment, live)) if has_pods_of(&deployment.manifest, live) => reduced,
+        _ => objects(runtime, deadline),
     }
+}
+
+fn has_pods_of(deployment: &Value, live: &DynamicObject) -> bool {
+    let mut pods = deployment.clone();
+    pods["spec"] = json!({ "template": deployment["spec"]["template"] });
+    pods["metadata"] = json!({ "name": deployment["metadata"]["name"] });
+    compare::first_difference(&Manifest::of_snapshot(pods), live).is_none()
 }
 
 fn find_missing_or_changed_field(wanted: &Manifest, live: &DynamicObject) -> Option<String> {
@@ -251,7 +255,6 @@ mod tests {
     use windlass_api::runtime::Runtime;
 
     use super::*;
-    use crate::objects::{Deadline, objects};
 
     const OWNER: Owner<'_> = Owner {
         name: "chat",
@@ -424,24 +427,24 @@ mod tests {
             "spec": {"image": {"repository": "i", "tag": "1"}, "provider": {"type": "openai", "model": "m"}},
         }))
         .unwrap();
-        let deployment = |runtime: &Runtime, variables| -> DynamicObject {
-            let all = objects_with(runtime, Deadline::default(), variables);
+        let deployment = |all: Vec<Owned>| -> DynamicObject {
             let found = all.into_iter().find(|owned| owned.kind == Kind::Deployment);
             serde_json::from_value(found.unwrap().manifest).unwrap()
         };
         let (mut scaled, mut changed) = (runtime.clone(), runtime.clone());
         scaled.spec.replicas = Some(3);
         changed.spec.image.tag = Some("2".to_owned());
-        let before = deployment(&runtime, Variables::Neutral);
-        let after = deployment(&runtime, Variables::All);
-        for (runtime, live, expected) in [
-            (&runtime, Some(&before), Variables::Neutral),
-            (&scaled, Some(&before), Variables::Neutral),
-            (&changed, Some(&before), Variables::All),
-            (&runtime, Some(&after), Variables::All),
-            (&runtime, None, Variables::All),
+        let before = deployment(objects_with(&runtime, Deadline::default(), is_in_all_pods));
+        let after = deployment(objects(&runtime, Deadline::default()));
+        for (runtime, live, has_all) in [
+            (&runtime, Some(&before), false),
+            (&scaled, Some(&before), false),
+            (&changed, Some(&before), true),
+            (&runtime, Some(&after), true),
+            (&runtime, None, true),
         ] {
-            assert_eq!(variables(runtime, Deadline::default(), live), expected);
+            let desired = deployment(desired_objects(runtime, Deadline::default(), live));
+            assert_eq!(desired.data.to_string().contains("TRUSSIUM_"), has_all);
         }
     }
 }

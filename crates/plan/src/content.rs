@@ -8,8 +8,8 @@ use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Snapshot;
 use windlass_api::{ObjectKey, labels};
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::manifest::{Manifest, Source};
-use windlass_status::kubefleet::ResourceHashes;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::order;

@@ -35,7 +35,7 @@
 //! - **What is selected, and in which form it is stored:** `selection`; the watches and reads for it:
 //!   `crates/hub/src/select`.
 //! - **Who wrote a field, and what is reported as left out:** `selection/authored.rs` and `left_out.rs`. If the stored
-//!   or delivered form changes, add an edition in `former.rs`.
+//!   or delivered form changes, add an edition in `crates/migrate/src/snapshot.rs`.
 //! - **When something changes on a cluster:** a step in `planner/steps.rs`; the budgets and stages: `crates/rollout`;
 //!   what is then written: `planner/writes.rs`.
 //! - **What a gate holds back:** the table in `planner/gates/hold.rs`; in a run: `planner/runs/input.rs`; in a rolling

@@ -91,7 +91,7 @@ schema! {
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
     /// Its cluster has not had its turn, so its version must not change a copy that runs there.
     PROVISIONAL, provisional: Provisional = keys::PROVISIONAL;
-    /// The content of its resource snapshot. Earlier releases wrote none.
+    /// The content of its resource snapshot; see [`snapshot_hash_of`].
     SNAPSHOT_HASH, snapshot_hash: SnapshotHash = keys::SNAPSHOT_HASH;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
@@ -107,7 +107,7 @@ schema! {
     REPLACES, replaces: String = moves::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
-    /// Since when the move has waited for it. Earlier releases wrote none, so an upgrade tries no other cluster.
+    /// Since when the move has waited for it. Only with this record does the move try another cluster.
     TRIED_SINCE, tried_since: Timestamp = keys::TRIED_SINCE;
     /// The cluster in whose stage it is, because it has replaced that one for good.
     STAGE_OF, stage_of: InheritedStage = keys::STAGE_OF;
@@ -123,7 +123,7 @@ schema! {
     /// The eviction that waits until other clusters have its replicas, or its replacement is available.
     EVICTING, evicting: String = division::EVICTING;
 
-    /// Why its cluster was chosen. Earlier releases wrote none.
+    /// Why its cluster was chosen. KubeFleet's scheduler writes none.
     CHOSEN_BY, chosen_by: Choice = keys::CHOSEN_BY;
     /// An eviction deletes it.
     EVICTED, evicted: EvictionTaintState = labels::EVICTED;
@@ -189,7 +189,7 @@ pub(crate) fn replacement_of(binding: &Binding) -> Option<Replacement> {
     REPLACES.is_set(binding).then(replacement)
 }
 
-/// The content that a binding's snapshot must have; none if another tool or an earlier release has chosen it.
+/// The content that a binding's snapshot must have; none if another tool has chosen it.
 #[must_use]
 pub fn snapshot_hash_of(binding: &Binding) -> Option<SnapshotHash> {
     SNAPSHOT_HASH

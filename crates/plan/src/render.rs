@@ -8,20 +8,20 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
+use windlass_migrate::snapshot::Edition;
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::app_overrides::{AppOverride, without_overrides};
 use windlass_render::manifest::{Manifest, Problem, Source};
 use windlass_render::{
     Cluster, Confinement, Override, Part, RenderError, Rendered, Scope, View, is_confined, render,
     variants,
 };
-use windlass_status::kubefleet::ResourceHashes;
 
 use crate::content::Content;
 use crate::identifier::identifier_in;
 use crate::overrides::missing::Missing;
 use crate::overrides::resolved::placement_key;
 use crate::overrides::version::Version;
-use crate::selection::former::Edition;
 use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
 use crate::selection::{authored, authors, listed};
@@ -87,7 +87,7 @@ pub fn open(objects: Vec<Value>, origins: &[Origin], filter: &ApiFilter) -> Open
     open_envelopes_for_edition(Edition::Latest, objects, origins, filter)
 }
 
-/// As [`open`], by the rules that the snapshot was made with. So an upgrade changes nothing on the clusters.
+/// As [`open`], by the rules that the snapshot was made with. So it means the same to every hub.
 #[must_use]
 pub fn open_stored(
     group: &Group,
@@ -105,10 +105,13 @@ pub fn open_stored(
 
 pub(crate) fn open_envelopes_for_edition(
     edition: Edition,
-    objects: Vec<Value>,
+    mut objects: Vec<Value>,
     origins: &[Origin],
     filter: &ApiFilter,
 ) -> Opened {
+    for object in &mut objects {
+        edition.upgrade_envelope(object);
+    }
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
     let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
@@ -119,17 +122,14 @@ pub(crate) fn open_envelopes_for_edition(
             .why_refused_in_envelope(edition, manifest)
             .filter(|_| !is_brought)
     };
-    let opened = match edition {
-        Edition::Second | Edition::Third => windlass_render::open_in_key_order(objects, &refuses),
-        Edition::First | Edition::Latest => windlass_render::open(objects, &refuses),
-    };
+    let opened = windlass_render::open(objects, &refuses);
     let manifests = opened.parts.into_iter().map(|part| {
         let mut object = part.object;
         let mut origin = origins.get(part.source).cloned().unwrap_or_default();
         if part.envelope.is_some() {
-            match edition {
-                Edition::Latest => authored::enveloped(&mut object),
-                _ => sanitise(&mut object),
+            match edition.places_what_authors_wrote() {
+                true => authored::enveloped(&mut object),
+                false => sanitise(&mut object),
             }
             origin.source = None;
         }

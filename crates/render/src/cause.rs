@@ -70,7 +70,7 @@ impl Finding {
 /// What the hub knows about a workload that is not available.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Diagnosis {
-    /// This process has not checked the workload yet. An earlier hub process may have reported a cause.
+    /// This process has not checked the workload yet. The previous hub process may have reported a cause.
     Unchecked,
     /// The hub has found the cause.
     Found(Finding),

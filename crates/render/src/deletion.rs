@@ -350,7 +350,7 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     if let Some(successor) = wanting().min().filter(|_| !facts.object.is_terminating) {
         return Some(Verdict::HandOver(successor.clone()));
     }
-    // Earlier hub versions placed the hub's own objects. Orphan them, or they would be deleted with their owner.
+    // KubeFleet may have placed the objects that the hub needs. Orphan them, or they would go with their owner.
     if facts.owners.is_adopted || facts.is_kept() || is_own(facts.object.id) {
         return Some(Verdict::Release);
     }

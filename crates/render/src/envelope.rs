@@ -58,43 +58,6 @@ pub struct OpenedPart {
 /// Only the scope of built-in kinds is checked here. The member cluster reports a wrong scope for other kinds.
 #[must_use]
 pub fn open(objects: Vec<Value>, refuses: &dyn Fn(&Value) -> Option<String>) -> Opened {
-    open_all(objects, refuses, reverse_duplicate_entries)
-}
-
-/// Like [`open`], but the first key of a duplicate object wins. Used for snapshots that earlier hub versions created.
-#[must_use]
-pub fn open_in_key_order(
-    objects: Vec<Value>,
-    refuses: &dyn Fn(&Value) -> Option<String>,
-) -> Opened {
-    open_all(objects, refuses, |_| {})
-}
-
-/// Changes the order of an envelope's keys and manifests, which are sorted by key.
-type ReorderEntriesFn = fn(&mut [(String, Value)]);
-
-/// Reverses the order of the entries that contain the same object. All other entries keep their positions.
-fn reverse_duplicate_entries(entries: &mut [(String, Value)]) {
-    let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-    for (at, (_, manifest)) in entries.iter().enumerate() {
-        let id = ObjectId::of(manifest);
-        if !id.name.is_empty() {
-            positions.entry(versionless_key(&id)).or_default().push(at);
-        }
-    }
-    for same in positions.values() {
-        let pairs = same.iter().zip(same.iter().rev());
-        for (front, back) in pairs.take(same.len() / 2) {
-            entries.swap(*front, *back);
-        }
-    }
-}
-
-fn open_all(
-    objects: Vec<Value>,
-    refuses: &dyn Fn(&Value) -> Option<String>,
-    reorder: ReorderEntriesFn,
-) -> Opened {
     let mut opened = Opened::default();
     let mut seen: HashMap<String, String> = HashMap::new();
     for object in &objects {
@@ -122,17 +85,26 @@ fn open_all(
             namespace: id.namespace.map(str::to_owned),
             type_: Some(type_),
         });
-        unpack(
-            &envelope,
-            source,
-            object,
-            refuses,
-            reorder,
-            &mut seen,
-            &mut opened,
-        );
+        unpack(&envelope, source, object, refuses, &mut seen, &mut opened);
     }
     opened
+}
+
+/// Reverses the order of the entries that contain the same object. All other entries keep their positions.
+fn reverse_duplicate_entries(entries: &mut [(String, Value)]) {
+    let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (at, (_, manifest)) in entries.iter().enumerate() {
+        let id = ObjectId::of(manifest);
+        if !id.name.is_empty() {
+            positions.entry(versionless_key(&id)).or_default().push(at);
+        }
+    }
+    for same in positions.values() {
+        let pairs = same.iter().zip(same.iter().rev());
+        for (front, back) in pairs.take(same.len() / 2) {
+            entries.swap(*front, *back);
+        }
+    }
 }
 
 /// Returns the IDs of the selected objects, with each envelope replaced by its manifests. Does not validate envelopes.
@@ -164,7 +136,7 @@ fn unpack(
     source: usize,
     mut object: Value,
     refuses: &dyn Fn(&Value) -> Option<String>,
-    reorder: ReorderEntriesFn,
+
     seen: &mut HashMap<String, String>,
     opened: &mut Opened,
 ) {
@@ -187,7 +159,7 @@ fn unpack(
     };
     let mut entries: Vec<_> = data.into_iter().collect();
     entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
-    reorder(&mut entries);
+    reverse_duplicate_entries(&mut entries);
     for (name, mut manifest) in entries {
         hooks::resolve_generate_name(&mut manifest);
         if let Some(app) = &app {

@@ -45,9 +45,8 @@ impl Parent {
         names::hashed(&self.usual_name(), &unique(&self.placement))
     }
 
-    /// Whether an AppliedWork with the usual name belongs to this placement. Earlier hub versions and other
-    /// implementations set no labels. If both placements exist, an unlabelled AppliedWork belongs to the cluster-scoped
-    /// one.
+    /// Whether an AppliedWork with the usual name belongs to this placement. KubeFleet's agent sets no labels. If both
+    /// placements exist, an unlabelled AppliedWork belongs to the cluster-scoped one.
     pub fn owns(&self, work: &AppliedWork) -> bool {
         match whose(work) {
             Some(placement) => placement == self.placement,

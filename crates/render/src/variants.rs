@@ -2,7 +2,7 @@
 //!
 //! A render with `clusterValues` has a [`VariantTable`] among its objects. An object that all variants share, and that
 //! has no placeholder, is stored as it is. Any other names its variants in the annotation
-//! `addons.windlass.dev/variants`. Earlier hubs reject the table's kind, so they never place all variants at once.
+//! `addons.windlass.dev/variants`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

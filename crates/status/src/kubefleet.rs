@@ -70,33 +70,6 @@ const KEPT: [&str; 2] = ["clusterSelectorTerms", "group"];
 /// Fields with keys that users can choose. Go sorts these.
 const FREE: [&str; 2] = ["matchLabels", "value"];
 
-/// Hashes of a list of selected objects. A resource snapshot with either hash contains these objects.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ResourceHashes {
-    /// KubeFleet's format, which new snapshots get.
-    pub kubefleet: Digest,
-    /// The format of earlier versions of Windlass.
-    pub earlier: Digest,
-}
-
-impl ResourceHashes {
-    /// Hashes objects in selection order. The result is the same whether KubeFleet or Windlass stored them.
-    #[must_use]
-    pub fn of<'a>(objects: impl IntoIterator<Item = &'a Value> + Clone) -> Self {
-        let digests = objects.clone().into_iter().map(earlier_digest);
-        Self {
-            kubefleet: resource_hash(objects),
-            earlier: earlier_hash(digests),
-        }
-    }
-
-    /// Whether a snapshot with that hash contains the objects.
-    #[must_use]
-    pub fn include(&self, hash: &str) -> bool {
-        self.kubefleet.is(hash) || self.earlier.is(hash)
-    }
-}
-
 /// Hash of a resource snapshot with these objects, in KubeFleet's format.
 #[must_use]
 pub fn resource_hash<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Digest {
@@ -115,27 +88,7 @@ pub fn resource_hash<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Digest
     Digest::of_hash(hasher.finalize().into())
 }
 
-/// Hash of a resource snapshot in the format of earlier versions, from the objects' [`earlier_digest`]s.
-#[must_use]
-pub fn earlier_hash(digests: impl IntoIterator<Item = Digest>) -> Digest {
-    let digests: Vec<String> = digests.into_iter().map(|d| d.to_string()).collect();
-    Digest::of_bytes(digests.join("\n").as_bytes())
-}
-
-/// Digest of an object in the form that earlier versions stored, which omitted the specs of Namespaces.
-#[must_use]
-pub fn earlier_digest(object: &Value) -> Digest {
-    let mut object = std::borrow::Cow::Borrowed(object);
-    if is_namespace(&object)
-        && object.get("spec").is_some()
-        && let Some(fields) = object.to_mut().as_object_mut()
-    {
-        fields.remove("spec");
-    }
-    Digest::of_json(&object)
-}
-
-/// Whether this is a Namespace. Only for Namespaces do the two forms differ.
+/// Whether this is a Namespace.
 #[must_use]
 pub fn is_namespace(object: &Value) -> bool {
     object["kind"] == "Namespace" && object["apiVersion"] == "v1"
@@ -374,28 +327,6 @@ mod tests {
         ] {
             assert_eq!(go(&value, FieldOrder::Declared), text);
         }
-    }
-
-    #[test]
-    fn hashes_are_equal_with_and_without_the_namespace_spec() {
-        let namespace = |spec: &Value| {
-            let mut object =
-                json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "a"}});
-            if !spec.is_null() {
-                object["spec"] = spec.clone();
-            }
-            object
-        };
-        let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}});
-        let of = |spec: &Value| ResourceHashes::of(&[namespace(spec), config.clone()]);
-        let (kubefleet, ours) = (of(&json!({"finalizers": ["kubernetes"]})), of(&Value::Null));
-        assert_eq!(kubefleet, ours);
-        assert!(
-            ours.include(&ours.kubefleet.to_string()) && ours.include(&ours.earlier.to_string())
-        );
-        let other = ResourceHashes::of(&[config]);
-        assert!(other.kubefleet != ours.kubefleet && other.earlier != ours.earlier);
-        assert!(!ours.include(&other.kubefleet.to_string()));
     }
 
     /// Objects that a KubeFleet hub has stored, with their hashes.

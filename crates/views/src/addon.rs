@@ -10,7 +10,7 @@ use windlass_api::text;
 use windlass_render::Cluster;
 use windlass_render::variants::{VariantRule, matching_rule_names};
 use windlass_status::clock::deadline;
-use windlass_status::conditions::{find, is_true};
+use windlass_status::conditions::find;
 use windlass_status::duration;
 
 use crate::object::Summary;
@@ -34,14 +34,10 @@ pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     ))
 }
 
-/// The chart versions that clusters run. A hub of an earlier release says that only if the Addon is ready.
+/// The chart versions that clusters run.
 #[must_use]
 pub fn running_version(addon: &ExtendedAddon) -> Option<&str> {
-    addon.details.running_version.as_deref().or_else(|| {
-        let status = addon.status.as_ref()?;
-        let is_ready = is_true(status.conditions.as_deref()?, condition_types::READY);
-        status.version.as_deref().filter(|_| is_ready)
-    })
+    addon.details.running_version.as_deref()
 }
 
 /// As [`summary`], with the chart versions that run.
@@ -296,7 +292,7 @@ To see its clusters: windlass status crp/addon-web
     fn list_shows_one_row_per_addon() {
         let mut done = addon(
             "1h",
-            &json!({"version": "2", "conditions": ready("True", "Available", "all")}),
+            &json!({"version": "2", "runningVersion": "2", "conditions": ready("True", "Available", "all")}),
         );
         done.metadata.name = Some("db".into());
         let expected = "\

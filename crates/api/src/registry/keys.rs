@@ -415,8 +415,7 @@ entries! {
         on "a resource snapshot" by "the hub" {
             /// The rules that selected its objects and open its envelopes. `5`: without everything that [stays on the
             /// hub](selection.md#what-stays-on-the-hub). `4`: with the values of the hub's admission. `3`: also without
-            /// node ports, addresses, volumes and endpoints that people wrote. `2`: without what Kubernetes wrote for
-            /// the hub's cluster. Absent: KubeFleet's rules.
+            /// node ports, addresses, volumes and endpoints that people wrote. Absent: KubeFleet's rules.
             SELECTION_RULES = "windlass.dev/selection-rules", Annotation(Integer);
             /// `true` with strategy External, once a cluster has had the version. The history deletes other versions
             /// first.

@@ -73,10 +73,7 @@ impl MetricsEndpoint {
                         has a variable in its host or port"
                 .to_owned());
         }
-        // Earlier releases have accepted all other URLs, and report a mistake in one when they measure.
-        if !places.is_empty() || spec.url.contains('?') {
-            validate_url_template(&url, &places)?;
-        }
+        validate_url_template(&url, &places)?;
         let headers = spec
             .headers
             .iter()
@@ -384,6 +381,10 @@ mod tests {
             ),
             (
                 json!({"url": "http://X@a"}),
+                "url is not a valid URL without a user",
+            ),
+            (
+                json!({"url": "http://me@a"}),
                 "url is not a valid URL without a user",
             ),
             (

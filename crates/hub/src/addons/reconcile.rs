@@ -22,6 +22,7 @@ use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, clock};
+use windlass_migrate::addon::standing_refusal;
 use windlass_plan::selection::renders::identity;
 use windlass_status::conditions::time;
 use windlass_status::digest::Digest;
@@ -146,8 +147,10 @@ impl AddonActor {
         if let Some(why) = rendering::check_target_namespace(addon, &self.filter) {
             return Ok((Outcome::Refused(why), None));
         }
-        let fleet =
-            check_earlier_refusal(addon).and_then(|()| self.group_clusters_by_values(addon));
+        let fleet = match standing_refusal(addon) {
+            Some(refusal) => Err(Why::new(refusal.reason, refusal.message)),
+            None => self.group_clusters_by_values(addon),
+        };
         let fleet = match fleet {
             Ok(fleet) => fleet,
             Err(why) => {
@@ -419,26 +422,6 @@ impl AddonActor {
             addon,
             &render,
         )))
-    }
-}
-
-/// An upgrade rolls nothing out, so a spec that an earlier release has refused for its namespaces stays refused.
-fn check_earlier_refusal(addon: &Addon) -> Result<(), Why> {
-    let mut conditions = addon
-        .status
-        .iter()
-        .flat_map(|it| it.conditions.iter().flatten());
-    // After the Addon's timeout, only the message has the reason.
-    let timed_out = format!("(spec.timeout): {}:", reasons::OTHER_NAMESPACES);
-    let is_refused = conditions.any(|it| {
-        (it.reason == reasons::OTHER_NAMESPACES || it.message.contains(&timed_out))
-            && it.observed_generation == addon.metadata.generation
-    });
-    let message = "An earlier release of the hub has refused the chart, because it has objects in other namespaces. \
-                   To place them, change any field of the Addon's spec, such as spec.timeout";
-    match is_refused {
-        true => Err(Why::new(reasons::OTHER_NAMESPACES, message)),
-        false => Ok(()),
     }
 }
 

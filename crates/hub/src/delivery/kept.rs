@@ -18,7 +18,6 @@ use windlass_plan::removal::Unproven;
 use windlass_render::revision::{Kept, Known, Revision, Unknown};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
-use windlass_status::kubefleet::ResourceHashes;
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
@@ -31,12 +30,13 @@ impl Delivery {
         let observed = binding.status.as_ref();
         let observed = observed.and_then(|status| status.observed_digest.as_deref());
         // If the status already reports this digest, the version is known. Otherwise, the cluster may have recorded the
-        // same content under the hash of KubeFleet or of an earlier release.
+        // same content under a hash in another format.
         let equal = if observed.is_some_and(|observed| sending.digest.is(observed)) {
             Vec::new()
         } else {
-            let ResourceHashes { kubefleet, earlier } = content.hashes;
-            [kubefleet, earlier]
+            content
+                .hashes
+                .all()
                 .map(|hash| desired_digest(binding, &hash.to_string(), sending.effect))
                 .to_vec()
         };

@@ -9,6 +9,7 @@ use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
 use windlass_api::values;
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::loaded::LoadedAssignment;
@@ -21,7 +22,6 @@ use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::manifest::Manifest;
 use windlass_scheduler::Schedule;
 use windlass_status::digest::Digest;
-use windlass_status::kubefleet::ResourceHashes;
 
 use super::division::ReplicaCountsByCluster;
 use super::{Fault, HubState, Resource, Variant};

@@ -13,13 +13,14 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_member::ignored::{self, without_replicas};
+use windlass_migrate::snapshot::Former;
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
-use windlass_plan::selection::former::Former;
+use windlass_plan::selection::forms::forms;
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::written::Written;
-use windlass_plan::selection::{authored, counts, former, proposed, renders, sanitise};
+use windlass_plan::selection::{authored, counts, proposed, renders, sanitise};
 use windlass_render::manifest::{Manifest, ManifestId, Source};
 
 use super::tool_write::ToolWrite;
@@ -408,7 +409,7 @@ impl FetchedObjectStore {
             if live.labels().contains_key(labels::ADDON) {
                 renders::note_owner(&mut sanitised, live.owner_references());
             }
-            let forms = former::forms(&written, &object, sanitised);
+            let forms = forms(&written, &object, &sanitised);
             let source = live
                 .uid()
                 .map(|uid| Source::new(&uid, live.metadata.generation));

@@ -15,11 +15,11 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Snapshot};
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Cache};
+use windlass_migrate::snapshot::Edition;
 use windlass_plan::content::sources_of;
 use windlass_plan::planner::protection::{Protected, is_protected, missing};
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::selection::chosen::Meta;
-use windlass_plan::selection::former::Edition;
 use windlass_plan::selection::held::{self, Judge, Sighting, Verdict, Why};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{matcher, sanitise};
@@ -448,7 +448,7 @@ impl HeldObjectsEntry {
             {
                 let mut object = raw.0;
                 // Other hubs store more fields. Strip them like `hash_in`, so that a held object makes no new version.
-                if edition != Edition::Latest && !is_vouched(&object) {
+                if !edition.places_what_authors_wrote() && !is_vouched(&object) {
                     sanitise::selected(&mut object);
                 }
                 let manifest = Manifest::of_snapshot(object).made_from(source);

@@ -1,12 +1,11 @@
-//! Checks whether a resource snapshot contains the current selection, whichever hub has made it: this one, an earlier
-//! version, or KubeFleet's.
+//! Checks whether a resource snapshot contains the current selection, whichever hub has made it.
 //!
 //! | hash of the snapshot | result |
 //! |---|---|
-//! | that of the selection, in KubeFleet's or in the earlier form | it contains the selection |
-//! | any other | its objects are compared, in any order and parts. In a snapshot by earlier rules, an object may also have the form of those rules |
+//! | that of the selection, in any format | it contains the selection |
+//! | any other | its objects are compared, in any order and parts. An object may also have the form of the snapshot's [`Edition`] |
 //!
-//! Earlier rules left out some things that people write, such as node ports. These wait for the next version. If
+//! KubeFleet's rules leave out some things that people write, such as node ports. These wait for the next version. If
 //! somebody changes one of them while this process runs, that makes the next version.
 //!
 //! The replicas of a workload with a selected autoscaler don't count. The autoscaler also sets them on the hub, and
@@ -25,14 +24,13 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_member::ignored::{self, without_replicas};
-use windlass_plan::selection::former::{Edition, is_made_by_current_rules};
+use windlass_migrate::snapshot::{Edition, is_former_hash};
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{sanitise, waiting};
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
-use windlass_status::kubefleet::{earlier_digest, earlier_hash, is_namespace};
 
 use super::Resources;
 use crate::caches::scoped::get_live;
@@ -69,7 +67,7 @@ struct StoredSnapshotObject {
 impl StoredSnapshotContent {
     fn of(objects: Vec<Value>, edition: Edition) -> Self {
         let objects = objects.into_iter().map(|mut object| {
-            if edition != Edition::Latest {
+            if !edition.places_what_authors_wrote() {
                 sanitise::selected(&mut object);
             }
             let manifest = Manifest::of_snapshot(object);
@@ -83,8 +81,8 @@ impl StoredSnapshotContent {
         Self::Objects(Arc::new(objects.collect()))
     }
 
-    /// Whether a snapshot contains the current selection. `edition` is none if the current rules have made it.
-    fn matches_selection(&self, selection: &Selection, edition: Option<Edition>) -> bool {
+    /// Whether a snapshot contains the current selection.
+    fn matches_selection(&self, selection: &Selection, edition: Edition) -> bool {
         let objects = match self {
             Self::Selection { contents: held, .. } => {
                 return *held == digest_ignoring_autoscaling(selection);
@@ -95,8 +93,8 @@ impl StoredSnapshotContent {
         let mut found = 0;
         for manifest in &selection.manifests {
             let former = selection.former.get(&manifest.id);
-            let by_rules = match former.zip(edition) {
-                Some((former, edition)) => former.in_edition(edition, manifest.digest),
+            let by_rules = match former {
+                Some(former) => former.in_edition(edition, manifest.digest),
                 None => Some(manifest.digest),
             };
             let Some(held) = objects.get(&manifest.id) else {
@@ -246,7 +244,7 @@ impl Resources {
         let master = group.master.as_ref();
         let uid = master.and_then(|master| master.uid()).unwrap_or_default();
         let edition = Edition::of(group.master.as_deref());
-        let is_edited = edition != Edition::Latest && {
+        let is_edited = !edition.places_what_authors_wrote() && {
             let waiting = waiting::objects(selection, edition).map(|manifest| manifest.digest);
             stored.is_edited(placement, &uid, waiting.collect())
         };
@@ -276,9 +274,9 @@ impl Resources {
                 held
             }
         };
-        let earlier = Some(edition).filter(|_| !is_made_by_current_rules(group.master.as_deref()));
+
         Ok(
-            if !is_edited && held.matches_selection(selection, earlier) {
+            if !is_edited && held.matches_selection(selection, edition) {
                 reported
             } else {
                 selection.hash
@@ -308,20 +306,8 @@ fn objects_in(parts: Vec<Snapshot>) -> Vec<Value> {
 
 /// Whether a hash is that of a selection, in any form.
 pub(super) fn is_hash_of(hash: Digest, selection: &Selection) -> bool {
-    hash == selection.hash || hash == legacy_selection_hash(selection)
-}
-
-/// The hash of a selection in earlier versions of the hub. All digests are already known, except those of Namespaces.
-fn legacy_selection_hash(selection: &Selection) -> Digest {
-    earlier_hash(
-        selection
-            .manifests
-            .iter()
-            .map(|manifest| match is_namespace(&manifest.object) {
-                true => earlier_digest(&manifest.object),
-                false => manifest.digest,
-            }),
-    )
+    let objects = selection.manifests.iter().map(|it| (&it.object, it.digest));
+    hash == selection.hash || is_former_hash(hash, objects)
 }
 
 #[cfg(test)]

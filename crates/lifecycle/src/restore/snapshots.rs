@@ -10,11 +10,11 @@ use windlass_client::kubernetes::placement_selector;
 use windlass_cluster::ApiError;
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_plan::content::Content;
 use windlass_plan::owner::placement_of;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Groups, meta_of};
-use windlass_status::kubefleet::ResourceHashes;
 
 /// The snapshot that a binding names.
 pub fn master_snapshot_key(binding: &Binding) -> ObjectKey {

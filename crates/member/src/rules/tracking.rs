@@ -21,8 +21,8 @@ pub(crate) fn has_tracking_mark(live: &DynamicObject) -> bool {
     tracking_marks(live).next().is_some()
 }
 
-/// Whether a tracking mark was written on the cluster. Earlier releases sent those of the hub's object, and both may
-/// have the same value. `live` has its managedFields.
+/// Whether a tracking mark was written on the cluster. KubeFleet's agent applies those of the hub's object, and both
+/// may have the same value. `live` has its managedFields.
 pub(crate) fn is_tracked_by_others(live: &DynamicObject) -> bool {
     let theirs = Value::from(owned_fields(live, |entry| {
         !matches!(

@@ -175,16 +175,10 @@ impl SharedNamespaceUpdater<'_> {
             .as_ref()
             .map(NamespaceMetadata::of)
             .unwrap_or_default();
-        let now = NamespaceMetadata::of(&live);
-        // The tracking marks that an earlier release has added stay until the next version.
-        for (wanted, now) in [
-            (&mut wanted.labels, &now.labels),
-            (&mut wanted.annotations, &now.annotations),
-        ] {
-            wanted.retain(|key, _| {
-                !is_tracking_mark(key) || now.contains_key(key) && self.facts.is_delivered()
-            });
+        for pairs in [&mut wanted.labels, &mut wanted.annotations] {
+            pairs.retain(|key, _| !is_tracking_mark(key));
         }
+        let now = NamespaceMetadata::of(&live);
         let mut next = now.clone();
         if item.is_shared {
             next = next.with_added_keys(&wanted, work);

@@ -3,7 +3,7 @@
 //! | placed object with a tracking mark | what happens |
 //! |---|---|
 //! | while a version is delivered, or at its takeover | the marks are removed, once |
-//! | at other times, if an earlier release has sent the mark | nothing, so an upgrade writes nothing |
+//! | at other times, if KubeFleet's agent has applied the mark | nothing; no tool on the cluster has claimed the object |
 //! | any other | it is reported. The tool would answer each removal with a sync |
 
 use std::sync::Arc;

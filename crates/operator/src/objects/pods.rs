@@ -7,7 +7,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::quantity;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
 
-use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, OwningRuntime, Variables};
+use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, OwningRuntime};
 
 /// User and group that the pods run as.
 const USER: i64 = 10_001;
@@ -187,9 +187,8 @@ fn container_env_vars(parent: &OwningRuntime<'_>, spec: &RuntimeSpec) -> Vec<Val
     let variable = |env: &str, name: &str, key: &str| json!({ "name": env, "valueFrom": { "secretKeyRef": { "name": name, "key": key } } });
     let further = spec.provider.secret_refs.as_deref().unwrap_or_default();
     let is_free = |name: &str| further.iter().all(|key| key.env != name);
-    let mut names = vec!["RUNTIME_PROVIDER_CREDENTIALS"];
-    names.extend((parent.variables == Variables::All).then_some("TRUSSIUM_PROVIDER__API_KEY"));
-    names.retain(|name| is_free(name));
+    let mut names = vec!["RUNTIME_PROVIDER_CREDENTIALS", "TRUSSIUM_PROVIDER__API_KEY"];
+    names.retain(|name| is_free(name) && (parent.has_variable)(name));
     let credentials = spec.provider.credentials_secret_ref.iter();
     let credentials = credentials.flat_map(|key| {
         let names = names.iter();

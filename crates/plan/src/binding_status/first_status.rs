@@ -70,7 +70,7 @@ impl Report<'_> {
         };
         let since = match find(self.previous, STATUS_PENDING) {
             Some(pending) => pending.last_transition_time.0,
-            // The wait is over, or an earlier release has accepted this version.
+            // The version has been accepted, so the wait is over.
             None if is_available_untracked(self.previous) => return None,
             None => time(self.now).0,
         };

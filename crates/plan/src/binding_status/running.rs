@@ -57,7 +57,7 @@ pub(crate) fn is_kept_index_ambiguous(binding: &Binding, groups: &Groups) -> boo
 ///
 /// - The binding is new, or was restored without its status.
 /// - The binding changed again before the last result was written.
-/// - The status names the version that was not sent, as earlier releases wrote it.
+/// - The status names the version that was not sent, which proves nothing about the cluster.
 pub fn correct(binding: &Binding, status: &mut BindingStatus, recorded: u64) {
     let Some(placement) = binding.labels().get(labels::PARENT_PLACEMENT) else {
         return;
@@ -122,11 +122,10 @@ fn note_partial_version(status: &mut BindingStatus, placement: &str) {
     let note = format!(
         ". The delivery of version {index} did not finish, so objects may be missing or have another version"
     );
-    // A stored condition can have the note of an earlier release, which starts with other words.
-    let noted = format!(" {index} did not finish, ");
+
     for condition in status.conditions.iter_mut().flatten() {
         if [Stage::Applied.as_str(), HOOKS_SUCCEEDED].contains(&condition.type_.as_str())
-            && !condition.message.contains(&noted)
+            && !condition.message.contains(&note)
         {
             condition.message = format!("{}{note}", condition.message.trim_end_matches('.'));
         }

@@ -93,8 +93,8 @@ const fn without_images(index: u64) -> RunningVersion {
     }
 }
 
-/// What a binding's cluster runs. For a status that lacks the field, as those of earlier releases do, the images and
-/// the time are unknown.
+/// What a binding's cluster runs. For a status that lacks the field, as KubeFleet's do, the images and the time
+/// are unknown.
 #[must_use]
 pub fn running_of<'a>(
     binding: &Binding,
@@ -176,7 +176,7 @@ fn next_running(
     let mut running = match (previous, applied) {
         (Some(previous), None) if previous.version.index == index => previous,
         (Some(previous), Some(version)) if previous.version == version => previous,
-        // An earlier release has delivered it.
+        // It ran before the status had the field, so its time stays unknown.
         (Some(previous), Some(version))
             if previous.version == without_images(index)
                 && digest_before == status.observed_digest.as_ref()

@@ -12,6 +12,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::version::VersionName;
 use windlass_api::{labels, names};
+use windlass_migrate::snapshot::RULES;
 use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::data::is_only_retaining_data;
 use windlass_render::envelopes;
@@ -22,7 +23,6 @@ use super::observed_state::ObservedState;
 use super::renumbered::names_other_content;
 use super::rollback::reported_index;
 use crate::packing::pack;
-use crate::selection::former::RULES;
 use crate::selection::renders;
 use crate::snapshots::{Group, LatestSnapshot, annotation};
 

@@ -138,7 +138,7 @@ impl<'a> StoredBinding<'a> {
         if let Some(history) = &self.record.available_digests {
             return history.clone();
         }
-        // Earlier releases have recorded only the last such version.
+        // The history begins with the versions that the binding's other records prove.
         let mut history = ContentHistory::default();
         let last = self.record.last_available.as_ref();
         if let Some(last) = last.and_then(|it| versions.resolve_record(self.cluster, it)) {

@@ -219,7 +219,7 @@ pub struct ReportingCluster {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Choice {
-    /// The policy snapshot that `hash` is about. An earlier release may have given the binding another one since.
+    /// The policy snapshot that `hash` is about. KubeFleet's hub may have given the binding another one since.
     pub(crate) snapshot: String,
     pub(crate) hash: String,
     /// With PickN, the UID of the placement that first chose the cluster.

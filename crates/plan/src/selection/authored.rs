@@ -109,15 +109,15 @@ pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
     left_out
 }
 
-/// The objects of an envelope from which earlier rules removed a field that is placed today.
+/// The objects of an envelope that get a field back which [`sanitise`] removes.
 pub(super) fn objects_with_restored_fields(
     envelope: &Manifest,
 ) -> impl Iterator<Item = ManifestId> {
     let pins = |written: &&Value| {
-        let (mut earlier, mut today) = ((*written).clone(), (*written).clone());
-        sanitise(&mut earlier);
-        enveloped(&mut today);
-        earlier != today
+        let (mut sanitised, mut placed) = ((*written).clone(), (*written).clone());
+        sanitise(&mut sanitised);
+        enveloped(&mut placed);
+        sanitised != placed
     };
     let candidates =
         envelope_manifests(envelope).filter(|written| may_have_restorable_fields(written));

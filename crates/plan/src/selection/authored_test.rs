@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
+use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::Manifest;
 
-use super::former::{Edition, Forms, forms};
+use super::forms::{Forms, forms};
 use super::left_out::{LeftOut, Reason};
 use super::rules::ApiFilter;
 use super::written::Written;
@@ -37,7 +38,7 @@ fn select(live: &Value, managers: &[Value]) -> (Written, Forms) {
     let written = Written::of(&serde_json::from_value(live.clone()).unwrap());
     let mut sanitised = live.clone();
     sanitise::selected(&mut sanitised);
-    let forms = forms(&written, &live, sanitised);
+    let forms = forms(&written, &live, &sanitised);
     (written, forms)
 }
 
@@ -280,12 +281,12 @@ fn earlier_selection_rules_omit_fields_that_an_author_set() {
         assert_eq!(former.in_edition(Edition::Latest, today), Some(today));
         let editions = [
             Edition::First,
-            Edition::Second,
             Edition::Third,
+            Edition::Fourth,
             Edition::Latest,
         ];
         let lacks = editions.map(|edition| former.is_incomplete_in(edition));
-        assert_eq!(lacks, [first_lacks, true, true, false], "{field}");
+        assert_eq!(lacks, [first_lacks, true, false, false], "{field}");
     }
 }
 
@@ -444,6 +445,6 @@ fn class_from_the_hubs_admission_is_not_placed_and_an_upgrade_makes_no_version()
     let stored = defaulted
         .former
         .unwrap()
-        .in_edition(Edition::Latest, defaulted.manifest.digest);
+        .in_edition(Edition::Fourth, defaulted.manifest.digest);
     assert_eq!(stored, Some(chosen.manifest.digest));
 }

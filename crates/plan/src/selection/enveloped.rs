@@ -5,11 +5,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference}
 use kube_core::GroupVersionKind;
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
+use windlass_migrate::snapshot::Edition;
 use windlass_render::ObjectId;
 use windlass_render::manifest::is_own;
 
 use super::authored::has_content;
-use super::former::Edition;
 use super::rules::ApiFilter;
 use crate::identifier::{id_of, identifier_in};
 
@@ -45,7 +45,7 @@ impl ApiFilter {
         let is_claim = id.group.is_empty() && id.kind == "PersistentVolumeClaim";
         let meta = meta_of(&id, manifest);
         // An author has written everything that an envelope contains.
-        let is_skipped = match edition == Edition::Latest && has_content(manifest) {
+        let is_skipped = match edition.places_what_authors_wrote() && has_content(manifest) {
             true => self.skips(&kind, &meta).is_some(),
             false => self.passes_over(&kind, &meta),
         };

@@ -249,7 +249,7 @@ pub fn definition_uid(definition: &ObjectMeta) -> Option<String> {
 }
 
 /// Whether a deleted object may have been deleted with its CRD. `definition` is the CRD of its kind now, and
-/// `recorded` the UID that the CRD had while the object existed. Snapshots of earlier hubs record none, so their age
+/// `recorded` the UID that the CRD had while the object existed. KubeFleet's snapshots record none, so their age
 /// (`stored_at`) shows whether the CRD is a new one.
 #[must_use]
 pub fn went_with_definition(

@@ -14,7 +14,7 @@ const NAMED: usize = 5;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Reason {
-    /// Earlier selection rules, which made the latest version, left out the object or field.
+    /// The latest version was made by other rules, such as KubeFleet's, which left out the object or field.
     EarlierRules,
     /// The field is a cluster IP that its author may have left empty.
     UnclearAddress,
@@ -60,7 +60,7 @@ impl Reason {
     pub const fn text(self) -> &'static str {
         match self {
             Self::EarlierRules => {
-                "an earlier hub made this version without all that you wrote; change any selected object to make a \
+                "another hub made this version without all that you wrote; change any selected object to make a \
                  new version"
             }
             Self::UnclearAddress => {

@@ -11,7 +11,7 @@ pub mod counts;
 pub mod emptied;
 pub mod enveloped;
 pub mod error;
-pub mod former;
+pub mod forms;
 pub mod held;
 #[cfg(test)]
 mod held_test;

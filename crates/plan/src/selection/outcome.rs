@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use windlass_migrate::snapshot::Former;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::resource_hash;
-
-use super::former::Former;
 
 /// What a placement selects.
 #[derive(Clone, Debug)]
@@ -22,7 +21,7 @@ pub struct Selection {
     pub idle: Vec<String>,
     /// When to select again even if nothing changes, because there is no watch for some kind.
     pub again: Option<Duration>,
-    /// How earlier versions of the hub would have stored some of the objects.
+    /// The forms of some objects in snapshots with other rules.
     pub former: BTreeMap<ManifestId, Former>,
 }
 

@@ -1,10 +1,10 @@
-//! Objects that the current rules place and an earlier hub left out. They wait for the next version, because an upgrade
-//! alone rolls nothing out.
+//! Objects that the hub places, and that the latest snapshot lacks because it has other rules, such as KubeFleet's.
+//! They wait for the next version, because a change of the hub alone rolls nothing out.
 
+use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::Manifest;
 
 use super::authored;
-use super::former::Edition;
 use super::left_out::{LeftOut, Reason};
 use super::outcome::Selection;
 
@@ -20,7 +20,7 @@ pub fn objects(selection: &Selection, edition: Edition) -> impl Iterator<Item = 
 /// Like [`objects`], including the objects in envelopes.
 #[must_use]
 pub fn left_out(selection: &Selection, edition: Edition) -> Vec<LeftOut> {
-    if edition == Edition::Latest {
+    if edition.places_what_authors_wrote() {
         return Vec::new();
     }
     let selected = objects(selection, edition).map(|manifest| manifest.id.clone());

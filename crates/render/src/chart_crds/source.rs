@@ -6,13 +6,14 @@
 //! | `widget 2.0.0 with part 3.0.0` | `crds/` of this subchart of that chart, or of one below it |
 //! | `widget 2.0.0 after 1.0.0` | `crds/`, as above. Version 1.0.0 was the last to have the object without a version |
 //! | `templates` | a template. Only CRDs get this value |
-//! | none, on the CRD of an Addon | a render of an earlier release, so from either folder |
+//! | none, on the CRD of an Addon | either folder |
 
 use std::cmp::Ordering;
 
 use semver::Version;
 use serde_json::Value;
 use windlass_api::registry::keys::ADDON_CRD_SOURCE;
+use windlass_migrate::addon::is_crd_without_source;
 
 use crate::fields::{annotate, annotation};
 use crate::manifest::Manifest;
@@ -111,18 +112,11 @@ pub fn may_be_minimum(manifest: &Manifest) -> bool {
     is_minimum(&manifest.object) || is_unmarked_crd_of_addon(manifest)
 }
 
-/// Whether an earlier release has rendered a CRD. Of the envelopes that the hub vouches for, only an Addon's have names
-/// that end in a hyphen and a number.
+/// Whether a manifest is an Addon's CRD that doesn't say where it is from.
 #[must_use]
 pub fn is_unmarked_crd_of_addon(manifest: &Manifest) -> bool {
-    let number = manifest
-        .envelope
-        .as_ref()
-        .and_then(|it| it.name.rsplit_once('-'));
-    manifest.id.kind == "CustomResourceDefinition"
-        && manifest.vouched
-        && number.is_some_and(|(_, it)| it.parse::<u32>().is_ok())
-        && annotation(&manifest.object, ADDON_CRD_SOURCE).is_none()
+    let envelope = manifest.envelope.as_ref().filter(|_| manifest.vouched);
+    envelope.is_some_and(|it| is_crd_without_source(&manifest.object, &it.name))
 }
 
 /// Compares the chart versions of two forms of an object. Those of different charts have no order.

@@ -170,10 +170,11 @@ fn an_addon_has_the_words_of_a_placement() {
             "Blocked, not ready for 5m; chart web\n  why\n",
         ),
     ] {
+        let running = (status == "True").then_some("1.0");
         let addon: ExtendedAddon = serde_json::from_value(json!({
             "apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon", "metadata": {"name": "web"},
             "spec": {"chart": {"repository": "stable", "name": "web"}, "namespace": "web", "placement": {}},
-            "status": {"version": "1.0", "conditions": [condition("Ready", status, reason, "why")]},
+            "status": {"version": "1.0", "runningVersion": running, "conditions": [condition("Ready", status, reason, "why")]},
         }))
         .unwrap();
         let found = of_addon(&addon, None, &Default::default(), now());

@@ -48,7 +48,7 @@ pub fn bindings() -> Vec<Extended<Binding>> {
         binding("north", 0, &started("a")),
         binding("canary", 0, &started("b")),
         binding("west", 1, &failing),
-        // An earlier release has written its status.
+        // KubeFleet's hub has written its status.
         binding("old", 1, &Value::Null),
     ]
 }

@@ -359,7 +359,7 @@ pub async fn run(mut args: PlanArgs) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, mut review) = args.read_files_and_connect(&filter, &registry).await?;
     let has_several = review.has_app_objects() && args.placement.is_none() && args.set.is_empty();
-    // Earlier releases read only the placement of such files, and their scripts must keep working.
+    // Otherwise, the exit code is only about the placement that the files have or the user names.
     let needs_all = args.output == Format::Markdown
         || args.placement.is_none() && review.files.placements.is_empty();
     let how = ProposedApplyOptions {

@@ -9,9 +9,9 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_cluster::discovery::KnownKind;
+use windlass_migrate::snapshot::Former;
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
-use windlass_plan::selection::former::Former;
 use windlass_plan::selection::left_out::{self, LeftOut, Reason};
 use windlass_plan::selection::listed::app_of;
 use windlass_plan::selection::local::Certificates;
@@ -134,7 +134,7 @@ impl SelectionAttempt<'_> {
         chosen
     }
 
-    /// The fetched objects that are placed, and their earlier forms.
+    /// The fetched objects that are placed, and their forms under other rules.
     pub(in crate::select) fn manifests_to_place(
         &mut self,
         entries: &[Arc<FetchedObject>],
@@ -158,7 +158,9 @@ impl SelectionAttempt<'_> {
                 self.record_omission(id.clone(), reason);
                 continue;
             }
-            let former = doubt.map(|_| Former::added(manifest)).or(entry.former);
+            let former = doubt
+                .map(|_| Former::of_hand_written(manifest.digest))
+                .or(entry.former);
             formers.extend(former.map(|former| (id.clone(), former)));
             manifests.push(Arc::clone(manifest));
             self.left_out.extend(entry.left_out.iter().cloned());

@@ -6,13 +6,13 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::{ObjectKey, labels};
-use windlass_plan::selection::former::RULES;
+use windlass_migrate::snapshot::RULES;
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_plan::selection::outcome::hash_of;
 use windlass_plan::selection::{order, sanitise};
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
-use windlass_status::kubefleet::ResourceHashes;
 
 use super::super::content_awaiting_next_version;
 use super::{Fixture, Kind, namespace};
@@ -89,7 +89,7 @@ async fn snapshot_with_the_same_content_is_reused_in_any_form() {
     // Columns: description, the snapshot's hash, its content, whether it contains the selection, requests.
     let rows = [
         ("KubeFleet's form", both.kubefleet, &fewer, true, 0),
-        ("our earlier form", both.earlier, &fewer, true, 0),
+        ("our earlier form", both.all()[1], &fewer, true, 0),
         ("the same objects", other, &backwards, true, 1),
         ("fewer objects", other, &fewer, false, 1),
     ];
@@ -155,11 +155,11 @@ async fn hub_upgrade_creates_no_new_snapshot() {
             None,
             false,
         ),
-        ("by rules 2", json!([web, second, token]), Some("2"), true),
+        ("by rules 3", json!([web, today, token]), Some("3"), true),
         (
-            "not by rules 2",
+            "not by rules 3",
             json!([web, config("a"), token]),
-            Some("2"),
+            Some("3"),
             false,
         ),
         ("by today's", json!([web, today, token]), Some(RULES), true),

@@ -4,10 +4,10 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 
 use windlass_api::division::Shares;
+use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::Confinement;
 use windlass_render::confine::Privilege;
 use windlass_render::manifest::Manifest;
-use windlass_status::kubefleet::ResourceHashes;
 
 use crate::content::Content;
 use crate::planner::cluster::ClusterPlan;

@@ -74,7 +74,7 @@ pub struct LastSuccessRecord {
     /// None since somebody started to roll it back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<RecordedVersion>,
-    /// The stages in which it has succeeded. Earlier releases wrote none; the stages that run it count then.
+    /// The stages in which it has succeeded. None if no run has recorded them; the stages that run it count then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stages: Option<StageIds>,
     /// The overrides that have changed since the last run. They needed none, because they changed no cluster at that

@@ -313,7 +313,7 @@ pub fn renamed_latest(
     let master = groups.latest()?.1.master.as_deref()?;
     let mut all = master.annotations().clone();
     let renders = groups.renders().unwrap_or_default();
-    // Another chart version can have the same render, and earlier releases have recorded none.
+    // Another chart version can have the same render.
     let addons = groups.addon_names();
     if addons.iter().all(|it| it.is_among(renders)) {
         let version = chart_version_of(addons, renders);

@@ -1,0 +1,119 @@
+//! The rules by which each release made its resource snapshots, and opened their envelopes.
+//!
+//! A snapshot never changes, and a rollback can reach any. So each keeps its rules, and a selection that differs only
+//! by the rules makes no new version. If the stored or the delivered form of an object changes, add an [`Edition`].
+
+mod former;
+mod hashes;
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use windlass_api::scoped::SnapshotMeta;
+use windlass_api::{PLACEMENT_GROUP, labels};
+
+pub use self::former::{Former, SelectionSteps};
+pub use self::hashes::{ResourceHashes, is_former_hash};
+
+/// The annotation [`labels::SELECTION_RULES`] of a new snapshot.
+pub const RULES: &str = "5";
+
+/// The rules of a snapshot, oldest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Edition {
+    /// KubeFleet and `62c5b1e` also place what the hub's own cluster has written.
+    First,
+    /// `365299bc` leaves out node ports, volumes, endpoints and more, even if people have written them.
+    Third,
+    /// `087f31fc` places the values of the hub's admission.
+    Fourth,
+    /// The current rules.
+    Latest,
+}
+
+impl Edition {
+    /// Reads the edition from the master of a snapshot.
+    #[must_use]
+    pub fn of(master: Option<&SnapshotMeta>) -> Self {
+        let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
+        let named = annotations.and_then(|annotations| annotations.get(labels::SELECTION_RULES));
+        match named.map(String::as_str) {
+            None => Self::First,
+            // No release wrote 2, and the third rules are closest to it.
+            Some("2" | "3") => Self::Third,
+            Some("4") => Self::Fourth,
+            Some(_) => Self::Latest,
+        }
+    }
+
+    /// Whether the rules ask who wrote something before they leave it out, such as a node port or an EndpointSlice.
+    #[must_use]
+    pub fn places_what_authors_wrote(self) -> bool {
+        self >= Self::Fourth
+    }
+
+    /// Converts an object of a snapshot before it is opened. If an envelope has the same object under several keys, the
+    /// third rules placed the first, and all others place the last.
+    pub fn upgrade_envelope(self, object: &mut Value) {
+        if self == Self::Third
+            && group_of(object) == PLACEMENT_GROUP
+            && text(&object["kind"]).ends_with("ResourceEnvelope")
+            && let Some(data) = object.get_mut("data")
+        {
+            for keys in keys_by_object(data) {
+                let manifests = Vec::from_iter(keys.iter().map(|key| data[key].take()));
+                for (key, manifest) in keys.iter().rev().zip(manifests) {
+                    data[key] = manifest;
+                }
+            }
+        }
+    }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn group_of(object: &Value) -> &str {
+    let parts = text(&object["apiVersion"]).split_once('/');
+    parts.map_or("", |(group, _)| group)
+}
+
+/// The sorted keys of each object in an envelope's data.
+fn keys_by_object(data: &Value) -> Vec<Vec<String>> {
+    let mut all: BTreeMap<[&str; 4], Vec<String>> = BTreeMap::new();
+    for (key, manifest) in data.as_object().into_iter().flatten() {
+        let [namespace, name] = ["namespace", "name"].map(|it| text(&manifest["metadata"][it]));
+        if !name.is_empty() {
+            let id = [group_of(manifest), text(&manifest["kind"]), namespace, name];
+            all.entry(id).or_default().push(key.clone());
+        }
+    }
+    all.values_mut().for_each(|keys| keys.sort_unstable());
+    all.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_the_third_rules_get_their_duplicates_reversed() {
+        let config = |name: &str, value: u8| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": value});
+        let envelope = |values: [u8; 3]| {
+            json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
+                "data": {"a": config("x", values[0]), "b": config("y", values[1]), "c": config("x", values[2]), "d": 1}})
+        };
+        for (edition, expected) in [
+            (Edition::First, [1, 2, 3]),
+            (Edition::Third, [3, 2, 1]),
+            (Edition::Latest, [1, 2, 3]),
+        ] {
+            let mut stored = envelope([1, 2, 3]);
+            edition.upgrade_envelope(&mut stored);
+            assert_eq!(stored, envelope(expected), "{edition:?}");
+        }
+    }
+}
