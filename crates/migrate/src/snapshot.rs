@@ -1,4 +1,4 @@
-//! The rules by which each release made its resource snapshots, and opened their envelopes.
+//! The rules by which each release made its snapshots of resources and of overrides, and by which they are opened.
 //!
 //! A snapshot never changes, and a rollback can reach any. So each keeps its rules, and a selection that differs only
 //! by the rules makes no new version. If the stored or the delivered form of an object changes, add an [`Edition`].
@@ -8,6 +8,7 @@ mod hashes;
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::{PLACEMENT_GROUP, labels};
@@ -16,7 +17,7 @@ pub use self::former::{Former, SelectionSteps};
 pub use self::hashes::{ResourceHashes, is_former_hash};
 
 /// The annotation [`labels::SELECTION_RULES`] of a new snapshot.
-pub const RULES: &str = "5";
+pub const RULES: &str = "6";
 
 /// The rules of a snapshot, oldest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +28,8 @@ pub enum Edition {
     Third,
     /// `087f31fc` places the values of the hub's admission.
     Fourth,
+    /// `4e4f1c5a` and `d42ee3e8` limit division and variables for all but the apps of `windlass place`.
+    Fifth,
     /// The current rules.
     Latest,
 }
@@ -35,13 +38,22 @@ impl Edition {
     /// Reads the edition from the master of a snapshot.
     #[must_use]
     pub fn of(master: Option<&SnapshotMeta>) -> Self {
-        let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
-        let named = annotations.and_then(|annotations| annotations.get(labels::SELECTION_RULES));
+        master.map_or(Self::First, |it| Self::of_metadata(&it.metadata))
+    }
+
+    /// Reads the edition from the metadata of any snapshot.
+    #[must_use]
+    pub fn of_metadata(metadata: &ObjectMeta) -> Self {
+        let named = metadata
+            .annotations
+            .as_ref()
+            .and_then(|all| all.get(labels::SELECTION_RULES));
         match named.map(String::as_str) {
             None => Self::First,
             // No release wrote 2, and the third rules are closest to it.
             Some("2" | "3") => Self::Third,
             Some("4") => Self::Fourth,
+            Some("5") => Self::Fifth,
             Some(_) => Self::Latest,
         }
     }
@@ -50,6 +62,18 @@ impl Edition {
     #[must_use]
     pub fn places_what_authors_wrote(self) -> bool {
         self >= Self::Fourth
+    }
+
+    /// Whether a Deployment can be divided in an envelope that a person wrote.
+    #[must_use]
+    pub fn divides_in_written_envelopes(self) -> bool {
+        self > Self::Fifth
+    }
+
+    /// Whether the variables of an override on the hub become numbers and booleans in any field that has one.
+    #[must_use]
+    pub fn converts_in_any_field(self) -> bool {
+        self > Self::Fifth
     }
 
     /// Converts an object of a snapshot before it is opened. If an envelope has the same object under several keys, the

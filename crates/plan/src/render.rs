@@ -11,6 +11,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_migrate::snapshot::Edition;
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::app_overrides::{AppOverride, without_overrides};
+use windlass_render::is_divisible_envelope;
 use windlass_render::manifest::{Manifest, Problem, Source};
 use windlass_render::{
     Cluster, Confinement, Override, Part, RenderError, Rendered, Scope, View, is_confined, render,
@@ -115,6 +116,7 @@ pub(crate) fn open_envelopes_for_edition(
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
     let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
+    let divisible = Vec::from_iter(objects.iter().map(|it| is_divisible_envelope(it, edition)));
     let brought = reserved_namespaces_of_apps(&objects, filter);
     let refuses = |manifest: &Value| {
         let is_brought = manifest["kind"] == "Namespace" && brought.contains(manifest);
@@ -136,6 +138,7 @@ pub(crate) fn open_envelopes_for_edition(
         let vouched = vouched.get(part.source) == Some(&true)
             || checked.get(part.source) == Some(&true) && authors::privilege_for(&object).is_some();
         let mut manifest = Manifest::of_snapshot(object).from(origin.part, part.envelope);
+        manifest.is_in_divisible_envelope = divisible.get(part.source) == Some(&true);
         if let Some(message) = part.refused {
             manifest.problem = Some(Problem {
                 reason: ManifestReason::ManifestApplyFailed,
@@ -283,6 +286,7 @@ pub(crate) fn apply_overrides(
                 .from(manifest.part, manifest.envelope.clone())
                 .vouched(manifest.vouched && !has_tenant(manifest))
                 .made_from(manifest.source.clone());
+            changed.is_in_divisible_envelope = manifest.is_in_divisible_envelope;
             changed.problem = changed.problem.or_else(|| manifest.problem.clone());
             Some(Arc::new(changed))
         }

@@ -145,7 +145,7 @@ fn path_of(share: &Share) -> &str {
     share.path.as_deref().unwrap_or(DEFAULT_PATH)
 }
 
-/// Edits the workloads that have a share. Objects in envelopes other than an app's have none, even if their names match.
+/// Edits the workloads that have a share. Objects in an Addon's envelopes have none, even if their names match.
 fn edit_divided_workloads<E>(
     shares: &Shares,
     manifests: &[Arc<Manifest>],

@@ -6,7 +6,8 @@
 //! |---|---|
 //! | the value is `"false"` | not listed |
 //! | the value is not `"true"` | refused; its counts stay |
-//! | is in an envelope, unless it is a Deployment of an app from `windlass place` | refused |
+//! | is in an Addon's envelope, or is in any other and no Deployment | refused |
+//! | is in an envelope that the rules of its snapshot don't divide | refused until the next version |
 //! | is a StatefulSet | refused |
 //! | is neither a Deployment nor a custom resource with a scale subresource | refused |
 //! | its CRD can't be read | refused; its counts stay |
@@ -14,8 +15,8 @@
 //! | its count is no whole number from 0 to 2,147,483,647 | refused; its counts stay |
 //! | otherwise | divided |
 
-mod apps;
 mod budgets;
+mod enveloped;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -26,10 +27,11 @@ use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_api::labels::IGNORE_FIELDS;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
 use windlass_render::replicas::autoscaler_target;
-use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
+use windlass_render::{ObjectId, envelopes, ignore_rules, is_vouched, replicas};
 
 use crate::binding_status::report::ignored;
 use crate::identifier::{id_of, identifier_in};
@@ -122,7 +124,21 @@ impl Workloads {
         manifests: &[Arc<Manifest>],
         scale: &dyn Fn(&ManifestId) -> Scale,
     ) -> Self {
-        let (mut all, manifests) = (Self::default(), &apps::open_envelopes(manifests));
+        Self::in_edition(Edition::Latest, placement, manifests, scale)
+    }
+
+    /// As [`Self::of`], for a selection that is stored in a snapshot with these rules.
+    #[must_use]
+    pub fn in_edition(
+        edition: Edition,
+        placement: &Placement,
+        manifests: &[Arc<Manifest>],
+        scale: &dyn Fn(&ManifestId) -> Scale,
+    ) -> Self {
+        let (mut all, manifests) = (
+            Self::default(),
+            &enveloped::open_envelopes(manifests, edition),
+        );
         let objects = || manifests.iter().map(|manifest| &manifest.object);
         let autoscalers = objects().chain(objects().flat_map(envelope_manifests));
         let facts = WorkloadResolver {
@@ -137,13 +153,17 @@ impl Workloads {
                 Err(obstacle) => all.record_undivided(&manifest.id, obstacle),
             }
         }
-        for object in objects()
-            .flat_map(envelope_manifests)
-            .filter(|it| requests_division(it))
-        {
-            let why = "it is in an envelope; select the object itself, or remove the annotation";
-            let id = Manifest::of_snapshot(object.clone()).id;
-            all.record_undivided(&id, DivisionBlocker::Undivided(why.to_owned()));
+        for envelope in objects() {
+            let why = match is_vouched(envelope) {
+                true => "it is in an Addon; remove the annotation",
+                false => {
+                    "another hub made this version, and did not divide envelopes; change any selected object"
+                }
+            };
+            for object in envelope_manifests(envelope).filter(|it| requests_division(it)) {
+                let id = id_of(&identifier_in(object));
+                all.record_undivided(&id, DivisionBlocker::Undivided(why.to_owned()));
+            }
         }
         all.divided.stable_sort_by(|a, b| a.key.cmp(&b.key));
         all
@@ -191,9 +211,15 @@ impl Workloads {
 
     /// The selection with the counts that the divided workloads have in the latest snapshot, or none if it already has
     /// them. So no scaling changes the hash of a version, and a return to earlier manifests is recognized as one.
+    /// `stored` and `edition` are those of that snapshot.
     #[must_use]
-    pub fn unscaled(&self, selection: &Selection, stored: &[Arc<Manifest>]) -> Option<Selection> {
-        let stored = apps::open_envelopes(stored);
+    pub fn unscaled(
+        &self,
+        selection: &Selection,
+        stored: &[Arc<Manifest>],
+        edition: Edition,
+    ) -> Option<Selection> {
+        let stored = enveloped::open_envelopes(stored, edition);
         let stored = stored
             .iter()
             .filter(|it| is_marked_for_division(&it.object));
@@ -209,7 +235,7 @@ impl Workloads {
             })
         };
         let unscaled = |manifest: &Manifest| {
-            let object = apps::edit_objects(manifest, unscale)?;
+            let object = enveloped::edit_objects(manifest, unscale)?;
             Some(Arc::new(manifest.with_object(object)))
         };
         let all = selection.manifests.iter();
@@ -243,7 +269,7 @@ impl WorkloadResolver<'_> {
         }
         if manifest.envelope.is_some() && !is_deployment(id) {
             return Err(DivisionBlocker::Undivided(
-                "an app from files can divide only its Deployments; remove the annotation"
+                "in an envelope or an app from files, only Deployments can be; remove the annotation"
                     .to_owned(),
             ));
         }

@@ -9,6 +9,7 @@ use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::registry::keys;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
+use windlass_migrate::snapshot::Edition;
 
 use crate::app_overrides::{AppOverride, is_override};
 use crate::error::describe;
@@ -129,6 +130,14 @@ pub fn manifests_or_self(object: &Value) -> impl Iterator<Item = &Value> {
 #[must_use]
 pub fn envelopes<'a>(selected: impl Iterator<Item = &'a Value>) -> usize {
     selected.filter(|object| kind_of(object).is_some()).count()
+}
+
+/// Whether an object is an envelope whose Deployments can be divided. An Addon's is not: its variants have different
+/// totals, and its status knows a render by the envelope's exact content.
+#[must_use]
+pub fn is_divisible_envelope(object: &Value, edition: Edition) -> bool {
+    let is_written = kind_of(object).is_some() && !is_vouched(object);
+    app_of(object).is_some() || is_written && edition.divides_in_written_envelopes()
 }
 
 fn unpack(

@@ -77,7 +77,7 @@ use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
-pub use envelope::{Opened, OpenedPart, envelopes, open, placed};
+pub use envelope::{Opened, OpenedPart, envelopes, is_divisible_envelope, open, placed};
 pub use envelope::{manifests_or_self, reserved_namespace_advice};
 pub use error::{OverrideName, RenderError};
 pub use fields::is_vouched;

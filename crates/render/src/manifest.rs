@@ -121,6 +121,8 @@ pub struct Manifest {
     pub envelope: Option<Arc<EnvelopeIdentifier>>,
     /// Whether the hub rendered the envelope from an Addon.
     pub vouched: bool,
+    /// Whether the manifest is from an envelope whose Deployments can be divided.
+    pub is_in_divisible_envelope: bool,
     /// The hub object that the manifest was made from, if known. It does not affect `object` or `digest`.
     pub source: Option<Source>,
 }
@@ -146,6 +148,7 @@ impl Manifest {
             part: 0,
             envelope: None,
             vouched: false,
+            is_in_divisible_envelope: false,
             source: None,
         }
     }

@@ -8,6 +8,7 @@ use windlass_api::overrides::{
     ResourceScope, ResourceSelector,
 };
 use windlass_api::placement::ResourceSelectorTerm;
+use windlass_migrate::snapshot::Edition;
 use windlass_scheduler::selector::{SelectorError, matches};
 use windlass_status::digest::Digest;
 
@@ -27,13 +28,8 @@ pub struct Override<'a> {
     pub(crate) rules: &'a [OverrideRule],
     /// Whether its author may have rights in only one namespace.
     pub(crate) is_confined: bool,
-    pub(crate) origin: OverrideOrigin,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OverrideOrigin {
-    Hub,
-    AppFiles,
+    /// The rules of its snapshot.
+    pub(crate) edition: Edition,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +51,7 @@ impl<'a> Override<'a> {
             selectors: OverrideSelectors::Cluster(&spec.cluster_resource_selectors),
             rules: &spec.policy.override_rules,
             is_confined: false,
-            origin: OverrideOrigin::Hub,
+            edition: Edition::Latest,
         }
     }
 
@@ -75,7 +71,7 @@ impl<'a> Override<'a> {
             selectors: OverrideSelectors::Namespace(namespace, &spec.resource_selectors),
             rules: &spec.policy.override_rules,
             is_confined: true,
-            origin: OverrideOrigin::Hub,
+            edition: Edition::Latest,
         }
     }
 
@@ -209,9 +205,15 @@ impl<'a> Override<'a> {
         self.rules.iter().any(deletes) && self.selects(id)
     }
 
+    /// Applies the override by the rules that its snapshot was made with.
+    #[must_use]
+    pub const fn in_edition(mut self, edition: Edition) -> Self {
+        self.edition = edition;
+        self
+    }
+
     /// Marks an app's own override. The limits for tenants don't apply if an administrator has placed the app.
     pub(crate) const fn in_app_files(mut self, is_vouched: bool) -> Self {
-        self.origin = OverrideOrigin::AppFiles;
         self.is_confined &= !is_vouched;
         self
     }

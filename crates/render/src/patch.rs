@@ -75,7 +75,7 @@ fn apply(
     let value = || {
         let written = patch.value.as_ref().map_or(&Value::Null, |value| &value.0);
         let mut filled = substitute(written, view.cluster)?;
-        numbers::convert_variables(written, &mut filled, &patch.path, object, source.origin)
+        numbers::convert_variables(written, &mut filled, &patch.path, object, source.edition)
             .map(|()| filled)
     };
     let op = match patch.op {

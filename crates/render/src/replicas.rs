@@ -6,7 +6,7 @@ use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
 pub use windlass_api::extension::binding::ReplicaConflict;
 use windlass_api::registry::keys;
 
-use crate::fields::{annotation, label, set_label};
+use crate::fields::{annotation, set_label};
 use crate::manifest::{Manifest, ManifestId};
 use crate::object::ObjectId;
 use crate::pointer;
@@ -62,17 +62,17 @@ pub fn entry<'a>(object: &'a mut Value, pointer: &str) -> Option<&'a mut Value> 
     })
 }
 
-/// Marks a divided workload in an app's envelope, because an opened manifest knows only the name of its envelope.
+/// Labels a divided workload in an app's envelope. The label is part of the versions that clusters run.
 pub(crate) fn label_if_divided(object: &mut Value, app: &str) {
     if annotation(object, DIVIDE_REPLICAS).is_some_and(|it| it != "false") {
         set_label(object, keys::APP, app);
     }
 }
 
-/// Whether a manifest of an opened snapshot can have a share: it is selected itself, or its envelope is an app's.
+/// Whether a manifest of an opened snapshot can have a share.
 #[must_use]
-pub fn may_be_divided(manifest: &Manifest) -> bool {
-    manifest.envelope.is_none() || label(&manifest.object, keys::APP).is_some()
+pub const fn may_be_divided(manifest: &Manifest) -> bool {
+    manifest.envelope.is_none() || manifest.is_in_divisible_envelope
 }
 
 /// Gives a field the value that it has in another object, or removes it if it has none there.

@@ -413,9 +413,8 @@ entries! {
             EVICTION_UID = "windlass.dev/eviction-uid", Annotation(Uid);
         }
         on "a resource snapshot" by "the hub" {
-            /// The rules that selected its objects and open its envelopes. `5`: without everything that [stays on the
-            /// hub](selection.md#what-stays-on-the-hub). `4`: with the values of the hub's admission. `3`: also without
-            /// node ports, addresses, volumes and endpoints that people wrote. Absent: KubeFleet's rules.
+            /// The number of the rules that selected its objects and open its envelopes; absent for KubeFleet's rules.
+            /// A snapshot keeps its rules, so that it means the same to every hub. Override snapshots have it, too.
             SELECTION_RULES = "windlass.dev/selection-rules", Annotation(Integer);
             /// `true` with strategy External, once a cluster has had the version. The history deletes other versions
             /// first.

@@ -9,6 +9,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
+use windlass_migrate::snapshot::Edition;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::REPLICAS;
 use windlass_plan::selection::outcome::Selection;
@@ -99,13 +100,12 @@ impl Resources {
             }
             last => last.map(|last| last.scales).unwrap_or_default(),
         };
-        let mut result = DividedSelection {
-            workloads: Arc::default(),
-            selection: Arc::clone(&input),
-        };
         if !any_asks(&input.manifests) {
             divisions.forget(&key);
-            return Ok(result);
+            return Ok(DividedSelection {
+                workloads: Arc::default(),
+                selection: input,
+            });
         }
         let mut scales = HashMap::new();
         let kinds: Vec<_> = needing_definitions(&input.manifests)
@@ -127,17 +127,16 @@ impl Resources {
             }
             other => other.cloned().unwrap_or(Scale::Absent),
         };
-        let all = Workloads::of(placement, &input.manifests, &scale);
-        result.workloads = Arc::new(match which {
-            DivisionScope::All => all,
-            DivisionScope::Counted => all.retain_with_recorded_counts(&observed.bindings),
-        });
-        if let Some(group) = latest {
-            let stored = self.stored_objects(&key, group, &input).await?;
-            if let Some(unscaled) = result.workloads.unscaled(&input, &stored) {
-                result.selection = Arc::new(unscaled);
+        let workloads = |edition| {
+            let all = Workloads::in_edition(edition, placement, &input.manifests, &scale);
+            match which {
+                DivisionScope::All => all,
+                DivisionScope::Counted => all.retain_with_recorded_counts(&observed.bindings),
             }
-        }
+        };
+        let result = self
+            .divide_selection(&key, latest, &input, &workloads)
+            .await?;
         let last = DivisionCacheEntry {
             input,
             basis,
@@ -146,6 +145,34 @@ impl Resources {
         };
         divisions.0.lock().insert(key, last);
         Ok(result)
+    }
+
+    /// The rules of the latest snapshot decide which workloads are divided, as long as it contains the selection.
+    pub(super) async fn divide_selection(
+        &self,
+        key: &ObjectKey,
+        latest: Option<&Group>,
+        input: &Arc<Selection>,
+        workloads: &(dyn Fn(Edition) -> Workloads + Sync),
+    ) -> Result<DividedSelection, ApiError> {
+        let (mut found, mut selection) = (workloads(Edition::Latest), Arc::clone(input));
+        if let Some(group) = latest {
+            let edition = Edition::of(group.master.as_deref());
+            let stored = self.stored_objects(key, group, input).await?;
+            if let Some(unscaled) = found.unscaled(input, &stored, edition) {
+                selection = Arc::new(unscaled);
+            }
+            if edition != Edition::Latest {
+                let hash = self.hash_in(key, latest, &selection).await?;
+                if group.hash().is_some_and(|it| hash.is(it)) {
+                    found = workloads(edition);
+                }
+            }
+        }
+        Ok(DividedSelection {
+            workloads: Arc::new(found),
+            selection,
+        })
     }
 
     /// The scale subresource of a kind: the `known` one, if the watch shows the same version of the CRD.

@@ -1,4 +1,4 @@
-//! The forms of a selected object in the snapshots of each edition. Each edition has added a step to the selection.
+//! The forms of a selected object in the snapshots of each edition.  Most editions have added a step to the selection.
 
 use serde_json::Value;
 use windlass_status::digest::Digest;
@@ -80,7 +80,7 @@ impl Former {
             Edition::First => self.first,
             Edition::Third => self.third,
             Edition::Fourth => self.fourth.unwrap_or(today),
-            Edition::Latest => today,
+            Edition::Fifth | Edition::Latest => today,
         })
     }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::overrides::ResourceOverrideSnapshot;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use super::version::Version;
@@ -26,6 +27,11 @@ pub fn copy_of(binding: &Binding, key: &ObjectKey) -> Option<Version> {
     let copy = find(&copies, key)?;
     let mut snapshot = ResourceOverrideSnapshot::new(&copy.name, copy.spec.clone());
     snapshot.metadata.namespace = Some(copy.namespace.clone());
+    let rules = copy
+        .rules
+        .clone()
+        .map(|it| (keys::SELECTION_RULES.to_owned(), it));
+    snapshot.metadata.annotations = rules.map(|it| [it].into());
     Some(Version::Namespaced(Arc::new(snapshot)))
 }
 
@@ -44,8 +50,39 @@ pub(crate) fn copy_override_snapshots(
             namespace: snapshot.namespace()?,
             name: snapshot.name_any(),
             spec: snapshot.spec.clone(),
+            rules: snapshot.annotations().get(keys::SELECTION_RULES).cloned(),
         }),
         Version::Cluster(_) => None,
     }));
     (!copies.is_empty() && copies.text().len() <= LARGEST).then_some(copies)
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::overrides::ResourceOverride;
+    use windlass_migrate::snapshot::Edition;
+
+    use super::*;
+    use crate::overrides::kind::Kind;
+
+    #[test]
+    fn copy_has_the_rules_of_its_snapshot() {
+        let mut of = ResourceOverride::default();
+        of.metadata.namespace = Some("web".to_owned());
+        let new = of.snapshot("o-0");
+        let mut of_kubefleet = new.clone();
+        of_kubefleet.metadata.annotations = None;
+        for (snapshot, expected) in [(new, Edition::Latest), (of_kubefleet, Edition::First)] {
+            let version = Version::Namespaced(Arc::new(snapshot));
+            let (key, mut binding) = (version.key(), Binding::default());
+            let copies = copy_override_snapshots([version].into_iter()).unwrap();
+            binding
+                .annotations_mut()
+                .insert(OVERRIDE_COPIES.to_owned(), copies.text());
+            let Some(Version::Namespaced(copy)) = copy_of(&binding, &key) else {
+                panic!("the binding has no copy");
+            };
+            assert_eq!(Edition::of_metadata(&copy.metadata), expected);
+        }
+    }
 }

@@ -11,6 +11,8 @@ use windlass_api::overrides::{
     ClusterResourceOverride, ClusterResourceOverrideSnapshot, ClusterResourceOverrideSnapshotSpec,
     ResourceOverride, ResourceOverrideSnapshot, ResourceOverrideSnapshotSpec,
 };
+use windlass_api::registry::keys;
+use windlass_migrate::snapshot::RULES;
 use windlass_render::Override;
 use windlass_status::kubefleet::spec_hash;
 
@@ -59,6 +61,12 @@ fn hash_of_spec(spec: &impl Serialize) -> ByteString {
     ByteString(spec_hash(spec).to_string().into_bytes())
 }
 
+fn with_current_rules<S: Resource>(mut snapshot: S) -> S {
+    let rules = (keys::SELECTION_RULES.to_owned(), RULES.to_owned());
+    snapshot.annotations_mut().extend([rules]);
+    snapshot
+}
+
 impl Kind for ClusterResourceOverride {
     type Snapshot = ClusterResourceOverrideSnapshot;
 
@@ -67,7 +75,7 @@ impl Kind for ClusterResourceOverride {
             override_spec: self.spec.clone(),
             override_hash: hash_of_spec(&self.spec),
         };
-        ClusterResourceOverrideSnapshot::new(name, spec)
+        with_current_rules(ClusterResourceOverrideSnapshot::new(name, spec))
     }
 
     fn is_in(&self, snapshot: &Self::Snapshot) -> bool {
@@ -99,7 +107,7 @@ impl Kind for ResourceOverride {
             override_spec: self.spec.clone(),
             override_hash: hash_of_spec(&self.spec),
         };
-        let mut snapshot = ResourceOverrideSnapshot::new(name, spec);
+        let mut snapshot = with_current_rules(ResourceOverrideSnapshot::new(name, spec));
         snapshot
             .metadata
             .namespace

@@ -8,6 +8,7 @@ use windlass_api::overrides::{
     ClusterResourceOverride, ClusterResourceOverrideSnapshot, ResourceOverride,
     ResourceOverrideSnapshot,
 };
+use windlass_migrate::snapshot::Edition;
 use windlass_render::Override;
 
 /// A snapshot of a ClusterResourceOverride or of a ResourceOverride.
@@ -99,6 +100,7 @@ impl Version {
 /// The content of a snapshot of a ClusterResourceOverride.
 pub(crate) fn cluster_scoped_override(snapshot: &ClusterResourceOverrideSnapshot) -> Override<'_> {
     Override::of_cluster(&snapshot.name_any(), &snapshot.spec.override_spec)
+        .in_edition(Edition::of_metadata(&snapshot.metadata))
 }
 
 /// The content of a snapshot of a ResourceOverride.
@@ -109,4 +111,5 @@ pub(crate) fn namespaced_override(snapshot: &ResourceOverrideSnapshot) -> Overri
         &snapshot.name_any(),
         &snapshot.spec.override_spec,
     )
+    .in_edition(Edition::of_metadata(&snapshot.metadata))
 }

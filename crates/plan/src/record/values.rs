@@ -442,4 +442,7 @@ pub struct CopiedOverride {
     pub namespace: String,
     pub name: String,
     pub spec: ResourceOverrideSnapshotSpec,
+    /// The number of the snapshot's rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rules: Option<String>,
 }

@@ -1,6 +1,8 @@
 use serde_json::json;
 
 use super::*;
+use crate::render::open_envelopes_for_edition;
+use crate::selection::rules::ApiFilter;
 
 const DEPLOYMENT: &str = "apps/v1 Deployment";
 const POOL: &str = "example.com/v1 Pool";
@@ -20,6 +22,12 @@ fn web(replicas: u32) -> Value {
 fn envelope(object: &Value) -> Value {
     json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
         "metadata": {"namespace": "shop", "name": "all"}, "data": {"one.yaml": object}})
+}
+
+fn of_addon(object: &Value) -> Value {
+    let mut envelope = envelope(object);
+    envelope["metadata"]["annotations"] = json!({windlass_api::labels::ADDON_VOUCHED: "true"});
+    envelope
 }
 
 fn selection(objects: &[Value]) -> Selection {
@@ -78,7 +86,12 @@ fn refusal_names_its_cause_and_says_whether_counts_stay() {
         (of_kind("apps/v1 StatefulSet"), "identities", false),
         (of_kind("apps/v1 ReplicaSet"), "neither", false),
         (of_kind("example.com/v2 Pool"), "neither", false),
-        (vec![envelope(&web(2))], "envelope", false),
+        (vec![of_addon(&web(2))], "Addon", false),
+        (
+            vec![envelope(&pool(json!(2))[0])],
+            "only Deployments",
+            false,
+        ),
         (vec![web(2), autoscaler.clone()], "Autoscaler", false),
         (vec![web(2), envelope(&autoscaler)], "Autoscaler", false),
         (vec![ignoring], "left to the clusters", false),
@@ -126,10 +139,11 @@ fn scaling_does_not_change_the_content_of_a_version() {
         (web(5), paused(8), paused(5)),
         (undivided(5), web(8), web(8)),
         (web(5), undivided(8), undivided(8)),
+        (envelope(&web(5)), envelope(&web(8)), envelope(&web(5))),
     ] {
         let now = [now];
         let (found, stored) = (selection(&now), selection(&[stored]).manifests);
-        let unscaled = workloads(&now, &json!([])).unscaled(&found, &stored);
+        let unscaled = workloads(&now, &json!([])).unscaled(&found, &stored, Edition::Latest);
         let hash = unscaled.unwrap_or(found).hash;
         assert_eq!(hash, selection(&[expected]).hash, "{now:?}");
     }
@@ -190,21 +204,44 @@ fn budget_of_its_own_pods_blocks_shares_up_to_a_size() {
 }
 
 #[test]
-fn label_of_an_envelope_decides_whether_it_divides_and_its_name_does_not() {
-    for (name, labels, is_divided) in [
-        ("shop-part0", json!({"windlass.dev/app": "shop"}), true),
-        ("any", json!({"windlass.dev/app": "shop"}), true),
-        ("shop-part0", json!({}), false),
+fn selection_and_opened_snapshot_agree_on_which_envelopes_divide() {
+    let (written, mut of_app) = (envelope(&web(4)), envelope(&web(4)));
+    of_app["metadata"]["labels"] = json!({"windlass.dev/app": "shop"});
+    let mut named_like_app = written.clone();
+    named_like_app["metadata"]["name"] = json!("shop-part0");
+    for (envelope, edition, is_divided) in [
+        (&of_app, Edition::Latest, true),
+        (&of_app, Edition::Fifth, true),
+        (&written, Edition::Latest, true),
+        (&written, Edition::Fifth, false),
+        (&named_like_app, Edition::Fifth, false),
+        (&of_addon(&web(4)), Edition::Latest, false),
     ] {
-        let mut envelope = envelope(&web(4));
-        envelope["metadata"]["name"] = json!(name);
-        envelope["metadata"]["labels"] = labels;
-        let objects = vec![envelope];
-        let found = workloads(&objects, &json!([]));
-        assert_eq!(found.divided.len(), usize::from(is_divided), "{name}");
-        let part = windlass_render::open(objects, &|_| None).parts.remove(0);
-        let opened = Manifest::of_snapshot(part.object).from(0, part.envelope);
-        assert_eq!(replicas::may_be_divided(&opened), is_divided, "{name}");
-        assert_eq!(opened.object == web(4), !is_divided, "{name}");
+        let (objects, what) = (vec![envelope.clone()], format!("{edition:?} {envelope}"));
+        let manifests = selection(&objects).manifests;
+        let found = Workloads::in_edition(edition, &Placement::default(), &manifests, &|_| {
+            Scale::Absent
+        });
+        assert_eq!(found.divided.len(), usize::from(is_divided), "{what}");
+        assert_eq!(found.refused.len(), usize::from(!is_divided), "{what}");
+        let opened = open_envelopes_for_edition(edition, objects, &[], &ApiFilter::default());
+        let opened = &opened.manifests[0];
+        assert_eq!(replicas::may_be_divided(opened), is_divided, "{what}");
+        assert_eq!(opened.object == web(4), *envelope != of_app, "{what}");
+    }
+}
+
+#[test]
+fn only_the_placed_copy_of_a_workload_counts() {
+    let mut twice = envelope(&web(2));
+    twice["data"]["two.yaml"] = web(3);
+    let undivided = object(DEPLOYMENT, "false", json!({}));
+    for (objects, totals) in [
+        (vec![twice], vec![3]),
+        (vec![envelope(&web(2)), web(5)], vec![5]),
+        (vec![envelope(&web(2)), undivided], vec![]),
+    ] {
+        let found = workloads(&objects, &json!([])).divided;
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.total)), totals);
     }
 }

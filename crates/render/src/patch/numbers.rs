@@ -6,15 +6,16 @@
 //! | is in a map of texts, such as `labels` or `data` | stays text |
 //! | is an integer in every built-in kind | an integer, or an error |
 //! | is in a built-in kind, and can be an integer or has a boolean | that, if it is one |
-//! | is patched by an override on the hub | stays text, which may have worked before an upgrade |
+//! | is patched by an override whose snapshot has other rules, such as KubeFleet's | stays text |
 //! | has a number or a boolean, or is called like `replicas` | that, if it is one |
 //! | any other | stays text |
 
 use serde_json::{Number, Value};
+use windlass_migrate::snapshot::Edition;
 use windlass_status::health::is_custom;
 
 use crate::object::ObjectId;
-use crate::overrides::OverrideOrigin;
+
 use crate::pointer;
 
 const MAPS_OF_TEXTS: [&str; 13] = [
@@ -68,24 +69,24 @@ pub(super) fn convert_variables(
     filled: &mut Value,
     path: &str,
     object: &Value,
-    origin: OverrideOrigin,
+    edition: Edition,
 ) -> Result<(), String> {
     match filled {
         _ if *filled == *written => {}
         Value::Array(items) => {
             for (at, item) in items.iter_mut().enumerate() {
-                convert_variables(&written[at], item, &format!("{path}/{at}"), object, origin)?;
+                convert_variables(&written[at], item, &format!("{path}/{at}"), object, edition)?;
             }
         }
         Value::Object(fields) => {
             // A key with a variable is in a map of texts.
             for (key, field) in fields.iter_mut().filter(|it| written.get(it.0).is_some()) {
                 let path = format!("{path}/{}", pointer::escape(key));
-                convert_variables(&written[key], field, &path, object, origin)?;
+                convert_variables(&written[key], field, &path, object, edition)?;
             }
         }
         Value::String(text) => {
-            if let Some(converted) = convert_text(text, path, object, origin)? {
+            if let Some(converted) = convert_text(text, path, object, edition)? {
                 *filled = converted;
             }
         }
@@ -98,7 +99,7 @@ fn convert_text(
     text: &str,
     path: &str,
     object: &Value,
-    origin: OverrideOrigin,
+    edition: Edition,
 ) -> Result<Option<Value>, String> {
     let mut names = path.rsplit('/');
     let (name, parent) = (names.next().unwrap_or_default(), names.next());
@@ -120,7 +121,7 @@ fn convert_text(
             format!("{name} needs a whole number; correct the cluster's label or value")
         })?),
         _ if is_built_in && INTEGERS_OR_TEXTS.contains(&name) => integer,
-        _ if origin == OverrideOrigin::Hub
+        _ if !edition.converts_in_any_field()
             && !(is_built_in && old.is_some_and(Value::is_boolean)) =>
         {
             None
@@ -142,14 +143,8 @@ mod tests {
 
     fn converted(object: &Value, path: &str, text: &str) -> Result<Value, String> {
         let mut filled = json!(text);
-        convert_variables(
-            &json!("${}"),
-            &mut filled,
-            path,
-            object,
-            OverrideOrigin::AppFiles,
-        )
-        .map(|()| filled)
+        convert_variables(&json!("${}"), &mut filled, path, object, Edition::Latest)
+            .map(|()| filled)
     }
 
     #[test]
@@ -185,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn override_on_the_hub_converts_only_what_no_cluster_accepts_as_text() {
+    fn snapshot_with_earlier_rules_converts_only_what_no_cluster_accepts_as_text() {
         for (version, name, old, expected) in [
             ("apps/v1", "replicas", json!(1), json!(2)),
             ("apps/v1", "paused", json!(false), json!(true)),
@@ -200,7 +195,7 @@ mod tests {
                 &mut filled,
                 &format!("/{name}"),
                 &object,
-                OverrideOrigin::Hub,
+                Edition::Fifth,
             )
             .unwrap();
             assert_eq!(filled, expected, "{version} {name}");
@@ -216,7 +211,7 @@ mod tests {
             &mut filled,
             "/ports",
             &json!({"apiVersion": "v1"}),
-            OverrideOrigin::Hub,
+            Edition::Fifth,
         )
         .unwrap();
         assert_eq!(

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::scoped::SnapshotMeta;
+use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_api::scoped::{Placement, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
-use windlass_migrate::snapshot::RULES;
 use windlass_migrate::snapshot::ResourceHashes;
-use windlass_plan::selection::outcome::hash_of;
+use windlass_migrate::snapshot::{Edition, RULES};
+use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{order, sanitise};
 use windlass_plan::snapshots::{Groups, meta_of};
+use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -256,6 +258,59 @@ async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
         content_awaiting_next_version(latest, &edited, edited.hash),
         []
     );
+}
+
+#[tokio::test]
+async fn envelope_in_a_snapshot_with_earlier_rules_is_divided_from_the_next_version() {
+    let selection = |replicas: u32| {
+        let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": replicas},
+            "metadata": {"namespace": "web", "name": "app", "annotations": {DIVIDE_REPLICAS: "true"}}});
+        let envelope = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
+            "metadata": {"namespace": "web", "name": "all"}, "data": {"app": web}});
+        let manifests = vec![Arc::new(Manifest::of_snapshot(envelope))];
+        Arc::new(Selection {
+            hash: hash_of(&manifests),
+            manifests,
+            idle: Vec::new(),
+            again: None,
+            former: Default::default(),
+        })
+    };
+    let first = selection(4);
+    for (rules, replicas, is_divided, is_new) in [
+        ("5", 4, false, false),
+        ("5", 6, true, true),
+        (RULES, 4, true, false),
+        (RULES, 6, true, false),
+    ] {
+        let f = Fixture::new().await;
+        f.server.add_kind(SNAPSHOTS);
+        let stored = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourceSnapshot",
+            "metadata": {"name": "p-0-snapshot"}, "spec": {"selectedResources": [first.manifests[0].object]}});
+        f.server.put("clusterresourcesnapshots", stored);
+        let mut master = SnapshotMeta::clone(&snapshot(&first.hash.to_string(), "u"));
+        master
+            .annotations_mut()
+            .insert(labels::SELECTION_RULES.to_owned(), rules.to_owned());
+        let groups = Groups::of(&[Arc::new(master)]);
+        let (key, now) = (ObjectKey::cluster("p"), selection(replicas));
+        let workloads = |edition: Edition| {
+            Workloads::in_edition(edition, &Placement::default(), &now.manifests, &|_| {
+                Scale::Absent
+            })
+        };
+        let latest = groups.latest().map(|(_, group)| group);
+        let found = f
+            .resources
+            .divide_selection(&key, latest, &now, &workloads)
+            .await
+            .unwrap();
+        let found = (
+            !found.workloads.divided.is_empty(),
+            found.selection.hash != first.hash,
+        );
+        assert_eq!(found, (is_divided, is_new), "{rules} {replicas}");
+    }
 }
 
 /// The hub's autoscaler also sets the replicas. Clusters have their own autoscalers.
