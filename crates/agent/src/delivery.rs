@@ -39,9 +39,10 @@ use windlass_cluster::signal::Signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Gate, Queue, Writer, clock};
 use windlass_member::watches::Wake;
-use windlass_member::{Member, MemberOptions, Outcome};
+use windlass_member::{Member, MemberOptions};
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::names::placements_of;
+use windlass_render::sync::SyncedObjects;
 
 use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};
@@ -376,13 +377,13 @@ impl Delivery {
             .insert(name.to_owned(), work.clone());
         let ids = loaded.manifests.iter().map(|it| it.id.clone()).collect();
         let observed = self.engine.member().observe_copy(&work, ids).await?;
-        if let Some(copy) = &mut report.found {
+        if let Some(copy) = &mut report.findings.found {
             copy.is_available = observed.is_available == Some(true);
         }
         let result = AgentSyncResult {
             loaded,
             report,
-            outcome: Outcome::default(),
+            objects: SyncedObjects::default(),
             resources: BTreeMap::new(),
             not_before: None,
         };

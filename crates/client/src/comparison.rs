@@ -18,10 +18,12 @@ use windlass_plan::binding_status::incomplete::lists_all_differences;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::bindings::apply_strategy;
-use windlass_plan::planner::protection::is_protected;
+use windlass_plan::planner::protection::level;
 use windlass_plan::render::Refusal;
 use windlass_plan::works::names as works;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::revision::Known;
+use windlass_render::sync::ApplyTerms;
 use windlass_status::digest::Digest;
 
 use crate::member_clusters::{Members, Use, unanswered};
@@ -138,21 +140,30 @@ impl<'a> Comparison<'a> {
         let placement = self.placement;
         let parent = works::parent(ObjectKey::of(placement), |_| false);
         let answer = async {
+            let mut known = Known::default();
+            known.wanted.placement_uid = placement.uid().unwrap_or_default();
             let desired = Desired {
                 work_name: member.work_name(&parent).await?,
                 parent,
                 work_namespace: names::member_namespace(cluster),
                 digest: Digest::of_bytes(b"preview"),
-                strategy: apply_strategy(placement.spec.strategy.as_ref()),
-                mirror: false,
-                ignored: ignored(placement),
-                is_protected: is_protected(placement),
                 manifests,
+                known,
+                health_rules: None,
+                terms: ApplyTerms {
+                    strategy: apply_strategy(placement.spec.strategy.as_ref()),
+                    ignored: ignored(placement),
+                    ..ApplyTerms::default()
+                },
             };
-            let uid = placement.uid().unwrap_or_default();
+            let protection = level(placement);
             match self.objects {
-                Objects::All => member.preview(&desired, &uid, self.question).await,
-                Objects::Listed => member.preview_listed(&desired, &uid, self.question).await,
+                Objects::All => member.preview(&desired, protection, self.question).await,
+                Objects::Listed => {
+                    member
+                        .preview_listed(&desired, protection, self.question)
+                        .await
+                }
             }
         };
         let answer = answer.await;

@@ -25,6 +25,7 @@ mod references;
 mod remove;
 mod renames;
 mod replaced;
+mod report;
 mod retain;
 mod running;
 mod send;

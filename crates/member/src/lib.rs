@@ -1,7 +1,8 @@
 //! The apply engine for one cluster. The hub uses it to deliver in push mode, and components use it to apply their
 //! objects.
 //!
-//! [`Member::deliver_among`] takes a desired state and does what is missing, in an order that survives a crash:
+//! [`Member::sync`] takes an [`Order`] and returns a [report](windlass_render::sync::Report). Before it deletes, it
+//! asks [`wants::Wants`]. A delivery does what is missing, in a sequence that survives a crash:
 //! create the AppliedWork, record the objects, apply them by waves, prune, record the digest, report. It skips objects
 //! that are up to date, so a settled cluster costs no request. Watches on the placed objects, filtered by a label,
 //! wake the caller when one of them changes.
@@ -15,8 +16,8 @@
 //! | `watch` | watches, and the state in memory | [`watches`], [`memory`] |
 //! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
 //! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
-//! | `removal` | deletes, orphans and moves objects | [`remove`], [`release`], [`regroup`], [`demand`], [`contents`] |
-//! | `sync` | one sync of a placement | [`deliver`], [`outcome`], [`preview`] |
+//! | `removal` | deletes, orphans and moves objects | [`release`], [`regroup`], [`wants`], [`contents`] |
+//! | `sync` | one sync of a placement | [`preview`] |
 //!
 //! # Mechanisms
 //!
@@ -69,17 +70,17 @@ mod watch;
 pub use client::applier;
 pub use join::lifetime;
 pub use join::{claim, credentials, install};
-pub use removal::{contents, demand, regroup, release, remover as remove};
+pub use removal::{contents, regroup, release, wants};
 pub use rules::{
     changed_fields as diff, decision, extract, ignored, inventory, marks as object, merge,
     ownership, schema, subset as compare, takeover, waves,
 };
-pub use sync::{deliver, outcome, preview};
+pub use sync::preview;
 pub use watch::{memory, placed as watches};
 
 pub use member::{Member, MemberOptions};
 pub use removal::preview::{RemovalAction, RemovalPreview};
-pub use removal::remover::Removal;
-pub use sync::outcome::{Desired, Outcome};
+pub use removal::remover::{Removal, failure_report};
+pub use sync::order::{Desired, Order};
 pub use windlass_render::manifest;
 pub use windlass_render::parent::{Parent, Rival};

@@ -6,16 +6,15 @@ use std::sync::Arc;
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
-use windlass_api::work::RemovalMode;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
-use windlass_render::availability::HealthRules;
 use windlass_render::cause::{Diagnoses, Diagnosis};
-use windlass_render::deletion::is_crd;
+use windlass_render::deletion::{Protection, is_crd};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
-use windlass_render::revision::{Kept, Known, Record, Revision, running_placement_uid};
+use windlass_render::revision::{Record, Revision, running_placement_uid};
+use windlass_render::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
@@ -23,16 +22,16 @@ use crate::join::claim::{Elsewhere, Hub};
 use crate::join::install::Rights;
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::properties::Collector;
-use crate::removal::demand::Demand;
 use crate::removal::preview::{RemovalPreview, preview_removal};
 use crate::removal::regroup::{AppliedWorkRegrouper, Share};
 use crate::removal::release::{self, OrphanedObjects};
 use crate::removal::remove_work::WorkRemover;
-use crate::removal::remover::{RemovalStep, Remover};
+use crate::removal::remover::{Removal, Remover};
+use crate::removal::wants::Wants;
 use crate::rules::marks::has_hash_of;
 use crate::sync::delete_hooks::DeleteHooks;
 use crate::sync::deliver::WorkSync;
-use crate::sync::outcome::{Desired, Outcome};
+use crate::sync::order::{Desired, Order};
 use crate::sync::preview::{ObjectPreview, Previewer, Question};
 use crate::sync::waiting_copy::{ObservedCopy, observe_copy};
 use crate::watch::placed::Wake;
@@ -261,18 +260,12 @@ impl Member {
     }
 
     /// The known failure causes of the workloads that were unavailable in the last delivery of a Work.
-    #[must_use]
-    pub fn diagnoses(&self, work: &str) -> Diagnoses {
+    fn diagnoses(&self, work: &str) -> Diagnoses {
         let mut diagnoses = self.watchers.causes.diagnoses(work);
         for id in self.watchers.crashes.unchecked(work) {
             diagnoses.entry(id).or_insert(Diagnosis::Unchecked);
         }
         diagnoses
-    }
-
-    /// Sets the rules that decide whether the objects of a Work are available, from its next delivery on.
-    pub fn set_health_rules(&self, work: &str, rules: Option<Arc<dyn HealthRules>>) {
-        self.watchers.placed.health_rules().set(work, rules);
     }
 
     /// The UID of the cluster's namespace `kube-system`, once a check of the ownership lock has read it.
@@ -319,21 +312,32 @@ impl Member {
         Box::pin(self.lock_client.remove_account_and_lock()).await
     }
 
-    /// Brings the cluster to the desired state of one of several placements, unless it runs a version that the caller
-    /// does not know. Objects that another placement wants are handed over. This is level-triggered: call it whenever
+    /// Takes the next step of a delivery or a removal. This is level-triggered and safe to repeat: call it whenever
     /// something may have changed.
-    ///
-    /// # Errors
-    /// The version that is kept, and why.
-    pub async fn deliver_among(
-        &self,
-        desired: &Desired,
-        known: &Known,
-        references: &Arc<dyn Demand>,
-    ) -> Result<Outcome, Kept> {
-        self.new_sync(desired, Some(known), Some(references))
-            .run()
-            .await
+    pub async fn sync(&self, order: &Order, wants: Arc<dyn Wants>) -> Report {
+        match order {
+            Order::Deliver(desired) => Box::pin(self.deliver(desired, &wants)).await,
+            Order::Remove(removal) => Box::pin(self.remove(removal, &*wants)).await,
+        }
+    }
+
+    async fn deliver(&self, desired: &Desired, wants: &Arc<dyn Wants>) -> Report {
+        let (work, rules) = (&desired.work_name, desired.health_rules.clone());
+        self.watchers.placed.health_rules().set(work, rules);
+        let sync = WorkSync {
+            connection: &self.connection,
+            works: &self.works,
+            watchers: &self.watchers,
+            lock_client: &self.lock_client,
+            remover: self.remover(),
+            desired,
+            wants,
+        };
+        let mut report = sync.run().await;
+        if let State::Delivered(objects) = &mut report.state {
+            objects.diagnoses = self.diagnoses(work);
+        }
+        report
     }
 
     /// Previews the differences or the delivery of a placement. Up-to-date objects may have neither version set.
@@ -343,10 +347,10 @@ impl Member {
     pub async fn preview(
         &self,
         desired: &Desired,
-        placement_uid: &str,
+        protection: Protection,
         question: Question,
     ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let previewer = self.previewer(desired, placement_uid, question);
+        let previewer = self.previewer(desired, protection, question);
         Box::pin(previewer.all_objects()).await
     }
 
@@ -357,22 +361,14 @@ impl Member {
     pub async fn preview_listed(
         &self,
         desired: &Desired,
-        placement_uid: &str,
+        protection: Protection,
         question: Question,
     ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let previewer = self.previewer(desired, placement_uid, question);
+        let previewer = self.previewer(desired, protection, question);
         Box::pin(previewer.listed_objects()).await
     }
 
-    /// Takes the next step of removing a Work. Every step is safe to repeat. Objects that another placement wants are
-    /// handed over. If `uid` is known, objects of another placement with the same name are not deleted.
-    pub async fn remove_among(
-        &self,
-        work: &str,
-        uid: Option<&str>,
-        mode: RemovalMode,
-        references: &dyn Demand,
-    ) -> RemovalStep {
+    async fn remove(&self, removal: &Removal, wants: &dyn Wants) -> Report {
         let remover = WorkRemover {
             connection: &self.connection,
             works: &self.works,
@@ -386,19 +382,19 @@ impl Member {
                 watchers: &self.watchers,
             },
         };
-        remover.step(work, uid, mode, references).await
+        remover.step(removal, wants).await
     }
 
-    /// What [`Self::remove_among`] would do with each object of a deleted placement. This only reads.
+    /// What a removal would do with each object of a deleted placement. This only reads.
     ///
     /// # Errors
     /// An object can't be read, or the removal would refuse the AppliedWork.
     pub async fn preview_removal(
         &self,
         work: &str,
-        references: &dyn Demand,
+        wants: &dyn Wants,
     ) -> Result<Vec<RemovalPreview>, ApiError> {
-        Box::pin(preview_removal(&self.remover(), work, references)).await
+        Box::pin(preview_removal(&self.remover(), work, wants)).await
     }
 
     /// Checks the objects that this engine has orphaned because the cluster leaves.
@@ -441,28 +437,10 @@ impl Member {
             .await
     }
 
-    pub(crate) fn new_sync<'a>(
-        &'a self,
-        desired: &'a Desired,
-        known: Option<&'a Known>,
-        references: Option<&'a Arc<dyn Demand>>,
-    ) -> WorkSync<'a> {
-        WorkSync {
-            connection: &self.connection,
-            works: &self.works,
-            watchers: &self.watchers,
-            lock_client: &self.lock_client,
-            remover: self.remover(),
-            desired,
-            known,
-            references,
-        }
-    }
-
     fn previewer<'a>(
         &'a self,
         desired: &'a Desired,
-        placement_uid: &'a str,
+        protection: Protection,
         question: Question,
     ) -> Previewer<'a> {
         Previewer {
@@ -470,7 +448,7 @@ impl Member {
             works: &self.works,
             watchers: &self.watchers,
             desired,
-            placement_uid,
+            protection,
             question,
         }
     }

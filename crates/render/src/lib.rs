@@ -16,6 +16,8 @@
 //!   `crates/member/src/watch/causes.rs`; in the status: `crates/plan/src/binding_status/cause.rs`.
 //! - **Whether a version cuts a Service off:** `services.rs`; on a cluster: `crates/member/src/sync/services.rs`; with
 //!   KubeFleet's agent: `crates/hub/src/delivery/services.rs`.
+//! - **A fact that the apply engine learns about a cluster:** a field of `Findings` in `sync.rs`; on the cluster:
+//!   `crates/member/src/sync/deliver.rs`; in the status: `crates/hub/src/delivery/report.rs`.
 //! - **What a namespaced placement may carry:** `confine.rs`.
 //! - **What differs per cluster:** this crate; snapshots of overrides: `crates/plan/src/overrides`,
 //!   `crates/hub/src/override_snapshots.rs`; the overrides in an app's files: `app_overrides.rs`.
@@ -67,6 +69,7 @@ pub mod services;
 pub mod spelling;
 mod subject;
 pub mod succession;
+pub mod sync;
 #[cfg(test)]
 mod testing;
 pub mod variables;

@@ -15,23 +15,13 @@ use parking_lot::Mutex;
 use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::Parent;
-use windlass_member::demand::{Assessment, Demand, Freshness};
-use windlass_plan::works::agent::order::{Order, Task};
-use windlass_plan::works::agent::question::{Answer, Facts, Question};
+use windlass_member::wants::{Assessment, Freshness, Wants};
+use windlass_plan::works::agent::order::AgentOrder;
+use windlass_plan::works::agent::question::{Answer, Question};
 use windlass_plan::works::agent::report::Deleted;
-use windlass_render::chart_crds::KeptCrd;
-use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
-use windlass_render::found::{FoundCopy, MayReplace};
-use windlass_render::hooks::HookReport;
-use windlass_render::hooks::late::LateHooks;
-use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
-use windlass_render::outdated_pods::OutdatedPods;
-use windlass_render::replicas::ReplicaReport;
-use windlass_render::revision::ReplicaCountsRevision;
-use windlass_render::services::Route;
 
 /// How long after a question its answer is current. Each late answer doubles this, so that objects are removed even if
 /// the hub or the member is slow.
@@ -61,7 +51,7 @@ pub(super) struct RemovalInquiry {
 /// What one sync may rely on.
 #[derive(Debug, Default)]
 pub(super) struct AnsweredHubFacts {
-    facts: BTreeMap<ManifestId, Facts>,
+    facts: BTreeMap<ManifestId, HubFacts>,
     replaced: BTreeMap<(ManifestId, String), bool>,
     new_owners: Vec<Parent>,
     /// For a new answer: when its question was asked, and until when it is current.
@@ -78,16 +68,6 @@ pub(super) struct InquiryLog {
     /// The answer was too old to act on.
     is_outdated: bool,
     pub deleted_claims: Vec<Deleted>,
-    pub data: Option<DataReport>,
-    pub replicas: Option<ReplicaReport>,
-    pub hooks: Option<HookReport>,
-    pub missing: Vec<ManifestId>,
-    pub without_status: Option<ManifestId>,
-    pub old_values: Vec<ManifestId>,
-    pub tracked: Vec<ManifestId>,
-    pub outdated_pods: Vec<OutdatedPods>,
-    pub kept_crds: Vec<KeptCrd>,
-    pub found: Option<FoundCopy>,
 }
 
 impl RemovalInquiry {
@@ -176,7 +156,7 @@ impl AnsweredHubFacts {
             unknown.freshness = Freshness::Missing;
             return unknown;
         };
-        let mut assessment = Assessment::from(HubFacts::from(facts.clone()));
+        let mut assessment = Assessment::from(facts.clone());
         if self.current.is_none_or(|(_, until)| now >= until) {
             assessment.freshness = Freshness::Earlier;
         }
@@ -185,53 +165,23 @@ impl AnsweredHubFacts {
 }
 
 /// Answers the apply engine during one sync, and records what it asks.
-pub(super) struct HubAnswerReferences {
+pub(super) struct AnsweredWants {
     placement: ObjectKey,
     protection: Protection,
-    counts: Option<ReplicaCountsRevision>,
-    direction: RolloutDirection,
-    may_replace: MayReplace,
-    skips_delete_hooks: bool,
-    late_hooks: Option<Box<LateHooks>>,
-    allows_recreation: bool,
-    restarts_on_config_change: bool,
-    related: Vec<ManifestId>,
-    inherited_routes: Vec<Route>,
-    predecessors: Vec<Parent>,
     knowledge: AnsweredHubFacts,
     removals: LastRemovalTimes,
     needs: Mutex<InquiryLog>,
 }
 
-impl HubAnswerReferences {
+impl AnsweredWants {
     pub fn new(
-        desired_state: &Order,
+        desired_state: &AgentOrder,
         knowledge: AnsweredHubFacts,
         removals: LastRemovalTimes,
     ) -> Self {
-        let version = match &desired_state.task {
-            Task::Deliver(version) => Some(version),
-            _ => None,
-        };
         Self {
             placement: desired_state.parent.placement.clone(),
             protection: desired_state.protection,
-            counts: version.and_then(|it| it.counts.clone()),
-            direction: version
-                .and_then(|it| it.direction)
-                .unwrap_or(RolloutDirection::Forward),
-            may_replace: version.map(|it| it.may_replace).unwrap_or_default(),
-            skips_delete_hooks: desired_state.skips_delete_hooks,
-            late_hooks: desired_state.late_hooks.clone(),
-            allows_recreation: version.is_some_and(|it| it.allows_recreation),
-            restarts_on_config_change: version.is_some_and(|it| it.restarts_on_config_change),
-            related: version.map(|it| it.related.clone()).unwrap_or_default(),
-            predecessors: version
-                .map(|it| it.predecessors.clone())
-                .unwrap_or_default(),
-            inherited_routes: version
-                .map(|it| it.inherited_routes.clone())
-                .unwrap_or_default(),
             knowledge,
             removals,
             needs: Mutex::default(),
@@ -243,7 +193,7 @@ impl HubAnswerReferences {
     }
 }
 
-impl Demand for HubAnswerReferences {
+impl Wants for AnsweredWants {
     fn placement(&self) -> &ObjectKey {
         &self.placement
     }
@@ -288,86 +238,6 @@ impl Demand for HubAnswerReferences {
     fn deleted(&self, permit: &Permit) {
         let claims = Deleted::for_volume_claims(permit);
         self.needs.lock().deleted_claims.extend(claims);
-    }
-
-    fn report_data(&self, report: DataReport) {
-        self.needs.lock().data = Some(report);
-    }
-
-    fn counts(&self) -> Option<&ReplicaCountsRevision> {
-        self.counts.as_ref()
-    }
-
-    fn report_replicas(&self, report: ReplicaReport) {
-        self.needs.lock().replicas = Some(report).filter(|it| *it != ReplicaReport::default());
-    }
-
-    fn may_replace(&self) -> MayReplace {
-        self.may_replace
-    }
-
-    fn report_found_copy(&self, copy: FoundCopy) {
-        self.needs.lock().found = Some(copy);
-    }
-
-    fn direction(&self) -> RolloutDirection {
-        self.direction
-    }
-
-    fn skips_delete_hooks(&self) -> bool {
-        self.skips_delete_hooks
-    }
-
-    fn late_hooks(&self) -> Option<&LateHooks> {
-        self.late_hooks.as_deref()
-    }
-
-    fn report_hooks(&self, report: HookReport) {
-        self.needs.lock().hooks = Some(report);
-    }
-
-    fn restarts_on_config_change(&self) -> bool {
-        self.restarts_on_config_change
-    }
-
-    fn report_tracked(&self, objects: Vec<ManifestId>) {
-        self.needs.lock().tracked = objects;
-    }
-
-    fn report_outdated_pods(&self, workloads: Vec<OutdatedPods>) {
-        self.needs.lock().outdated_pods = workloads;
-    }
-
-    fn report_kept_crds(&self, kept: Vec<KeptCrd>) {
-        self.needs.lock().kept_crds = kept;
-    }
-
-    fn report_old_values(&self, workloads: Vec<ManifestId>) {
-        self.needs.lock().old_values = workloads;
-    }
-
-    fn allows_recreation(&self) -> bool {
-        self.allows_recreation
-    }
-
-    fn predecessors(&self) -> &[Parent] {
-        &self.predecessors
-    }
-
-    fn inherited_routes(&self) -> &[Route] {
-        &self.inherited_routes
-    }
-
-    fn related(&self) -> &[ManifestId] {
-        &self.related
-    }
-
-    fn report_without_status(&self, object: Option<ManifestId>) {
-        self.needs.lock().without_status = object;
-    }
-
-    fn report_missing(&self, missing: Vec<ManifestId>) {
-        self.needs.lock().missing = missing;
     }
 
     fn ask_again(&self) {

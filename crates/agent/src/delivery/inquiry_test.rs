@@ -11,15 +11,7 @@ fn id(name: &str) -> ManifestId {
 
 fn answer_to(inquiry: &RemovalInquiry) -> Option<Answer> {
     let question = inquiry.question()?;
-    let removed = Facts {
-        cause: Cause::Removed,
-        wants: Vec::new(),
-        is_kept: false,
-        keeps_inherited: false,
-        retention: windlass_render::data::DataRetention::Off,
-        is_deleted_on_hub: false,
-    };
-    let facts = vec![removed; question.objects().len()];
+    let facts = vec![Assessment::new(Cause::Removed).facts; question.objects().len()];
     Some(Answer::new(question, facts, Vec::new(), Vec::new()))
 }
 

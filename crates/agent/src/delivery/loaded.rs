@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::class::HealthRule;
 use windlass_health::Rules;
-use windlass_plan::works::agent::order::{Order, OrderId, Task, Version};
+use windlass_plan::works::agent::order::{AgentOrder, OrderId, Task, Version};
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
@@ -17,7 +17,7 @@ use super::work::{HubWork, StoredDesiredState};
 /// A desired state with its manifests and health rules.
 pub(super) struct LoadedDesiredState {
     pub id: OrderId,
-    pub desired_state: Order,
+    pub desired_state: AgentOrder,
     pub manifests: Arc<[Arc<Manifest>]>,
     /// For each manifest, the index of its Work in the desired state.
     pub works: Vec<Option<usize>>,
@@ -30,7 +30,7 @@ impl LoadedDesiredState {
     pub fn of(stored: &StoredDesiredState, compiled: &CompiledRulesCache) -> Option<Arc<Self>> {
         let (id, desired_state) = (
             OrderId::of(&stored.order)?,
-            Order::parse(&stored.order).ok()?,
+            AgentOrder::parse(&stored.order).ok()?,
         );
         let (placed, rules) = match &desired_state.task {
             Task::Deliver(version) => {
@@ -64,8 +64,9 @@ impl LoadedDesiredState {
 
     /// Whether the desired state writes objects. Only then is there drift to repair.
     pub fn writes_objects(&self) -> bool {
-        self.version()
-            .is_some_and(|version| !EffectiveApply::of(Some(&version.strategy)).reports_diff())
+        self.version().is_some_and(|version| {
+            !EffectiveApply::of(Some(&version.terms.strategy)).reports_diff()
+        })
     }
 
     /// Whether a Work has this desired state.

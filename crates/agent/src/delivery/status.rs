@@ -16,12 +16,13 @@ use windlass_api::raw::RawObject;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_plan::works::agent::order::Version;
-use windlass_plan::works::agent::report::{AgentReport, State};
+use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::{has_details, needs_reporting};
 use windlass_render::availability::Availability;
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::manifest::ManifestId;
 use windlass_render::report::ManifestOutcome;
+use windlass_render::sync::State;
 use windlass_status::conditions::{NewCondition, find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 
@@ -45,7 +46,8 @@ pub(super) fn status_of(
         now,
     };
     let version = synced.loaded.version();
-    let compares = version.is_some_and(|it| EffectiveApply::of(Some(&it.strategy)).reports_diff());
+    let compares =
+        version.is_some_and(|it| EffectiveApply::of(Some(&it.terms.strategy)).reports_diff());
     let has_packs = version.is_some_and(Version::has_packs);
     let mut status = HubWorkStatus::default();
     match &synced.report.state {
@@ -208,9 +210,9 @@ fn build_manifest_conditions(
     };
     let previous = work.status.iter().flat_map(|it| &it.manifest_conditions);
     let previous: BTreeMap<_, _> = previous.map(|it| (key(&it.identifier), it)).collect();
-    let differences = synced.outcome.differences.iter();
+    let differences = synced.objects.differences.iter();
     let differences: BTreeMap<_, _> = differences.map(|it| (&it.id, it)).collect();
-    let all = synced.outcome.manifests.iter().zip(&synced.loaded.works);
+    let all = synced.objects.manifests.iter().zip(&synced.loaded.works);
     let own = all.filter_map(|(outcome, work)| work.is_some_and(&covers).then_some(outcome));
     let entry = |(ordinal, outcome): (i32, &ManifestOutcome)| {
         let identifier = identifier(ordinal, &outcome.id, synced);

@@ -5,21 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_api::conditions::ManifestReason;
-use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
-use windlass_member::demand::Demand;
-use windlass_member::remove::Progress as RemovalProgress;
-use windlass_member::{Desired, Member, Outcome, Parent, Removal, Rival};
+use windlass_member::{Desired, Member, Order, Parent, Removal, Rival, failure_report};
 use windlass_plan::lists::LIMIT;
-use windlass_plan::works::agent::order::{Task, Version};
-use windlass_plan::works::agent::report::{AgentReport, Deleted, Results, State};
+use windlass_plan::works::agent::order::Task;
+use windlass_plan::works::agent::report::{AgentReport, Deleted, Results};
 use windlass_render::availability::{Availability, HealthRules};
-use windlass_render::deletion::Protection;
 use windlass_render::report::ManifestOutcome;
+use windlass_render::sync::{Report, State, SyncedObjects};
 
-use super::inquiry::{HubAnswerReferences, LastRemovalTimes, MAX_PATIENCE, RemovalInquiry};
+use super::inquiry::{AnsweredWants, LastRemovalTimes, MAX_PATIENCE, RemovalInquiry};
 use super::loaded::LoadedDesiredState;
 use super::work::HubWork;
 
@@ -72,7 +69,7 @@ pub(super) struct AgentSyncResult {
     pub loaded: Arc<LoadedDesiredState>,
     pub report: AgentReport,
     /// The results for the objects; empty unless the state is [`State::Delivered`].
-    pub outcome: Outcome,
+    pub objects: SyncedObjects,
     /// The plural name of each group and kind.
     pub resources: BTreeMap<(String, String), String>,
     /// The report is not sent before this time.
@@ -85,51 +82,6 @@ pub(super) struct AgentSyncEngine {
     /// The cluster's namespace on the hub.
     namespace: String,
     removals: LastRemovalTimes,
-}
-
-/// How an attempt has ended.
-struct SyncAttempt {
-    state: State,
-    outcome: Outcome,
-    next: Next,
-}
-
-impl SyncAttempt {
-    fn new(state: State, next: Next) -> Self {
-        let outcome = Outcome::default();
-        Self {
-            state,
-            outcome,
-            next,
-        }
-    }
-
-    fn failed(error: &ApiError) -> Self {
-        let state = match error {
-            ApiError::Rejected(why) => State::Rejected(why.clone()),
-            error => State::Unreachable(error.message().to_owned()),
-        };
-        let delay = error.retry_after().unwrap_or(Duration::from_secs(1));
-        Self::new(state, Next::Backoff(Some(delay)))
-    }
-
-    /// Whether no object waits for anything.
-    fn has_nothing_pending(&self) -> bool {
-        match &self.state {
-            State::Delivered(results) => results.leftovers.is_empty() && self.outcome.is_applied(),
-            State::Kept(_) | State::Removed | State::OtherPlacement => true,
-            _ => false,
-        }
-    }
-
-    /// Whether all that is missing may happen by itself within a moment.
-    fn may_finish_soon(&self) -> bool {
-        let is_starting = |it: &ManifestOutcome| match &it.problem {
-            Some(problem) => problem.reason == ManifestReason::PreparingToProcess,
-            None => matches!(it.available, Some(Availability::NotYet(_))),
-        };
-        self.outcome.manifests.iter().any(is_starting)
-    }
 }
 
 impl AgentSyncEngine {
@@ -177,46 +129,69 @@ impl AgentSyncEngine {
             .newly_recreatable()
             .for_each(|id| self.member.retry(id));
         let removals = Arc::clone(&self.removals);
-        let references = Arc::new(HubAnswerReferences::new(
+        let wants = Arc::new(AnsweredWants::new(
             &loaded.desired_state,
             knowledge,
             removals,
         ));
         let reports_back = head.is_some_and(HubWork::reports_back);
-        let attempt = self.attempt(
-            &progress.work,
-            &loaded,
-            others,
-            Arc::clone(&references) as _,
-            reports_back,
+        let order = self.order(&progress.work, &loaded, others, reports_back);
+        let synced = match order.await {
+            Ok(order) => self.member.sync(&order, Arc::clone(&wants) as _).await,
+            Err(refusal) => *refusal,
+        };
+        let needs = wants.take_inquiry_log();
+        progress.inquiry.finish_sync(
+            &needs,
+            has_nothing_pending(&synced.state),
+            clock::monotonic(),
         );
-        let attempt = attempt
-            .await
-            .unwrap_or_else(|error| SyncAttempt::failed(&error));
-        let needs = references.take_inquiry_log();
-        progress
-            .inquiry
-            .finish_sync(&needs, attempt.has_nothing_pending(), clock::monotonic());
         progress.deleted_claims.extend(needs.deleted_claims);
         let surplus = progress.deleted_claims.len().saturating_sub(LIMIT);
         progress.deleted_claims.drain(..surplus);
 
-        let question = progress.inquiry.question().cloned();
-        let is_open = question.as_ref().is_some_and(|it| it.is_open);
+        let is_open = progress.inquiry.question().is_some_and(|it| it.is_open);
+        let next = match next_sync(&synced) {
+            // The answer triggers the next step of a removal.
+            Next::Backoff(None) if is_open => Next::Event,
+            Next::After(delay) => Next::After(delay.max(progress.inquiry.min_retry_delay())),
+            next => next,
+        };
+        let (report, objects) = self.report_for_hub(progress, synced);
         let settles = progress
             .arrived
-            .filter(|_| attempt.may_finish_soon() && !is_open);
-        let mut report = AgentReport::new(loaded.id.text, attempt.state);
-        (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
-        report.hooks = needs.hooks;
-        report.missing = needs.missing;
-        report.without_status = needs.without_status;
-        report.old_values = needs.old_values;
-        report.tracked = needs.tracked;
-        report.outdated_pods = needs.outdated_pods;
-        report.kept_crds = needs.kept_crds;
-        report.found = needs.found;
-        report.deleted_claims.clone_from(&progress.deleted_claims);
+            .filter(|_| may_finish_soon(&objects) && !is_open);
+        let result = AgentSyncResult {
+            resources: self.plurals_by_kind(&objects).await,
+            objects,
+            not_before: settles.map(|arrived| arrived + SETTLING),
+            loaded,
+            report,
+        };
+        (result, next)
+    }
+
+    /// Abridges the engine's report, and adds what only an agent reports. Also returns the whole results.
+    fn report_for_hub(
+        &self,
+        progress: &PlacementSyncState,
+        synced: Report,
+    ) -> (AgentReport, SyncedObjects) {
+        let (loaded, mut whole) = (&progress.loaded, SyncedObjects::default());
+        let mut state = synced.state.and_then(|objects| {
+            whole = objects;
+            let with_statuses = loaded.version().is_some_and(|it| it.terms.mirror);
+            State::Delivered(Results::new(&whole, with_statuses))
+        });
+        if let State::Removing(waits) | State::Blocked(waits) = &mut state {
+            waits.truncate(LIMIT);
+        }
+        let mut report = AgentReport {
+            question: progress.inquiry.question().cloned(),
+            deleted_claims: progress.deleted_claims.clone(),
+            findings: synced.findings,
+            ..AgentReport::new(loaded.id.text, state)
+        };
         if let Some(version) = loaded.version() {
             let (parent, uid) = (
                 &loaded.desired_state.parent,
@@ -224,156 +199,91 @@ impl AgentSyncEngine {
             );
             report.running = self.member.applied_revision(parent, uid);
             let partial = self.member.partial_revision(parent, uid);
-            report.partial = partial.filter(|_| report.hooks.is_some());
+            report.partial = partial.filter(|_| report.findings.hooks.is_some());
         }
-        let next = match attempt.next {
-            // The answer triggers the next step of a removal.
-            Next::Backoff(None) if is_open => Next::Event,
-            Next::After(delay) => Next::After(delay.max(progress.inquiry.min_retry_delay())),
-            next => next,
-        };
-        let synced = AgentSyncResult {
-            resources: self.plurals_by_kind(&attempt.outcome).await,
-            outcome: attempt.outcome,
-            not_before: settles.map(|arrived| arrived + SETTLING),
-            loaded,
-            report,
-        };
-        (synced, next)
+        (report, whole)
     }
 
-    async fn attempt(
+    /// Moves the objects of the placement's other AppliedWorks to this one. KubeFleet's agent has one per Work.
+    async fn merge_applied_works(
         &self,
+        parent: &Parent,
         name: &str,
-        loaded: &LoadedDesiredState,
         others: &[String],
-        references: Arc<dyn Demand>,
-        reports_back: bool,
-    ) -> Result<SyncAttempt, ApiError> {
-        // KubeFleet's agent has one AppliedWork per Work.
+    ) -> Result<(), ApiError> {
         let mut taken = Vec::new();
         for other in others {
             if self.member.has_work(other).await? {
                 taken.push(other.clone());
             }
         }
-        let parent = &parent_with_work_name(&loaded.desired_state.parent, name);
         self.member
             .absorb(parent, name, &self.namespace, &taken)
-            .await?;
-        match &loaded.desired_state.task {
+            .await
+    }
+
+    /// Prepares a sync of the AppliedWork `name`. Returns the engine's input, or the report on why there is none.
+    async fn order(
+        &self,
+        name: &str,
+        loaded: &LoadedDesiredState,
+        others: &[String],
+        reports_back: bool,
+    ) -> Result<Order, Box<Report>> {
+        let sent = &loaded.desired_state;
+        let parent = parent_with_work_name(&sent.parent, name);
+        let merged = self.merge_applied_works(&parent, name, others).await;
+        merged.map_err(|error| Box::new(failure_report(&error)))?;
+        Ok(match &sent.task {
             Task::Deliver(version) => {
-                self.deliver(name, loaded, version, &references, reports_back)
-                    .await
+                let rules = loaded.rules.clone().map_err(|why| {
+                    let why = format!(
+                        "the agent can't compile the health rules: {why}; upgrade the agent to the hub's release"
+                    );
+                    Box::new(Report::from(State::Unsupported(why)))
+                })?;
+                let mut terms = version.terms.clone();
+                terms.mirror |= reports_back;
+                Order::Deliver(Box::new(Desired {
+                    parent,
+                    work_name: name.to_owned(),
+                    work_namespace: self.namespace.clone(),
+                    digest: version.digest,
+                    manifests: Arc::clone(&loaded.manifests),
+                    known: version.known.clone(),
+                    health_rules: rules.map(|rules| rules as Arc<dyn HealthRules>),
+                    terms,
+                }))
             }
             Task::Remove {
                 mode,
                 placement_uid,
                 ..
             } => {
-                self.remove(name, *mode, placement_uid.as_deref(), &*references)
-                    .await
-            }
-        }
-    }
-
-    async fn deliver(
-        &self,
-        name: &str,
-        loaded: &LoadedDesiredState,
-        version: &Version,
-        references: &Arc<dyn Demand>,
-        reports_back: bool,
-    ) -> Result<SyncAttempt, ApiError> {
-        let rules = match &loaded.rules {
-            Ok(rules) => rules.clone().map(|rules| rules as Arc<dyn HealthRules>),
-            Err(why) => {
-                return Ok(unsupported_attempt(&format!(
-                    "the agent can't compile the health rules: {why}"
-                )));
-            }
-        };
-        self.member.set_health_rules(name, rules);
-        let desired = Desired {
-            parent: parent_with_work_name(&loaded.desired_state.parent, name),
-            work_name: name.to_owned(),
-            work_namespace: self.namespace.clone(),
-            digest: version.digest,
-            strategy: version.strategy.clone(),
-            mirror: version.mirror || reports_back,
-            ignored: version.ignored.clone(),
-            is_protected: loaded.desired_state.protection != Protection::Off,
-            manifests: Arc::clone(&loaded.manifests),
-        };
-        let mut outcome = match self
-            .member
-            .deliver_among(&desired, &version.known, references)
-            .await
-        {
-            Ok(outcome) => outcome,
-            Err(kept) => return Ok(SyncAttempt::new(State::Kept(kept), Next::Event)),
-        };
-        let next = Next::Event.sooner(outcome.retry);
-        if let Some(error) = outcome.error.take() {
-            return Err(error);
-        }
-        if let Some(why) = outcome.unsupported.take() {
-            return Ok(SyncAttempt::new(State::Unsupported(why), next));
-        }
-        let diagnoses = self.member.diagnoses(name);
-        let results = Results::new(
-            &outcome.manifests,
-            &outcome.differences,
-            &diagnoses,
-            version.mirror,
-        );
-        let state = State::Delivered(results.with_leftovers(&outcome.leftovers, &outcome.stuck));
-        Ok(SyncAttempt {
-            state,
-            outcome,
-            next,
-        })
-    }
-
-    async fn remove(
-        &self,
-        name: &str,
-        mode: RemovalMode,
-        uid: Option<&str>,
-        references: &dyn Demand,
-    ) -> Result<SyncAttempt, ApiError> {
-        {
-            let (now, mut removals) = (clock::monotonic(), self.removals.lock());
-            removals.retain(|_, at| now.saturating_duration_since(*at) <= MAX_PATIENCE);
-            removals.insert(references.placement().clone(), now);
-        }
-        let step = self.member.remove_among(name, uid, mode, references).await;
-        Ok(match step.removal {
-            Removal::Done => SyncAttempt::new(State::Removed, Next::Event),
-            Removal::OtherPlacement => SyncAttempt::new(State::OtherPlacement, Next::Event),
-            Removal::Failed(error) => return Err(error),
-            Removal::Waiting {
-                mut for_what,
-                retry,
-            } => {
-                for_what.truncate(LIMIT);
-                let state = match step.progress {
-                    RemovalProgress::Routine => State::Removing(for_what),
-                    RemovalProgress::Blocked => State::Blocked(for_what),
-                };
-                SyncAttempt::new(state, retry.map_or(Next::Backoff(None), Next::After))
+                let (now, mut removals) = (clock::monotonic(), self.removals.lock());
+                removals.retain(|_, at| now.saturating_duration_since(*at) <= MAX_PATIENCE);
+                removals.insert(parent.placement, now);
+                Order::Remove(Box::new(Removal {
+                    work_name: name.to_owned(),
+                    placement_uid: placement_uid.clone(),
+                    mode: *mode,
+                    // Only the hub checks released objects, in push mode.
+                    is_cluster_leaving: false,
+                    skips_delete_hooks: sent.skips_delete_hooks,
+                    late_hooks: sent.late_hooks.as_deref().cloned(),
+                }))
             }
         })
     }
 
     /// The plural names of the applied kinds. The sync has just looked them up, so this sends no request.
-    async fn plurals_by_kind(&self, outcome: &Outcome) -> BTreeMap<(String, String), String> {
+    async fn plurals_by_kind(&self, objects: &SyncedObjects) -> BTreeMap<(String, String), String> {
         let mut resources = BTreeMap::new();
         let is_known = |it: &&ManifestOutcome| {
             let problem = it.problem.as_ref();
             problem.is_none_or(|problem| problem.reason != ManifestReason::DecodingErred)
         };
-        for ManifestOutcome { id, .. } in outcome.manifests.iter().filter(is_known) {
+        for ManifestOutcome { id, .. } in objects.manifests.iter().filter(is_known) {
             let key = (id.group.clone(), id.kind.clone());
             if !resources.contains_key(&key)
                 && let Some(plural) = self.member.resource_of(id).await
@@ -383,6 +293,38 @@ impl AgentSyncEngine {
         }
         resources
     }
+}
+
+fn next_sync(report: &Report) -> Next {
+    match report.state {
+        State::Rejected(_) | State::Unreachable(_) => {
+            Next::Backoff(report.retry.or(Some(Duration::from_secs(1))))
+        }
+        State::Removing(_) | State::Blocked(_) => {
+            report.retry.map_or(Next::Backoff(None), Next::After)
+        }
+        _ => Next::Event.sooner(report.retry),
+    }
+}
+
+/// Whether no object waits for anything.
+fn has_nothing_pending(state: &State) -> bool {
+    match state {
+        State::Delivered(objects) => {
+            objects.leftovers.is_empty() && objects.manifests.iter().all(|it| it.problem.is_none())
+        }
+        State::Kept(_) | State::Removed | State::OtherPlacement => true,
+        _ => false,
+    }
+}
+
+/// Whether all that is missing may happen by itself within a moment.
+fn may_finish_soon(objects: &SyncedObjects) -> bool {
+    let is_starting = |it: &ManifestOutcome| match &it.problem {
+        Some(problem) => problem.reason == ManifestReason::PreparingToProcess,
+        None => matches!(it.available, Some(Availability::NotYet(_))),
+    };
+    objects.manifests.iter().any(is_starting)
 }
 
 /// A placement whose AppliedWork has this name.
@@ -396,9 +338,4 @@ fn parent_with_work_name(parent: &Parent, work: &str) -> Parent {
         placement,
         rival: conflict,
     }
-}
-
-fn unsupported_attempt(why: &str) -> SyncAttempt {
-    let message = format!("{why}; upgrade the agent to the hub's release");
-    SyncAttempt::new(State::Unsupported(message), Next::Event)
 }

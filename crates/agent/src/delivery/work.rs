@@ -12,7 +12,7 @@ use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::Index;
 use windlass_member::Parent;
-use windlass_plan::works::agent::order::{Order, Part, Task};
+use windlass_plan::works::agent::order::{AgentOrder, Part, Task};
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
@@ -109,7 +109,7 @@ impl HubWork {
         let report: AgentReport =
             serde_json::from_str(self.status.as_ref()?.report.as_ref()?).ok()?;
         let desired_state = Digest::of_bytes(self.desired_state_json()?.as_bytes());
-        (report.found.is_some() && report.order == desired_state).then_some(report)
+        (report.findings.found.is_some() && report.order == desired_state).then_some(report)
     }
 
     pub fn answer(&self) -> Option<Answer> {
@@ -179,7 +179,7 @@ pub(super) fn assemble_desired_state(
     find: impl Fn(&str) -> Option<Arc<HubWork>>,
 ) -> Option<StoredDesiredState> {
     let text = head.desired_state_json()?;
-    let desired_state = Order::parse(text).inspect_err(|error| {
+    let desired_state = AgentOrder::parse(text).inspect_err(|error| {
         // The message of a data error may quote the desired state.
         let column = error.column();
         tracing::error!(
@@ -259,7 +259,8 @@ mod tests {
             placement: ObjectKey::cluster("web"),
             rival: None,
         };
-        let desired_state = Order::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
+        let desired_state =
+            AgentOrder::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
         let annotations = works[0].annotations_mut();
         annotations.insert(labels::ORDER.to_owned(), desired_state.text());
         works

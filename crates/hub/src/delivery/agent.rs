@@ -12,34 +12,27 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
-use windlass_member::demand::{Assessment, Demand};
-use windlass_member::remove::{Progress, RemovalStep};
-use windlass_member::{Outcome, Removal};
+use windlass_member::wants::Wants;
 use windlass_plan::binding_status::clock::About;
-use windlass_plan::binding_status::found::may_replace;
-use windlass_plan::binding_status::report::{RemovalWait, Report, ignored};
+use windlass_plan::binding_status::report::{RemovalWait, ignored};
 use windlass_plan::planner::protection::level;
 use windlass_plan::removal;
-use windlass_plan::restarts::restarts_on_config_change;
-use windlass_plan::works::agent::order::{Order, Part, Task, Version, limits};
-use windlass_plan::works::agent::question::{Answer, Facts, Question};
-use windlass_plan::works::agent::report::{AgentReport, State};
+use windlass_plan::works::agent::order::{AgentOrder, Part, Task, Version, limits};
+use windlass_plan::works::agent::question::{Answer, Question};
+use windlass_plan::works::agent::report::{AgentReport, unreadable_report_message};
 use windlass_plan::works::layout::layout;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
-use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Protection, Want};
-use windlass_render::hooks;
-use windlass_render::manifest::ManifestId;
+use windlass_render::hooks::has_hooks;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
+use windlass_render::sync::State;
 use windlass_status::conditions::{find, status};
 
 use super::found::reported_copy;
-use super::hooks::rollout_direction;
 use super::pull::desired_works;
-use super::push::SyncObservations;
 use super::remove::unreachable_wait_message;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
@@ -109,9 +102,9 @@ impl Delivery {
             Err(error) => return self.handle_work_write_error(binding, digest, error).await,
         }
         let head = self.first_work(&desired, &plan);
-        let references = self.reference_lookup_for_version(sending);
+        let wants = self.wants_for_version(sending);
         match self
-            .process_agent_report(binding, head.as_deref(), &*references)
+            .process_agent_report(binding, head.as_deref(), &*wants)
             .await?
         {
             AgentResponse::Waits(left) => Ok(Next::After(left)),
@@ -123,7 +116,10 @@ impl Delivery {
                     surplus.retain(|work| plan.items.iter().all(|it| it.name != work.name_any()));
                     self.desired_state_writer().delete(&surplus).await?;
                 }
-                let next = self.write_status_from_report(sending, *report).await?;
+                let report = report.into_report(cluster, &sending.manifests);
+                let next = self
+                    .report_delivery(sending, report, DeliveryKind::WindlassAgent)
+                    .await?;
                 Ok(earlier_requeue(next, again))
             }
         }
@@ -160,7 +156,7 @@ impl Delivery {
         mut version: Version,
         desired: &DesiredWorks,
         plan: &Plan,
-    ) -> Order {
+    ) -> AgentOrder {
         let part = |item: &Item| {
             let group = &desired.groups[item.group];
             let mut part = Part::new(item.name.clone(), item.digest, group.envelope.clone());
@@ -168,93 +164,20 @@ impl Delivery {
             part
         };
         version.works = plan.items.iter().map(part).collect();
-        version.strategy = desired.strategy.clone().unwrap_or_default();
-        version.mirror = self.is_mirrored(&desired.placement);
-        version.ignored = ignored(sending.placement);
-        version.counts = sending.replica_counts();
-        version.may_replace = may_replace(sending.binding, &sending.content);
-        version.direction =
-            hooks::has_hooks(&sending.manifests).then(|| rollout_direction(sending.binding));
-        version.allows_recreation = removal::allows_recreation(sending.placement);
-        version.restarts_on_config_change = restarts_on_config_change(sending.placement);
-        version.related = self.missing_related_objects(sending);
+        version.terms = self.apply_terms(sending);
+        version.terms.strategy = desired.strategy.clone().unwrap_or_default();
+        // Only hooks need it, and its change would rewrite the Work.
         version
-            .inherited_routes
-            .clone_from(&sending.inherited_routes);
-        version.predecessors.clone_from(&sending.predecessors);
+            .terms
+            .direction
+            .take_if(|_| !has_hooks(&sending.manifests));
         version.health_rules = sending.rules.agent_rules();
         let parent = self.parent_named_after_work(sending.binding, plan);
-        Order::new(
+        AgentOrder::new(
             parent,
             level(sending.placement),
             Task::Deliver(Box::new(version)),
         )
-    }
-
-    /// Writes what the agent has reported about a version into the binding's status.
-    async fn write_status_from_report(
-        &self,
-        sending: &PreparedDelivery<'_>,
-        report: AgentReport,
-    ) -> Result<Next, ApiError> {
-        if let Some(copy) = &report.found {
-            return self
-                .handle_declined_desired_state(sending.binding, copy)
-                .await;
-        }
-        let (content, digest) = (&sending.content, sending.digest);
-        let binding = &*self
-            .record_data(sending.binding, report.data.as_ref())
-            .await?;
-        let unfit = || Some(unreadable_report_message(&binding.spec.target_cluster));
-        let (mut outcome, mut diagnoses) = (Outcome::default(), Default::default());
-        match report.state {
-            State::Kept(kept) => {
-                return self
-                    .report_kept_version(binding, content, digest, &kept)
-                    .await;
-            }
-            State::Rejected(why) => {
-                let cluster = &binding.spec.target_cluster;
-                let message = format!("cluster {cluster} rejected its agent's request: {why}");
-                let fill = |report: &mut Report<'_>| report.sync_failed(message);
-                self.write_status(binding, About::NotTaken(digest), fill)
-                    .await?;
-                return Ok(Next::Event);
-            }
-            State::Unreachable(why) => outcome.error = Some(ApiError::transient(why)),
-            State::Unsupported(why) => outcome.unsupported = Some(why),
-            State::Delivered(results) => match results.manifests(&sending.manifests) {
-                Some(manifests) => {
-                    outcome.manifests = manifests;
-                    outcome.differences = results.differences(&sending.manifests);
-                    diagnoses = results.diagnoses();
-                    (outcome.leftovers, outcome.stuck) = (results.leftovers, results.stuck);
-                }
-                None => outcome.unsupported = unfit(),
-            },
-            _ => outcome.unsupported = unfit(),
-        }
-        let is_sent = |id: &ManifestId| sending.manifests.iter().any(|it| it.id == *id);
-        let observed = SyncObservations {
-            diagnoses,
-            replicas: report.replicas.unwrap_or_default(),
-            hooks: report.hooks,
-            missing: report.missing,
-            // An agent can write anything.
-            old_values: Vec::from_iter(report.old_values.into_iter().filter(is_sent)),
-            outdated_pods: Vec::from_iter(
-                report
-                    .outdated_pods
-                    .into_iter()
-                    .filter(|it| is_sent(&it.id)),
-            ),
-            tracked: Vec::from_iter(report.tracked.into_iter().filter(is_sent)),
-            kept_crds: Vec::from_iter(report.kept_crds.into_iter().filter(|it| is_sent(&it.id))),
-            without_status: report.without_status.filter(is_sent),
-        };
-        self.report_outcome(binding, sending, outcome, &observed)
-            .await
     }
 
     /// Reports that the agent has not answered yet.
@@ -294,14 +217,13 @@ impl Delivery {
                 .report_removal_wait(binding, RemovalWait::Blocked(message))
                 .await;
         };
-        let references = self.reference_lookup_for_removal(binding, live, mode);
+        let wants = self.wants_for_removal(binding, live, mode);
         let heard = self
-            .process_agent_report(binding, Some(&head), &*references)
+            .process_agent_report(binding, Some(&head), &*wants)
             .await?;
-        let is_done = |it: &AgentReport| matches!(it.state, State::Removed | State::OtherPlacement);
         let (report, again) = match (heard, self.outage_wait_reason(cluster, mode)) {
             (AgentResponse::Report(report, again), outage)
-                if is_done(&report) || outage.is_none() =>
+                if report.state.ends_removal() || outage.is_none() =>
             {
                 (report, again)
             }
@@ -316,13 +238,12 @@ impl Delivery {
                 return self.report_removal_wait(binding, wait).await;
             }
         };
-        if is_done(&report) {
+        if report.state.ends_removal() {
             self.withdraw_desired_state(cluster, &placement_key_of(binding))
                 .await?;
         }
-        let binding = &*self.record_data(binding, report.data.as_ref()).await?;
         // The agent retries, and its next report triggers the next reconcile.
-        self.handle_removal_step(binding, removal_step_from_report(cluster, report.state))
+        self.report_removal(binding, report.into_report(cluster, &[]))
             .await?;
         Ok(again)
     }
@@ -365,7 +286,7 @@ impl Delivery {
             binding_uid: binding.uid().unwrap_or_default(),
         };
         let protection = live.map_or(Protection::Off, level);
-        let mut desired_state = Order::new(
+        let mut desired_state = AgentOrder::new(
             self.parent_named_after_work(binding, &plan),
             protection,
             task,
@@ -399,7 +320,7 @@ impl Delivery {
         &self,
         binding: &Binding,
         head: Option<&WorkMeta>,
-        references: &dyn Demand,
+        wants: &dyn Wants,
     ) -> Result<AgentResponse, ApiError> {
         let key = ObjectKey::of(binding);
         let cluster = &binding.spec.target_cluster;
@@ -413,8 +334,8 @@ impl Delivery {
         };
         let mut again = Next::Event;
         if let Some(question) = &report.question {
-            let answer = answer_agent_question(question, references).await;
-            again = next_check(&answer, references.placement());
+            let answer = answer_agent_question(question, wants).await;
+            again = next_check(&answer, wants.placement());
             if self
                 .desired_state_writer()
                 .write_answer(head, &answer)
@@ -433,7 +354,7 @@ impl Delivery {
             }
         }
         if self.pull.end_report_wait(&key) {
-            let placement = self.world.placements.get(references.placement());
+            let placement = self.world.placements.get(wants.placement());
             for it in &report.deleted_claims {
                 self.world.observer.report_pvc_deleted(
                     placement.as_deref(),
@@ -490,37 +411,30 @@ fn current_report(head: &WorkMeta, cluster: &str) -> Option<AgentReport> {
     (report.order == desired_state).then_some(report)
 }
 
-fn unreadable_report_message(cluster: &str) -> String {
-    format!(
-        "the hub can't read the report of the agent of cluster {cluster}; run the same release on both"
-    )
-}
-
 /// Asks the placements what the apply engine would ask them in push mode.
-async fn answer_agent_question(question: &Question, references: &dyn Demand) -> Answer {
+async fn answer_agent_question(question: &Question, wants: &dyn Wants) -> Answer {
     let ids = question.objects();
     let assessments = match ids.is_empty() {
         true => Vec::new(),
-        false => references.assess(&ids).await,
+        false => wants.assess(&ids).await,
     };
     let mut replaced = Vec::new();
     for (id, source_uid) in &question.replaced {
-        replaced.push(references.is_replaced(id, source_uid).await);
+        replaced.push(wants.is_replaced(id, source_uid).await);
     }
-    let wants = assessments.iter().flat_map(|it| &it.wants);
-    let wanting = wants.filter_map(|want| match want {
+    let all = assessments.iter().flat_map(|it| &it.facts.wants);
+    let wanting = all.filter_map(|want| match want {
         Want::Wanted(placement) => Some(placement),
         _ => None,
     });
     let wanting: BTreeSet<&ObjectKey> = wanting.collect();
     let new_owners = wanting
         .into_iter()
-        .filter_map(|it| references.heir(it))
+        .filter_map(|it| wants.heir(it))
         .collect();
-    let facts = |it: Assessment| Facts::from(HubFacts::from(it));
     Answer::new(
         question,
-        assessments.into_iter().map(facts).collect(),
+        assessments.into_iter().map(|it| it.facts).collect(),
         replaced,
         new_owners,
     )
@@ -546,23 +460,5 @@ fn earlier_requeue(one: Next, other: Next) -> Next {
         Next::Event => one,
         Next::After(delay) => one.sooner(Some(delay)),
         Next::Backoff(_) => other,
-    }
-}
-
-/// The report on a removal, as the apply engine returns it in push mode.
-fn removal_step_from_report(cluster: &str, state: State) -> RemovalStep {
-    let waiting = |for_what, progress| {
-        let retry = None;
-        let removal = Removal::Waiting { for_what, retry };
-        RemovalStep { removal, progress }
-    };
-    let failed = |why| Removal::Failed(ApiError::Rejected(why)).into();
-    match state {
-        State::Removed => Removal::Done.into(),
-        State::OtherPlacement => Removal::OtherPlacement.into(),
-        State::Removing(for_what) => waiting(for_what, Progress::Routine),
-        State::Blocked(for_what) => waiting(for_what, Progress::Blocked),
-        State::Rejected(why) | State::Unreachable(why) | State::Unsupported(why) => failed(why),
-        _ => failed(unreadable_report_message(cluster)),
     }
 }

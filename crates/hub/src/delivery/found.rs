@@ -30,7 +30,10 @@ const PLAN_WAIT: Duration = Duration::from_secs(1);
 /// The copy for which the Windlass agent has declined the desired state on a Work.
 pub(super) fn reported_copy(head: &WorkMeta) -> Option<FoundCopy> {
     let (desired_state, report) = (head.order()?.text, head.report()?.ok()?);
-    report.found.filter(|_| report.order == desired_state)
+    report
+        .findings
+        .found
+        .filter(|_| report.order == desired_state)
 }
 
 fn are_available(works: &[Arc<WorkMeta>]) -> bool {

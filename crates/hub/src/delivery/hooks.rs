@@ -6,15 +6,12 @@ use std::time::Duration;
 
 use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
 use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
-use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
-use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
 use windlass_plan::restarts::restarts_on_config_change;
 use windlass_plan::works::agent::supports_hooks;
 use windlass_render::config::{Reads, workloads_with_new_values};
-use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::{chart_crds, generated, hooks};
 use windlass_status::defaults::EffectiveApply;
 
@@ -24,13 +21,6 @@ use crate::worker::Next;
 
 /// How often to check whether an agent was upgraded. Its heartbeats trigger no binding.
 const RECHECK: Duration = Duration::from_secs(15);
-
-pub(super) fn rollout_direction(binding: &Binding) -> RolloutDirection {
-    match ROLLED_BACK.get(binding) {
-        Some(_) => RolloutDirection::Back,
-        None => RolloutDirection::Forward,
-    }
-}
 
 impl Delivery {
     /// An agent that has not reported yet counts as capable: an earlier release can't read a desired state with hooks.

@@ -8,15 +8,21 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::found::may_replace;
 use windlass_plan::binding_status::refused::UNCHANGED;
-use windlass_plan::binding_status::report::desired_digest;
+use windlass_plan::binding_status::report::{desired_digest, ignored};
 use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
 use windlass_plan::planner::protection::is_protected;
-use windlass_plan::record::snapshot_hash_of;
+use windlass_plan::record::{ROLLED_BACK, snapshot_hash_of};
+use windlass_plan::related::recorded_related_objects;
+use windlass_plan::removal::allows_recreation;
 use windlass_plan::render::Refusal;
+use windlass_plan::restarts::restarts_on_config_change;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::Manifest;
+use windlass_render::sync::ApplyTerms;
 
 use super::health_rules::BindingHealthRules;
 use super::{Delivery, PreparedDelivery};
@@ -161,6 +167,32 @@ impl Delivery {
             digest,
             rules,
         }))
+    }
+
+    /// How the apply engine must apply a version, here or in the agent.
+    pub(super) fn apply_terms(&self, sending: &PreparedDelivery<'_>) -> ApplyTerms {
+        let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
+        let master = ObjectKey::namespaced(&content.placement.namespace, &content.name);
+        let master = self.world.snapshots.get(&master);
+        let direction = match ROLLED_BACK.get(&**binding) {
+            Some(_) => RolloutDirection::Back,
+            None => RolloutDirection::Forward,
+        };
+        ApplyTerms {
+            strategy: binding.spec.apply_strategy.clone().unwrap_or_default(),
+            mirror: self.is_mirrored(&content.placement),
+            ignored: ignored(placement),
+            counts: sending.replica_counts(),
+            direction: Some(direction),
+            allows_recreation: allows_recreation(placement),
+            restarts_on_config_change: restarts_on_config_change(placement),
+            related: master
+                .map(|it| recorded_related_objects(&it))
+                .unwrap_or_default(),
+            inherited_routes: sending.inherited_routes.clone(),
+            predecessors: sending.predecessors.clone(),
+            may_replace: may_replace(binding, content),
+        }
     }
 
     pub(super) fn apply_overrides(

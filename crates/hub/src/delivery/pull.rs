@@ -29,7 +29,6 @@ use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
-use super::references::DropTrigger;
 use super::retain::{DeletionVerdicts, is_retention, report_deletions};
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
@@ -78,12 +77,9 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let key = ObjectKey::of(&**binding);
-        let references = self.reference_lookup(
-            Arc::clone(binding),
-            DropTrigger::Version(Arc::clone(content)),
-        );
+        let wants = self.wants_for_version(sending);
         let (mut vetted, verdicts) = self
-            .add_undeletable_objects(cluster, desired, &*references)
+            .add_undeletable_objects(cluster, desired, &wants)
             .await?;
         let services = Box::pin(self.check_services(sending, &vetted.desired)).await?;
         let binding = &*services.binding;
@@ -100,7 +96,7 @@ impl Delivery {
             .deliver_vetted(&key, cluster, &vetted, &used)
             .await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
-            report_deletions(&*references, &vetted.permits);
+            report_deletions(&wants, &vetted.permits);
         }
         match delivered {
             Ok(Delivered::NotPrepared) => Ok(Next::Event),
@@ -237,13 +233,13 @@ impl Delivery {
         // While the cluster is away, somebody may still create a placement that wants the objects.
         } else if mode == RemovalMode::Purge || !self.members.is_agent_silent(cluster) {
             let cause = removal::cause(mode, live, binding);
-            let references = self.reference_lookup_for_removal(binding, live, mode);
+            let wants = self.wants_for_removal(binding, live, mode);
             let verdicts = self
                 .remove_works(
                     binding,
                     cause,
                     &self.pull.read_work_manifests(&works).await?,
-                    &*references,
+                    &wants,
                 )
                 .await?;
             if !verdicts.holds.is_empty() {

@@ -17,45 +17,29 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
-use windlass_member::demand::{Assessment, Demand};
-use windlass_plan::binding_status::found::may_replace;
+use windlass_member::wants::{Assessment, Wants};
 use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
-use windlass_plan::related;
-use windlass_plan::removal::{
-    allows_recreation, causes, is_deleted_by_tool, skips_delete_hooks, tools,
-};
+use windlass_plan::removal::{causes, is_deleted_by_tool, skips_delete_hooks, tools};
 use windlass_plan::restarts::restarts_on_config_change;
-use windlass_render::chart_crds::KeptCrd;
-use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
-use windlass_render::found::{FoundCopy, MayReplace};
-use windlass_render::hooks::HookReport;
-use windlass_render::hooks::late::LateHooks;
-use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::outdated_pods::OutdatedPods;
 use windlass_render::parent::Parent;
-use windlass_render::replicas::ReplicaReport;
-use windlass_render::revision::ReplicaCountsRevision;
-use windlass_render::services::Route;
 
 pub(super) use self::watched::LastPlacementCacheCheck;
-use super::hooks::rollout_direction;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 
 /// The longest delay before the placements are asked again, while one has not decided.
 const UNDECIDED_RETRY: Duration = Duration::from_secs(30);
 
 /// Why a binding drops objects from its cluster.
-pub(super) enum DropTrigger {
+enum DropTrigger {
     /// The binding delivers this content, which lacks the objects.
     Version(Arc<Content>),
     /// The binding is being deleted.
@@ -63,7 +47,7 @@ pub(super) enum DropTrigger {
 }
 
 /// Finds out which placements want an object on one cluster, before the object is deleted.
-pub(super) struct HubReferenceLookup {
+pub(super) struct HubWants {
     delivery: Arc<Delivery>,
     binding: Arc<Binding>,
     placement: ObjectKey,
@@ -71,164 +55,52 @@ pub(super) struct HubReferenceLookup {
     /// The placement, if a tool has deleted it. The cache may lack it: a tool that replaces it drops its finalizer, and
     /// its deletion doesn't wait for an unreachable cluster.
     tool_deletion: Option<Arc<Placement>>,
-    late_hooks: Option<LateHooks>,
-    counts: Option<ReplicaCountsRevision>,
-    data: Mutex<Option<DataReport>>,
-    replicas: Mutex<ReplicaReport>,
-    hooks: Mutex<Option<HookReport>>,
-    related: Vec<ManifestId>,
-    inherited_routes: Vec<Route>,
-    predecessors: Vec<Parent>,
-    missing: Mutex<Vec<ManifestId>>,
-    without_status: Mutex<Option<ManifestId>>,
-    old_values: Mutex<Vec<ManifestId>>,
-    tracked: Mutex<Vec<ManifestId>>,
-    outdated_pods: Mutex<Vec<OutdatedPods>>,
-    kept_crds: Mutex<Vec<KeptCrd>>,
-    found: Mutex<Option<FoundCopy>>,
 }
 
 impl Delivery {
-    /// Creates the lookup of which placements want the objects that a deleted binding has placed.
-    pub(super) fn reference_lookup_for_removal(
+    /// Answers for the objects that a deleted binding has placed.
+    pub(super) fn wants_for_removal(
         self: &Arc<Self>,
         binding: &Binding,
         placement: Option<&Placement>,
         mode: RemovalMode,
-    ) -> Arc<HubReferenceLookup> {
-        self.reference_lookup_with_hooks(binding, placement, mode, None)
-    }
-
-    /// As [`Self::reference_lookup_for_removal`], for the apply engine itself.
-    pub(super) fn reference_lookup_with_hooks(
-        self: &Arc<Self>,
-        binding: &Binding,
-        placement: Option<&Placement>,
-        mode: RemovalMode,
-        late_hooks: Option<LateHooks>,
-    ) -> Arc<HubReferenceLookup> {
-        let occasion = DropTrigger::Removal(causes::cause(mode, placement, binding));
-        Arc::new(HubReferenceLookup {
-            late_hooks,
+    ) -> Arc<HubWants> {
+        Arc::new(HubWants {
+            delivery: Arc::clone(self),
+            binding: Arc::new(binding.clone()),
+            placement: placement_key_of(binding),
+            occasion: DropTrigger::Removal(causes::cause(mode, placement, binding)),
             tool_deletion: placement
                 .filter(|it| is_deleted_by_tool(it))
                 .cloned()
                 .map(Arc::new),
-            ..self.new_reference_lookup(Arc::new(binding.clone()), occasion)
         })
     }
 
-    /// Creates the lookup of which placements want objects on a binding's cluster.
-    pub(super) fn reference_lookup(
-        self: &Arc<Self>,
-        binding: Arc<Binding>,
-        occasion: DropTrigger,
-    ) -> Arc<HubReferenceLookup> {
-        Arc::new(self.new_reference_lookup(binding, occasion))
-    }
-
-    /// As [`Self::reference_lookup`], for the delivery of a version.
-    pub(super) fn reference_lookup_for_version(
+    /// Answers for the objects that a version drops.
+    pub(super) fn wants_for_version(
         self: &Arc<Self>,
         sending: &PreparedDelivery<'_>,
-    ) -> Arc<HubReferenceLookup> {
-        let occasion = DropTrigger::Version(Arc::clone(&sending.content));
-        Arc::new(HubReferenceLookup {
-            counts: sending.replica_counts(),
-            related: self.missing_related_objects(sending),
-            inherited_routes: sending.inherited_routes.clone(),
-            predecessors: sending.predecessors.clone(),
-            ..self.new_reference_lookup(Arc::clone(sending.binding), occasion)
-        })
-    }
-
-    /// The objects that belong to the app of a version, and that it lacks.
-    pub(super) fn missing_related_objects(
-        &self,
-        sending: &PreparedDelivery<'_>,
-    ) -> Vec<ManifestId> {
-        let Content {
-            placement, name, ..
-        } = &*sending.content;
-        let master = self
-            .world
-            .snapshots
-            .get(&ObjectKey::namespaced(&placement.namespace, name));
-        master
-            .map(|it| related::recorded_related_objects(&it))
-            .unwrap_or_default()
-    }
-
-    fn new_reference_lookup(
-        self: &Arc<Self>,
-        binding: Arc<Binding>,
-        occasion: DropTrigger,
-    ) -> HubReferenceLookup {
-        HubReferenceLookup {
+    ) -> Arc<HubWants> {
+        Arc::new(HubWants {
             delivery: Arc::clone(self),
-            placement: placement_key_of(&binding),
-            binding,
-            occasion,
+            binding: Arc::clone(sending.binding),
+            placement: placement_key_of(sending.binding),
+            occasion: DropTrigger::Version(Arc::clone(&sending.content)),
             tool_deletion: None,
-            late_hooks: None,
-            counts: None,
-            data: Mutex::default(),
-            replicas: Mutex::default(),
-            hooks: Mutex::default(),
-            related: Vec::new(),
-            inherited_routes: Vec::new(),
-            predecessors: Vec::new(),
-            missing: Mutex::default(),
-            without_status: Mutex::default(),
-            old_values: Mutex::default(),
-            tracked: Mutex::default(),
-            outdated_pods: Mutex::default(),
-            kept_crds: Mutex::default(),
-            found: Mutex::default(),
-        }
+        })
     }
 }
 
-impl HubReferenceLookup {
-    pub(super) fn take_replica_report(&self) -> ReplicaReport {
-        std::mem::take(&mut self.replicas.lock())
+impl HubWants {
+    pub(super) fn restarts_on_config_change(&self) -> bool {
+        self.own_placement()
+            .is_some_and(|it| restarts_on_config_change(&it))
     }
 
-    pub(super) fn take_found_copy(&self) -> Option<FoundCopy> {
-        self.found.lock().take()
-    }
-
-    pub(super) fn take_hook_report(&self) -> Option<HookReport> {
-        self.hooks.lock().take()
-    }
-
-    pub(super) fn take_missing_objects(&self) -> Vec<ManifestId> {
-        std::mem::take(&mut self.missing.lock())
-    }
-
-    pub(super) fn take_tracked(&self) -> Vec<ManifestId> {
-        std::mem::take(&mut self.tracked.lock())
-    }
-
-    pub(super) fn take_kept_crds(&self) -> Vec<KeptCrd> {
-        std::mem::take(&mut self.kept_crds.lock())
-    }
-
-    pub(super) fn take_outdated_pods(&self) -> Vec<OutdatedPods> {
-        std::mem::take(&mut self.outdated_pods.lock())
-    }
-
-    pub(super) fn take_old_values(&self) -> Vec<ManifestId> {
-        std::mem::take(&mut self.old_values.lock())
-    }
-
-    pub(super) fn take_without_status(&self) -> Option<ManifestId> {
-        self.without_status.lock().take()
-    }
-
-    /// What the apply engine has reported about the placement's data, if it got that far.
-    pub(super) fn take_data_report(&self) -> Option<DataReport> {
-        self.data.lock().take()
+    pub(super) fn skips_delete_hooks(&self) -> bool {
+        self.own_placement()
+            .is_some_and(|it| skips_delete_hooks(&it))
     }
 
     fn own_placement(&self) -> Option<Arc<Placement>> {
@@ -261,22 +133,22 @@ impl HubReferenceLookup {
 
     /// What is known without a request. [`Self::complete_assessments`] adds the rest; if that fails, the object counts
     /// as undecided.
-    fn cached_assessment(&self, id: &ManifestId) -> Assessment {
+    fn cached_assessment(&self, id: &ManifestId) -> HubFacts {
         let cause = self.deletion_cause(id);
-        Assessment::from(HubFacts {
+        HubFacts {
             cause,
             wants: Vec::new(),
             is_kept: false,
             keeps_inherited: false,
             retention: self.retention(cause),
             is_deleted_on_hub: false,
-        })
+        }
     }
 
     async fn complete_assessments(
         &self,
         ids: &[ManifestId],
-        all: &mut [Assessment],
+        all: &mut [HubFacts],
     ) -> Result<(), ApiError> {
         for (id, assessment) in ids.iter().zip(&mut *all) {
             assessment.is_kept = self.has_keep_annotation(id).await?;
@@ -392,7 +264,7 @@ fn is_manifest_of(manifest: &Manifest, id: &ManifestId) -> bool {
             || id.namespace.is_none() && manifest.id_if_cluster_scoped().is_some())
 }
 
-impl Demand for HubReferenceLookup {
+impl Wants for HubWants {
     fn placement(&self) -> &ObjectKey {
         &self.placement
     }
@@ -420,7 +292,7 @@ impl Demand for HubReferenceLookup {
                 let queue = &self.delivery.world.queues.bindings;
                 queue.add_after(ObjectKey::of(&*self.binding), UNDECIDED_RETRY);
             }
-            all
+            all.into_iter().map(Assessment::from).collect()
         }
         .boxed()
     }
@@ -449,96 +321,5 @@ impl Demand for HubReferenceLookup {
                 permit.cause(),
             );
         }
-    }
-
-    fn report_data(&self, report: DataReport) {
-        *self.data.lock() = Some(report);
-    }
-
-    fn counts(&self) -> Option<&ReplicaCountsRevision> {
-        self.counts.as_ref()
-    }
-
-    fn report_replicas(&self, report: ReplicaReport) {
-        *self.replicas.lock() = report;
-    }
-
-    fn may_replace(&self) -> MayReplace {
-        match &self.occasion {
-            DropTrigger::Version(content) => may_replace(&self.binding, content),
-            DropTrigger::Removal(_) => MayReplace::Nothing,
-        }
-    }
-
-    fn report_found_copy(&self, copy: FoundCopy) {
-        *self.found.lock() = Some(copy);
-    }
-
-    fn direction(&self) -> RolloutDirection {
-        rollout_direction(&self.binding)
-    }
-
-    fn is_cluster_leaving(&self) -> bool {
-        let cluster = self.delivery.world.cluster(self.cluster());
-        cluster.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
-    }
-
-    fn skips_delete_hooks(&self) -> bool {
-        self.own_placement()
-            .is_some_and(|it| skips_delete_hooks(&it))
-    }
-
-    fn late_hooks(&self) -> Option<&LateHooks> {
-        self.late_hooks.as_ref()
-    }
-
-    fn report_hooks(&self, report: HookReport) {
-        *self.hooks.lock() = Some(report);
-    }
-
-    fn allows_recreation(&self) -> bool {
-        let placement = self.delivery.world.placements.get(&self.placement);
-        placement.is_some_and(|it| allows_recreation(&it))
-    }
-
-    fn restarts_on_config_change(&self) -> bool {
-        let placement = self.delivery.world.placements.get(&self.placement);
-        placement.is_some_and(|it| restarts_on_config_change(&it))
-    }
-
-    fn report_tracked(&self, objects: Vec<ManifestId>) {
-        *self.tracked.lock() = objects;
-    }
-
-    fn report_outdated_pods(&self, workloads: Vec<OutdatedPods>) {
-        *self.outdated_pods.lock() = workloads;
-    }
-
-    fn report_kept_crds(&self, kept: Vec<KeptCrd>) {
-        *self.kept_crds.lock() = kept;
-    }
-
-    fn report_old_values(&self, workloads: Vec<ManifestId>) {
-        *self.old_values.lock() = workloads;
-    }
-
-    fn predecessors(&self) -> &[Parent] {
-        &self.predecessors
-    }
-
-    fn inherited_routes(&self) -> &[Route] {
-        &self.inherited_routes
-    }
-
-    fn related(&self) -> &[ManifestId] {
-        &self.related
-    }
-
-    fn report_without_status(&self, object: Option<ManifestId>) {
-        *self.without_status.lock() = object;
-    }
-
-    fn report_missing(&self, missing: Vec<ManifestId>) {
-        *self.missing.lock() = missing;
     }
 }

@@ -9,9 +9,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_member::demand::Demand;
-use windlass_member::remove::{Progress, RemovalStep};
-use windlass_member::{Member, Removal};
+use windlass_member::{Order, Removal, failure_report};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::binding_status::report::RemovalWait;
@@ -19,6 +17,8 @@ use windlass_plan::planner::protection::{holds, is_protected};
 use windlass_plan::removal;
 use windlass_plan::removal::tools::deleted_placement_of;
 use windlass_plan::removal::{Fate, Unproven};
+use windlass_plan::works::agent::report::unreadable_report_message;
+use windlass_render::sync::{Report, State};
 
 use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
@@ -228,73 +228,66 @@ impl Delivery {
                 .await;
         };
         let late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
-        let references = self.reference_lookup_with_hooks(binding, live, mode, late_hooks);
-        let step = self
-            .remove_from_member(&member, binding, &*references, live, mode)
-            .await?;
-        let data = references.take_data_report();
-        let binding = &*self.record_data(binding, data.as_ref()).await?;
+        let (placement, wants) = (
+            placement_key_of(binding),
+            self.wants_for_removal(binding, live, mode),
+        );
+        let parent = self.parent_of(cluster, placement.clone());
+        self.merge_applied_works(&member, binding, &parent).await?;
+        let report = match member.work_name(&parent).await {
+            Ok(work_name) => {
+                let known = self.world.cluster(cluster);
+                let removal = Removal {
+                    work_name,
+                    placement_uid: live.and_then(ResourceExt::uid),
+                    mode,
+                    is_cluster_leaving: known
+                        .is_none_or(|it| it.metadata.deletion_timestamp.is_some()),
+                    skips_delete_hooks: wants.skips_delete_hooks(),
+                    late_hooks,
+                };
+                member.sync(&Order::Remove(Box::new(removal)), wants).await
+            }
+            Err(error) => failure_report(&error),
+        };
         // If a migration is reversed, a desired state that is left would bring the objects back.
-        if matches!(step.removal, Removal::Done) {
-            self.withdraw_desired_state(cluster, &placement_key_of(binding))
-                .await?;
+        if matches!(report.state, State::Removed) {
+            self.withdraw_desired_state(cluster, &placement).await?;
         }
-        self.handle_removal_step(binding, step).await
+        self.report_removal(binding, report).await
     }
 
     /// Removes the binding's finalizer if its removal is done, or else reports what the removal waits for.
-    pub(super) async fn handle_removal_step(
+    pub(super) async fn report_removal(
         &self,
         binding: &Binding,
-        step: RemovalStep,
+        report: Report,
     ) -> Result<Next, ApiError> {
-        let cluster = &binding.spec.target_cluster;
-        match step.removal {
-            Removal::Done => self.remove_finalizers(binding).await,
-            Removal::OtherPlacement => {
-                let why = Unproven::OtherPlacement;
-                self.finalize_keeping_objects(binding, &placement_key_of(binding), why)
-                    .await
-            }
-            Removal::Waiting { for_what, retry } => {
-                let message = format!("removing; waiting for {}", for_what.join(", "));
-                let wait = match step.progress {
-                    Progress::Routine => RemovalWait::Routine(message),
-                    Progress::Blocked => RemovalWait::Blocked(message),
-                };
-                self.report_removal_wait(binding, wait).await?;
-                Ok(retry.map_or(Next::Backoff(None), Next::After))
-            }
-            Removal::Failed(error) => {
-                let message = format!(
-                    "removing from cluster {cluster} failed: {}",
-                    error.message()
-                );
-                self.report_removal_wait(binding, RemovalWait::Blocked(message))
-                    .await?;
-                Ok(Next::Backoff(error.retry_after()))
-            }
-        }
-    }
-
-    async fn remove_from_member(
-        self: &Arc<Self>,
-        member: &Arc<Member>,
-        binding: &Binding,
-        references: &dyn Demand,
-        live: Option<&Placement>,
-        mode: RemovalMode,
-    ) -> Result<RemovalStep, ApiError> {
-        let parent = self.parent_of(&binding.spec.target_cluster, placement_key_of(binding));
-        self.merge_applied_works(member, binding, &parent).await?;
-        let work = match member.work_name(&parent).await {
-            Ok(work) => work,
-            Err(error) => return Ok(Removal::Failed(error).into()),
+        let binding = &*self
+            .record_data(binding, report.findings.data.as_ref())
+            .await?;
+        let (cluster, retry) = (&binding.spec.target_cluster, report.retry);
+        let waiting = |waits: Vec<String>| format!("removing; waiting for {}", waits.join(", "));
+        let failed = |why: String| {
+            let message = format!("removing from cluster {cluster} failed: {why}");
+            (RemovalWait::Blocked(message), Next::Backoff(retry))
         };
-        let uid = live.and_then(ResourceExt::uid);
-        Ok(member
-            .remove_among(&work, uid.as_deref(), mode, references)
-            .await)
+        let later = retry.map_or(Next::Backoff(None), Next::After);
+        let (wait, next) = match report.state {
+            State::Removed => return self.remove_finalizers(binding).await,
+            State::OtherPlacement => {
+                let (placement, why) = (placement_key_of(binding), Unproven::OtherPlacement);
+                return self
+                    .finalize_keeping_objects(binding, &placement, why)
+                    .await;
+            }
+            State::Removing(waits) => (RemovalWait::Routine(waiting(waits)), later),
+            State::Blocked(waits) => (RemovalWait::Blocked(waiting(waits)), later),
+            State::Rejected(why) | State::Unreachable(why) | State::Unsupported(why) => failed(why),
+            State::Delivered(_) | State::Kept(_) => failed(unreadable_report_message(cluster)),
+        };
+        self.report_removal_wait(binding, wait).await?;
+        Ok(next)
     }
 
     /// Reports the state of the removal in the binding's status. The next event triggers the next attempt.

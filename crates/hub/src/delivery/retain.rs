@@ -13,7 +13,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, clock};
-use windlass_member::demand::Demand;
+use windlass_member::wants::Wants;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
@@ -22,14 +22,13 @@ use windlass_render::data::{
     AffectedVolumes, DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject,
     VolumeInventory,
 };
-use windlass_render::deletion::facts::{
-    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
-};
+use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{
     Cause, Contents, Hold, Permit, Rollout, Verdict, Want, decide_deletion, is_container,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
+use super::references::HubWants;
 use super::{Delivery, placement_key_of};
 use crate::caches::BY_CLUSTER;
 use crate::pull::deliver::{VettedWorks, is_report_diff};
@@ -65,7 +64,7 @@ impl Delivery {
     async fn decide_deletions(
         &self,
         cluster: &str,
-        references: &dyn Demand,
+        wants: &HubWants,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
         unseen: &[Arc<Manifest>],
@@ -76,7 +75,7 @@ impl Delivery {
             return verdicts;
         }
         let ids: Vec<ManifestId> = dropped.iter().map(|manifest| manifest.id.clone()).collect();
-        let assessed = dropped.iter().zip(references.assess(&ids).await);
+        let assessed = dropped.iter().zip(wants.assess(&ids).await);
         let (containers, others): (Vec<_>, Vec<_>) =
             assessed.partition(|(manifest, _)| is_container(&manifest.id));
         let ending = [dropped, unseen].concat();
@@ -84,12 +83,12 @@ impl Delivery {
             let id = &manifest.id;
             let mut contents = verdicts.contents_of(manifest, &ending, desired);
             if id.kind == "Namespace" && contents == Contents::Nothing {
-                contents = self.other_placements_objects(&id.name, cluster, references.placement());
+                contents = self.other_placements_objects(&id.name, cluster, wants.placement());
             }
-            let mut hub = HubFacts::from(assessment);
+            let mut hub = assessment.facts;
             if hub.is_rolled_back() && is_container(id) {
                 // This agent can't show that it is empty.
-                hub.wants.push(Want::Wanted(references.placement().clone()));
+                hub.wants.push(Want::Wanted(wants.placement().clone()));
             }
             let has_staying = contents == Contents::Staying;
             let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
@@ -97,8 +96,8 @@ impl Delivery {
                 || is_container(id) && retained.any(|it| retain::contains(manifest, &it.id));
             let verdict = decide_deletion(&DeletionFacts {
                 object: ObjectFacts::of(id, &manifest.object),
-                placement: references.placement(),
-                protection: references.protection(),
+                placement: wants.placement(),
+                protection: wants.protection(),
                 hub,
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
@@ -109,7 +108,7 @@ impl Delivery {
                 rollout,
                 may_go_first: rollout == Rollout::Applied
                     && (retain::may_block_desired_workload(manifest, desired)
-                        || references.restarts_on_config_change()
+                        || wants.restarts_on_config_change()
                             && desired.iter().any(|it| is_optional_for(it, id))),
                 has_dependents: is_container(id) && holds.any(|(_, hold)| !is_retention(hold)),
                 serves_retained,
@@ -270,7 +269,7 @@ impl Delivery {
         &self,
         cluster: &str,
         mut desired: DesiredWorks,
-        references: &dyn Demand,
+        wants: &HubWants,
     ) -> Result<(VettedWorks, DeletionVerdicts), ApiError> {
         let caches = self.pull.caches();
         let own = caches.works_of(cluster, &desired.placement);
@@ -317,7 +316,7 @@ impl Delivery {
                 .flat_map(|group| group.manifests.clone())
                 .collect();
             verdicts = self
-                .decide_deletions(cluster, references, &dropped, &placed, &[], rollout)
+                .decide_deletions(cluster, wants, &dropped, &placed, &[], rollout)
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
@@ -359,7 +358,7 @@ impl Delivery {
         binding: &Binding,
         cause: Cause,
         carried: &[Carried],
-        references: &dyn Demand,
+        wants: &HubWants,
     ) -> Result<DeletionVerdicts, ApiError> {
         let cluster = binding.spec.target_cluster.as_str();
         let manifests = carried.iter().flat_map(|work| &work.manifests);
@@ -369,7 +368,7 @@ impl Delivery {
             .collect();
         let unseen = Box::pin(self.unseen_objects(binding, &all)).await?;
         let verdicts = self
-            .decide_deletions(cluster, references, &all, &[], &unseen, Rollout::Available)
+            .decide_deletions(cluster, wants, &all, &[], &unseen, Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others =
@@ -388,7 +387,7 @@ impl Delivery {
                 held: verdicts.holds.iter().map(|(id, _)| id).collect(),
             };
             ending.run_next_step(&self.pull, carried).await?;
-            report_deletions(references, &verdicts.permits);
+            report_deletions(wants, &verdicts.permits);
         }
         Ok(verdicts)
     }
@@ -406,10 +405,10 @@ impl Delivery {
 }
 
 /// Logs the objects that the agent is about to delete.
-pub(super) fn report_deletions(references: &dyn Demand, permits: &[Permit]) {
+pub(super) fn report_deletions(wants: &HubWants, permits: &[Permit]) {
     for permit in permits {
         let (id, cause) = (permit.id(), permit.cause());
         tracing::info!(object = %id, ?cause, "asked the agent to delete {id}: {cause}");
-        references.deleted(permit);
+        wants.deleted(permit);
     }
 }

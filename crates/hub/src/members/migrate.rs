@@ -37,9 +37,9 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::refused;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of;
-use windlass_plan::works::agent::report::State;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names as works;
+use windlass_render::sync::State;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
 use windlass_status::defaults::EffectiveApply;
 

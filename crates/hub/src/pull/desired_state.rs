@@ -16,10 +16,10 @@ use windlass_api::{finalizers, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
-use windlass_plan::works::agent::report::State;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_work_with_packer};
 use windlass_render::pointer;
+use windlass_render::sync::State;
 
 use super::abandon::abandon;
 use super::packs::PackCache;

@@ -16,7 +16,8 @@ use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Gate, Writer};
 use windlass_hub::caches::scoped::api_in;
-use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPreview};
+use windlass_member::{Member, MemberOptions, Order, Removal, RemovalAction, RemovalPreview};
+use windlass_render::sync::State;
 
 use super::find::{Orphan, find};
 use super::new_owners::NewOwnerCandidates;
@@ -42,7 +43,7 @@ pub async fn run(
     let found = find(hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.find_orphan(&found)?;
     let client = members.connect(&orphan.cluster, Use::Write).await?;
-    let new_owners = NewOwnerCandidates::read(hub.client(), orphan).await?;
+    let new_owners = Arc::new(NewOwnerCandidates::read(hub.client(), orphan).await?);
     print_line(&deletion_preview(client.clone(), orphan, &new_owners).await?);
     if let Some(confirm) = confirm
         && !confirm()?
@@ -135,25 +136,37 @@ fn describe(object: &RemovalPreview) -> String {
 async fn remove(
     member: &Member,
     orphan: &Orphan,
-    new_owners: &NewOwnerCandidates,
+    new_owners: &Arc<NewOwnerCandidates>,
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {
+    let order = Order::Remove(Box::new(Removal {
+        work_name: orphan.name.clone(),
+        placement_uid: None,
+        mode: RemovalMode::Placement,
+        is_cluster_leaving: false,
+        skips_delete_hooks: false,
+        late_hooks: None,
+    }));
+    let failure = |error: ApiError| Err(unanswered(&orphan.cluster, &error).into());
     let mut reported = Vec::new();
     loop {
-        let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, new_owners);
-        let wait = match step.await.removal {
-            Removal::Done | Removal::OtherPlacement => return Ok(()),
-            Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => {
-                POLL_INTERVAL
+        let report = member.sync(&order, Arc::clone(new_owners) as _).await;
+        let wait = match report.state {
+            State::Removed | State::OtherPlacement => return Ok(()),
+            State::Unreachable(why) if clock::monotonic() >= until => {
+                return failure(ApiError::transient(why));
             }
-            Removal::Failed(error) => return Err(unanswered(&orphan.cluster, &error).into()),
-            Removal::Waiting { for_what, retry } => {
+            State::Rejected(why) | State::Unsupported(why) => {
+                return failure(ApiError::Rejected(why));
+            }
+            State::Unreachable(_) | State::Delivered(_) | State::Kept(_) => POLL_INTERVAL,
+            State::Removing(for_what) | State::Blocked(for_what) => {
                 if for_what != reported {
                     print_line(&format!("waiting for {}", for_what.join(", ")));
                     reported = for_what;
                 }
-                retry.unwrap_or(POLL_INTERVAL)
+                report.retry.unwrap_or(POLL_INTERVAL)
             }
         };
         if clock::monotonic() >= until {

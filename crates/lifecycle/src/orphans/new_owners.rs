@@ -13,8 +13,8 @@ use windlass_client::objects::list;
 use windlass_client::{Failure, api_failure};
 use windlass_hub::ApiFilter;
 use windlass_member::Parent;
-use windlass_member::demand::{Assessment, Demand};
 use windlass_member::inventory::id_of;
+use windlass_member::wants::{Assessment, Wants};
 use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Reach, reach};
 use windlass_plan::owner::placement_of;
@@ -99,7 +99,7 @@ impl NewOwnerCandidates {
     }
 }
 
-impl Demand for NewOwnerCandidates {
+impl Wants for NewOwnerCandidates {
     fn placement(&self) -> &ObjectKey {
         &self.former
     }

@@ -16,9 +16,9 @@ use windlass_render::manifest::{ManifestId, is_own};
 use windlass_render::revision::{Record, text_of};
 
 use crate::client::survey::DeletionSurvey;
-use crate::removal::demand::{Assessment, Demand};
 use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
+use crate::removal::wants::{Assessment, Wants};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{as_json, co_owner};
 use crate::rules::reclaim::ReleaseMarks;
@@ -93,7 +93,7 @@ impl DeletionExaminer<'_> {
     pub fn deletion_facts<'f>(
         &self,
         found: &'f RemovalCandidate<'_>,
-        references: &'f dyn Demand,
+        wants: &'f dyn Wants,
         assessment: &Assessment,
         survey: &SurveyFacts,
     ) -> DeletionFacts<'f> {
@@ -104,9 +104,9 @@ impl DeletionExaminer<'_> {
         };
         DeletionFacts {
             object: ObjectFacts::of(&found.id, &as_json(live)),
-            placement: references.placement(),
-            protection: references.protection(),
-            hub: assessment.to_hub_facts(references.placement()),
+            placement: wants.placement(),
+            protection: wants.protection(),
+            hub: assessment.to_hub_facts(wants.placement()),
             owners: owner_facts(entry, live, self.task.work_uid()),
             survey: survey.clone(),
             rollout: successor.map_or(Rollout::Available, |it| it.rollout),
@@ -124,9 +124,9 @@ impl DeletionExaminer<'_> {
         assessment: Option<&Assessment>,
         survey: &SurveyFacts,
     ) -> Verdict {
-        match self.task.intent.references().zip(assessment) {
-            Some((references, assessment)) => {
-                decide_deletion(&self.deletion_facts(found, references, assessment, survey))
+        match self.task.intent.wants().zip(assessment) {
+            Some((wants, assessment)) => {
+                decide_deletion(&self.deletion_facts(found, wants, assessment, survey))
             }
             None => Verdict::Release,
         }
@@ -147,7 +147,7 @@ impl DeletionExaminer<'_> {
         let is_dropped_crd = matches!(intent, RemovalIntent::Pruned(..)) && is_minimum(&live);
         let must_be_marked = !is_marked
             && !is_dropped_crd
-            && assessment.is_some_and(|assessment| assessment.is_kept);
+            && assessment.is_some_and(|assessment| assessment.facts.is_kept);
         if must_be_marked {
             marks
                 .annotations
@@ -161,7 +161,7 @@ impl DeletionExaminer<'_> {
         };
         let is_left = matches!(intent, RemovalIntent::Left);
         // The app goes on elsewhere: on another cluster, or under the successor of a placement that a tool has deleted.
-        let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
+        let is_moved = assessment.is_some_and(|it| it.facts.retention == DataRetention::Unlimited);
         let is_creator = found.object.entry.origin != Some(Origin::Adopted)
             && (is_left
                 || is_marked
@@ -177,7 +177,7 @@ impl DeletionExaminer<'_> {
         }
         if !is_moved
             && assessment
-                .is_some_and(|it| matches!(it.cause, Cause::PlacementDeleted | Cause::Purged))
+                .is_some_and(|it| matches!(it.facts.cause, Cause::PlacementDeleted | Cause::Purged))
         {
             return marks;
         }

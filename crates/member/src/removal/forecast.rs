@@ -10,10 +10,10 @@ use windlass_render::manifest::ManifestId;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
-use crate::removal::demand::{Demand, Freshness};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
+use crate::removal::wants::{Freshness, Wants};
 use crate::rules::inventory::{id_of, inventory_of};
 use crate::rules::marks::{as_json, is_placed_by, owning_works};
 
@@ -33,7 +33,7 @@ pub(crate) enum WorkloadRemovalForecast {
 pub(crate) async fn forecast_workload_removal(
     connection: &MemberApiConnection,
     work: &ExtendedAppliedWork,
-    references: &dyn Demand,
+    wants: &dyn Wants,
 ) -> Result<WorkloadRemovalForecast, ApiError> {
     let (inventory, uid) = (inventory_of(work), work.uid().unwrap_or_default());
     let has_workloads = inventory
@@ -44,7 +44,7 @@ pub(crate) async fn forecast_workload_removal(
     let (survey, mut found) = (DeletionSurvey::new(connection), Vec::new());
     let examiner = DeletionExaminer {
         survey: &survey,
-        task: RemovalTask::for_all_objects(work, RemovalIntent::Removed(references)),
+        task: RemovalTask::for_all_objects(work, RemovalIntent::Removed(wants)),
     };
     for entry in inventory.entries().iter().filter(|it| counts(&id_of(it))) {
         let live = connection.read_entry_object(entry).await?;
@@ -63,21 +63,21 @@ pub(crate) async fn forecast_workload_removal(
             return Ok(WorkloadRemovalForecast::Stays);
         }
     }
-    if found.is_empty() && references.protection() != Protection::Off {
+    if found.is_empty() && wants.protection() != Protection::Off {
         return Ok(WorkloadRemovalForecast::Held);
     }
     let ids = Vec::from_iter(found.iter().map(|(object, _)| object.id.clone()));
-    let assessments = references.assess(&ids).await;
+    let assessments = wants.assess(&ids).await;
     if assessments
         .iter()
         .any(|it| it.freshness != Freshness::Current)
     {
-        references.ask_again();
+        wants.ask_again();
         return Ok(WorkloadRemovalForecast::Unknown);
     }
     let mut forecast = WorkloadRemovalForecast::Deleted;
     for ((object, surveyed), assessment) in found.iter().zip(&assessments) {
-        let hub = assessment.to_hub_facts(references.placement());
+        let hub = assessment.to_hub_facts(wants.placement());
         if hub.is_deleted_by_tool() && survey.has_data_beside(&object.object.live).await? {
             return Ok(WorkloadRemovalForecast::Stays);
         }

@@ -8,17 +8,17 @@ use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
 
-use crate::removal::demand::Demand;
 use crate::removal::order::is_built_in_workload;
+use crate::removal::remover::Removal;
 use crate::rules::inventory::{Inventory, id_of};
 
 /// What the Addon says about such hooks; none if they can't run on a cluster that has this inventory.
 pub(crate) fn late_hook_choice<'a>(
     work: &ExtendedAppliedWork,
     inventory: &Inventory,
-    references: &'a dyn Demand,
+    removal: &'a Removal,
 ) -> Option<&'a LateHookChoice> {
-    let late = references.late_hooks()?;
+    let late = removal.late_hooks.as_ref()?;
     let is_open = HookRecord::of(work).is_none_or(|it| it.on_delete.is_empty() && !it.is_settled);
     let is_created = |id: &ManifestId| {
         // The hub may have guessed the namespace.
@@ -31,7 +31,7 @@ pub(crate) fn late_hook_choice<'a>(
             .or_else(|| inventory.get(&without_namespace));
         entry.is_some_and(|it| it.uid.is_some() && it.origin != Some(Origin::Adopted))
     };
-    (is_open && !references.skips_delete_hooks() && late.required.iter().all(is_created))
+    (is_open && !removal.skips_delete_hooks && late.required.iter().all(is_created))
         .then_some(&late.choice)
 }
 
@@ -39,10 +39,10 @@ pub(crate) fn late_hook_choice<'a>(
 pub(super) fn advise_skipped_hooks(
     work: &ExtendedAppliedWork,
     inventory: &Inventory,
-    references: &dyn Demand,
+    removal: &Removal,
     waits: &mut Vec<String>,
 ) {
-    let Some(LateHookChoice::Skipped(names)) = late_hook_choice(work, inventory, references) else {
+    let Some(LateHookChoice::Skipped(names)) = late_hook_choice(work, inventory, removal) else {
         return;
     };
     // The removal records this event once it knows that all workloads go.

@@ -6,18 +6,18 @@ use windlass_cluster::ApiError;
 
 use crate::client::left_objects::LeftObjects;
 use crate::client::survey::DeletionSurvey;
-use crate::removal::demand::Demand;
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::remover::Remover;
 use crate::removal::task::RemovalTask;
+use crate::removal::wants::Wants;
 use crate::rules::inventory::Inventory;
 
 /// Safe to repeat, because the placement's AppliedWork lists the objects until all are released.
 pub(super) async fn leave_for_successor(
     remover: Remover<'_>,
     task: RemovalTask<'_>,
-    references: &dyn Demand,
+    wants: &dyn Wants,
     left: &Inventory,
 ) -> Result<(), ApiError> {
     let (connection, works) = (remover.connection, remover.works);
@@ -41,12 +41,10 @@ pub(super) async fn leave_for_successor(
         return Ok(());
     }
     let ids = Vec::from_iter(found.iter().map(|it| it.id.clone()));
-    let assessments = references.assess(&ids).await;
+    let assessments = wants.assess(&ids).await;
     let (writer, survey) = (&connection.writer, &DeletionSurvey::new(connection));
     let lists = LeftObjects { writer, works };
-    lists
-        .add(task.work, references.placement(), entries)
-        .await?;
+    lists.add(task.work, wants.placement(), entries).await?;
     let examiner = DeletionExaminer { survey, task };
     for (candidate, assessment) in found.iter().zip(&assessments) {
         let (id, object) = (&candidate.id, &candidate.object);

@@ -1,7 +1,6 @@
 //! Takes objects away from an AppliedWork: deletes or orphans them, or moves them to another AppliedWork.
 
 pub mod contents;
-pub mod demand;
 pub(crate) mod examiner;
 pub(crate) mod forecast;
 pub(crate) mod late_hooks;
@@ -16,3 +15,4 @@ pub(crate) mod remove_work;
 pub mod remover;
 mod settle;
 mod task;
+pub mod wants;

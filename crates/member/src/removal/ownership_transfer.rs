@@ -21,7 +21,7 @@ use windlass_render::revision::version_of;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
-use crate::removal::demand::Demand;
+use crate::removal::wants::Wants;
 use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
 use crate::rules::marks::{OwnerVersion, is_going, is_owned_by, replace_owner_patch};
 use crate::watch::memory::Memory;
@@ -55,11 +55,11 @@ impl OwnershipTransferrer<'_> {
         &self,
         from: &ExtendedAppliedWork,
         new_owner: &ObjectKey,
-        references: &dyn Demand,
+        wants: &dyn Wants,
         objects: &[InventoryObject<'_>],
     ) -> Result<Vec<Result<bool, ApiError>>, ApiError> {
         let not_now = || Ok(objects.iter().map(|_| Ok(false)).collect());
-        let Some(parent) = references.heir(new_owner) else {
+        let Some(parent) = wants.heir(new_owner) else {
             return not_now();
         };
         let name = self.works.name_for(&parent).await?;
@@ -68,7 +68,7 @@ impl OwnershipTransferrer<'_> {
             return not_now();
         };
         // Removing the receiving placement takes the same lock, so a removal that starts later finds the objects.
-        if references.heir(new_owner).is_none() {
+        if wants.heir(new_owner).is_none() {
             return not_now();
         }
         let namespace = &from.spec.work_namespace;

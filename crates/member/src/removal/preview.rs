@@ -18,11 +18,11 @@ use windlass_render::revision::Record;
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::other_cluster_conflict;
 use crate::removal::contents::{DeletingWork, DryRunChanges, contents_of};
-use crate::removal::demand::{Assessment, Demand};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::remover::Remover;
 use crate::removal::task::{RemovalIntent, RemovalTask};
+use crate::removal::wants::{Assessment, Wants};
 use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
 use crate::rules::marks::{OWNER_KIND, release};
 
@@ -57,7 +57,7 @@ pub enum RemovalAction {
 pub(crate) async fn preview_removal(
     remover: &Remover<'_>,
     name: &str,
-    references: &dyn Demand,
+    wants: &dyn Wants,
 ) -> Result<Vec<RemovalPreview>, ApiError> {
     let Some(work) = remover.works.find(name).await? else {
         return Ok(Vec::new());
@@ -72,17 +72,14 @@ pub(crate) async fn preview_removal(
         remover,
         examiner: DeletionExaminer {
             survey: &survey,
-            task: RemovalTask::for_all_objects(&work, RemovalIntent::Removed(references)),
+            task: RemovalTask::for_all_objects(&work, RemovalIntent::Removed(wants)),
         },
-        references,
+        wants,
         is_taking,
         changes: DryRunChanges::default(),
     };
     let ids = Vec::from_iter(inventory.entries().iter().map(id_of));
-    let assessed = inventory
-        .entries()
-        .iter()
-        .zip(references.assess(&ids).await);
+    let assessed = inventory.entries().iter().zip(wants.assess(&ids).await);
     let mut assessed = Vec::from_iter(assessed.enumerate());
     // CRDs and then Namespaces come after what may be in them.
     assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_crd(&ids[*at])));
@@ -100,7 +97,7 @@ pub(crate) async fn preview_removal(
 struct RemovalPreviewer<'a> {
     remover: &'a Remover<'a>,
     examiner: DeletionExaminer<'a>,
-    references: &'a dyn Demand,
+    wants: &'a dyn Wants,
     /// A take-over is not complete, so the inventory contains objects that existed before.
     is_taking: bool,
     changes: DryRunChanges,
@@ -128,12 +125,9 @@ impl RemovalPreviewer<'_> {
             return Ok(RemovalAction::Orphan("its take-over is not complete"));
         }
         let found = RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
-        let mut facts = self.examiner.deletion_facts(
-            &found,
-            self.references,
-            assessment,
-            &SurveyFacts::UNKNOWN,
-        );
+        let mut facts =
+            self.examiner
+                .deletion_facts(&found, self.wants, assessment, &SurveyFacts::UNKNOWN);
         let action = match self.gather_facts(&found, &mut facts).await {
             Ok(()) => self.action_for(&facts),
             Err(error) if error.is_outage() => return Err(error),

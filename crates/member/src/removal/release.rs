@@ -17,13 +17,12 @@ use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
+use windlass_render::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::client::writer::MemberWriter;
-use crate::removal::remover::{
-    Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover,
-};
+use crate::removal::remover::{Progress, RemovalIntent, RemovalTask, Remover};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::rules::marks::works_of;
 
@@ -117,7 +116,7 @@ pub(super) async fn orphan_all(
     remover: &Remover<'_>,
     work: ExtendedAppliedWork,
     intent: RemovalIntent<'_>,
-) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
+) -> Result<(Report, Vec<AppliedResourceMeta>), ApiError> {
     let (writer, works) = (&remover.connection.writer, remover.works);
     let name = work.name_any();
     let inventory = inventory_of(&work);
@@ -133,7 +132,7 @@ pub(super) async fn orphan_all(
         if removed.waits.is_empty() && removed.released == 0 {
             remove_finalizer(writer, works, &name).await?;
             return Ok((
-                Removal::Done.into(),
+                State::Removed.into(),
                 kept_entries(&inventory, &removed.kept),
             ));
         }
@@ -146,11 +145,7 @@ pub(super) async fn orphan_all(
         ));
         progress = Progress::Blocked;
     }
-    let removal = Removal::Waiting {
-        for_what: waits,
-        retry: retry.or(Some(PAUSE)),
-    };
-    Ok((RemovalStep { removal, progress }, Vec::new()))
+    Ok((progress.report(waits, retry.or(Some(PAUSE))), Vec::new()))
 }
 
 /// Starts to delete an AppliedWork. A finalizer keeps it until [`remove_finalizer`].

@@ -11,11 +11,11 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_render::data::DataReport;
 use windlass_render::parent::whose;
 use windlass_render::revision::{Record, version_of};
+use windlass_render::sync::{Findings, Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
-use crate::removal::demand::Demand;
 use crate::removal::late_hooks::advise_skipped_hooks;
 use crate::removal::leave::leave_for_successor;
 use crate::removal::regroup::merge_former_agent_works;
@@ -23,20 +23,22 @@ use crate::removal::release::{
     OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
 };
 use crate::removal::remover::{
-    Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover,
+    Progress, Removal, RemovalIntent, RemovalTask, Remover, failure_report,
 };
+use crate::removal::wants::Wants;
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
 /// The AppliedWork to go on with, or what the removal waits for.
-pub(crate) type PreRemovalResult = Result<ControlFlow<RemovalStep, ExtendedAppliedWork>, ApiError>;
+pub(crate) type PreRemovalResult = Result<ControlFlow<Report, ExtendedAppliedWork>, ApiError>;
 
 /// What must happen before a removal deletes its first object.
 pub(crate) trait PreRemovalStep: Sync {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
-        references: &'a dyn Demand,
+        removal: &'a Removal,
+        wants: &'a dyn Wants,
     ) -> BoxFuture<'a, PreRemovalResult>;
 }
 
@@ -53,45 +55,40 @@ pub(crate) struct WorkRemover<'a> {
 
 impl WorkRemover<'_> {
     /// Runs the next removal step under the Work's lock.
-    pub async fn step(
-        &self,
-        work: &str,
-        uid: Option<&str>,
-        mode: RemovalMode,
-        references: &dyn Demand,
-    ) -> RemovalStep {
+    pub async fn step(&self, removal: &Removal, wants: &dyn Wants) -> Report {
+        let (work, mut findings) = (&removal.work_name, Findings::default());
         let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;
-        let result = self.remove_all(work, references, uid, mode).await;
+        let result = self.remove_all(removal, wants, &mut findings).await;
         if result.is_ok() {
             self.connection.record_contact();
         }
         drop(held);
         drop(work_lock);
-        let step = result.unwrap_or_else(|error| Removal::Failed(error).into());
-        if matches!(step.removal, Removal::Done | Removal::OtherPlacement) {
+        let report = result.unwrap_or_else(|error| failure_report(&error));
+        if report.state.ends_removal() {
             self.watchers.forget_work(work).await;
             self.works.remove_lock(work);
         }
-        step
+        Report { findings, ..report }
     }
 
     async fn remove_all(
         &self,
-        name: &str,
-        references: &dyn Demand,
-        uid: Option<&str>,
-        mode: RemovalMode,
-    ) -> Result<RemovalStep, ApiError> {
+        removal: &Removal,
+        wants: &dyn Wants,
+        findings: &mut Findings,
+    ) -> Result<Report, ApiError> {
+        let mode = removal.mode;
         // Removals are rare and must be certain, so the inventory is read again.
-        let Some(work) = self.works.read(name).await? else {
-            return Ok(Removal::Done.into());
+        let Some(work) = self.works.read(&removal.work_name).await? else {
+            return Ok(State::Removed.into());
         };
-        if whose(&work).is_some_and(|owner| owner != *references.placement()) {
-            return Ok(Removal::Done.into());
+        if whose(&work).is_some_and(|owner| owner != *wants.placement()) {
+            return Ok(State::Removed.into());
         }
         let record = Record::read(&work);
-        let is_others = is_for_other_placement(&record, uid);
+        let is_others = is_for_other_placement(&record, removal.placement_uid.as_deref());
         // Until a take-over is complete, the inventory contains objects that existed before.
         let keep = matches!(mode, RemovalMode::Abandon | RemovalMode::Leave)
             || is_others && mode == RemovalMode::Purge
@@ -103,23 +100,23 @@ impl WorkRemover<'_> {
             .is_some()
         {
             // This hub must not touch what another hub manages, and that must not block the deletion here.
-            return Ok(Removal::Done.into());
+            return Ok(State::Removed.into());
         }
         if let Some(message) =
             other_cluster_conflict(&work, &member_namespace(&self.connection.cluster))
         {
             // Leaving deletes nothing, so it need not wait for an AppliedWork that belongs to another member name.
             return if keep {
-                Ok(Removal::Done.into())
+                Ok(State::Removed.into())
             } else {
                 Err(ApiError::Rejected(message))
             };
         }
         if is_others && mode == RemovalMode::Placement {
-            return Ok(Removal::OtherPlacement.into());
+            return Ok(State::OtherPlacement.into());
         }
         let work =
-            merge_former_agent_works(self.remover, self.lock_client, references.placement(), work)
+            merge_former_agent_works(self.remover, self.lock_client, wants.placement(), work)
                 .await?;
         if keep {
             let intent = match mode {
@@ -127,13 +124,13 @@ impl WorkRemover<'_> {
                 _ => RemovalIntent::Orphaned,
             };
             let (step, kept) = orphan_all(&self.remover, work, intent).await?;
-            if mode == RemovalMode::Leave && references.is_cluster_leaving() {
+            if mode == RemovalMode::Leave && removal.is_cluster_leaving {
                 self.promised.add(kept);
             }
             return Ok(step);
         }
-        match self.preparation.prepare(work, references).await? {
-            ControlFlow::Continue(work) => self.delete_all(work, references).await,
+        match self.preparation.prepare(work, removal, wants).await? {
+            ControlFlow::Continue(work) => self.delete_all(work, removal, wants, findings).await,
             ControlFlow::Break(step) => Ok(step),
         }
     }
@@ -142,26 +139,28 @@ impl WorkRemover<'_> {
     async fn delete_all(
         &self,
         work: ExtendedAppliedWork,
-        references: &dyn Demand,
-    ) -> Result<RemovalStep, ApiError> {
+        removal: &Removal,
+        wants: &dyn Wants,
+        findings: &mut Findings,
+    ) -> Result<Report, ApiError> {
         let name = &work.name_any();
         // A retention may take days, and no sync ends the search for the causes of a deleted workload.
         self.watchers.causes.forget_work(name);
         let inventory = inventory_of(&work);
         self.watch_inventory_kinds(name, &inventory).await?;
-        let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(references));
+        let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(wants));
         let mut removed = self
             .remover
             .remove_entries(inventory.entries(), task)
             .await?;
         let mut left = inventory.without(&removed.gone);
         if !removed.waits.is_empty() {
-            references.report_data(DataReport {
+            findings.data = Some(DataReport {
                 holdings: None,
                 dropped: removed.retention_report(true),
             });
             if removed.progress == Progress::Blocked {
-                advise_skipped_hooks(&work, &left, references, &mut removed.waits);
+                advise_skipped_hooks(&work, &left, removal, &mut removed.waits);
             }
             if !removed.gone.is_empty() {
                 // What is left, such as retained data, is no complete version.
@@ -174,19 +173,14 @@ impl WorkRemover<'_> {
                     .put_status(&work, left.into_status(), version)
                     .await?;
             }
-            let removal = Removal::Waiting {
-                for_what: removed.waits,
-                retry: removed.retry,
-            };
-            let progress = removed.progress;
-            return Ok(RemovalStep { removal, progress });
+            return Ok(removed.progress.report(removed.waits, removed.retry));
         }
         if !removed.left.is_empty() {
-            Box::pin(leave_for_successor(self.remover, task, references, &left)).await?;
+            Box::pin(leave_for_successor(self.remover, task, wants, &left)).await?;
             left = Inventory::default();
         }
         self.delete_applied_work(&work, &left).await?;
-        Ok(Removal::Done.into())
+        Ok(State::Removed.into())
     }
 
     async fn delete_applied_work(

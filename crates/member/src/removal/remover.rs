@@ -6,12 +6,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::work::AppliedResourceMeta;
-pub use windlass_api::work::RemovalMode;
+use windlass_api::work::{AppliedResourceMeta, RemovalMode};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::data::{DroppedObjects, RemainingObjectsState, RetainedObject};
 use windlass_render::deletion::{Hold, contains, is_container, is_crd};
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::manifest::{ManifestId, Problem};
+use windlass_render::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
@@ -34,27 +35,25 @@ use crate::watch::placed::Wake;
 /// Retry delay for an object that a later version contains. Usually that version arrives first.
 const LATER: Duration = Duration::from_secs(60);
 
-/// The state of a removal.
+/// The order to take a placement from a cluster. Objects that another placement wants are handed over.
 #[derive(Debug)]
-pub enum Removal {
-    /// No placed object is left.
-    Done,
-    /// The objects belong to another placement of the same name, so they stay.
-    OtherPlacement,
-    /// The removal is not finished yet.
-    Waiting {
-        /// What the removal waits for, sorted.
-        for_what: Vec<String>,
-        /// When to retry even if nothing changes.
-        retry: Option<Duration>,
-    },
-    /// The cluster did not answer.
-    Failed(ApiError),
+pub struct Removal {
+    /// Name of the Work ([`crate::Member::work_name`]).
+    pub work_name: String,
+    /// If it is known, the objects of another placement with the same name are not deleted.
+    pub placement_uid: Option<String>,
+    pub mode: RemovalMode,
+    /// The cluster itself leaves, so [`crate::Member::kept`] must check the released objects.
+    pub is_cluster_leaving: bool,
+    /// A user has told the removal to run no hooks.
+    pub skips_delete_hooks: bool,
+    /// The `pre-delete` hooks of a deleted Addon, if the cluster's version lacks them.
+    pub late_hooks: Option<LateHooks>,
 }
 
 /// Whether a removal that waits makes progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Progress {
+pub(crate) enum Progress {
     /// The requests were sent, and nothing blocks them.
     #[default]
     Routine,
@@ -62,20 +61,25 @@ pub enum Progress {
     Blocked,
 }
 
-/// The state of a removal after a step.
-#[derive(Debug)]
-pub struct RemovalStep {
-    /// Whether the removal is done, or what it waits for.
-    pub removal: Removal,
-    /// Whether a waiting removal makes progress.
-    pub progress: Progress,
+impl Progress {
+    /// The report on a removal that waits for these things.
+    pub fn report(self, waits: Vec<String>, retry: Option<Duration>) -> Report {
+        let state = match self {
+            Self::Routine => State::Removing(waits),
+            Self::Blocked => State::Blocked(waits),
+        };
+        Report::new(state, retry)
+    }
 }
 
-impl From<Removal> for RemovalStep {
-    fn from(removal: Removal) -> Self {
-        let progress = Progress::Routine;
-        Self { removal, progress }
-    }
+/// The report on a sync that a failed request has ended.
+#[must_use]
+pub fn failure_report(error: &ApiError) -> Report {
+    let state = match error {
+        ApiError::Rejected(why) => State::Rejected(why.clone()),
+        error => State::Unreachable(error.message().to_owned()),
+    };
+    Report::new(state, error.retry_after())
 }
 
 /// The progress of removing some objects.
@@ -556,7 +560,7 @@ async fn entries_to_read<'a>(
     has_dependents: impl Fn(&ManifestId) -> bool,
     intent: RemovalIntent<'_>,
 ) -> Vec<&'a AppliedResourceMeta> {
-    let RemovalIntent::Removed(references) = intent else {
+    let RemovalIntent::Removed(wants) = intent else {
         return batch;
     };
     let (waiting, mut free): (Vec<_>, Vec<_>) = batch
@@ -564,7 +568,7 @@ async fn entries_to_read<'a>(
         .partition(|entry| has_dependents(&id_of(entry)));
     if !waiting.is_empty() {
         let ids: Vec<ManifestId> = waiting.iter().map(|entry| id_of(entry)).collect();
-        let assessed = waiting.into_iter().zip(references.assess(&ids).await);
+        let assessed = waiting.into_iter().zip(wants.assess(&ids).await);
         free.extend(
             assessed.filter_map(|(entry, assessment)| assessment.is_wanted().then_some(entry)),
         );

@@ -10,16 +10,16 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_render::data::{AffectedVolumes, RetainedObject};
-use windlass_render::deletion::facts::{HubFacts, SurveyFacts, SurveyedFact};
+use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
 use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_crd};
 use windlass_render::manifest::ManifestId;
 
 use crate::removal::contents::{ContainedObjects, DeletingWork, DryRunChanges, contents_of};
-use crate::removal::demand::{Assessment, Freshness};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::order::{RemovalBarrier, RemovalStage, has_controller_finalizer};
 use crate::removal::ownership_transfer::{InventoryObject, OwnershipTransferrer};
 use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates};
+use crate::removal::wants::{Assessment, Freshness};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{finalizers, retention_patch};
 use crate::rules::reclaim::ReleaseMarks;
@@ -54,13 +54,13 @@ impl StageRemover<'_> {
     ) -> ObjectRemovalStates {
         let connection = self.hand_over.connection;
         let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
-        let mut assessments = self.assess_references(&ids).await;
+        let mut assessments = self.assess(&ids).await;
         let surveys = found.iter().enumerate();
         let surveys =
             surveys.map(|(at, it)| self.survey_if_needed(it, assessments.get(at)).boxed());
         let evidence = connection.send_concurrently(surveys.collect()).await;
         if evidence.iter().any(|it| matches!(it, Ok(Some(_)))) {
-            assessments = self.assess_references(&ids).await;
+            assessments = self.assess(&ids).await;
         }
         let steps = found.iter().zip(evidence).enumerate();
         let steps = steps.map(|(at, (found, evidence))| {
@@ -123,8 +123,8 @@ impl StageRemover<'_> {
         self.examiner
             .task
             .intent
-            .references()
-            .inspect(|references| references.ask_again());
+            .wants()
+            .inspect(|wants| wants.ask_again());
         ObjectRemovalState::Unassessed
     }
 
@@ -133,11 +133,11 @@ impl StageRemover<'_> {
         transfers: &BTreeMap<ObjectKey, Vec<InventoryObject<'_>>>,
         states: &mut ObjectRemovalStates,
     ) {
-        let references = self.examiner.task.intent.references();
-        for ((new_owner, objects), references) in transfers.iter().zip(references.iter().cycle()) {
-            let handed =
-                self.hand_over
-                    .run(self.examiner.task.work, new_owner, *references, objects);
+        let wants = self.examiner.task.intent.wants();
+        for ((new_owner, objects), wants) in transfers.iter().zip(wants.iter().cycle()) {
+            let handed = self
+                .hand_over
+                .run(self.examiner.task.work, new_owner, *wants, objects);
             let results = Box::pin(handed).await;
             let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
             for (object, result) in objects.iter().zip(results) {
@@ -152,9 +152,9 @@ impl StageRemover<'_> {
         }
     }
 
-    async fn assess_references(&self, ids: &[ManifestId]) -> Vec<Assessment> {
-        match self.examiner.task.intent.references() {
-            Some(references) if !ids.is_empty() => references.assess(ids).await,
+    async fn assess(&self, ids: &[ManifestId]) -> Vec<Assessment> {
+        match self.examiner.task.intent.wants() {
+            Some(wants) if !ids.is_empty() => wants.assess(ids).await,
             _ => Vec::new(),
         }
     }
@@ -172,7 +172,7 @@ impl StageRemover<'_> {
         }
         let (mut facts, live) = (self.examiner.survey(found).await?, &found.object.live);
         if live.annotations().contains_key(keys::GENERATED)
-            && assessment.is_some_and(|it| HubFacts::from(it.clone()).spares_generated_values())
+            && assessment.is_some_and(|it| it.facts.spares_generated_values())
             && self.examiner.survey.has_data_beside(live).await?
         {
             facts.volumes = SurveyedFact::Known(AffectedVolumes::Bound);
@@ -217,7 +217,7 @@ impl StageRemover<'_> {
                     RemovalDelay::of(DependencyNeed::Nothing),
                 )));
             }
-            let again = self.assess_references(std::slice::from_ref(id)).await;
+            let again = self.assess(std::slice::from_ref(id)).await;
             is_current = again.iter().all(|it| it.freshness == Freshness::Current);
             verdict = self.examiner.verdict(found, again.first(), &evidence);
         }
@@ -311,7 +311,7 @@ impl StageRemover<'_> {
         self.examiner
             .task
             .intent
-            .references()
+            .wants()
             .inspect(|it| it.deleted(permit));
         // An object without finalizers or content is deleted when the server answers.
         let lingers = !live.finalizers().is_empty() || is_container(id) || id.kind == "Pod";

@@ -12,7 +12,7 @@ use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
-use crate::removal::demand::Demand;
+use crate::removal::wants::Wants;
 use crate::rules::removal_delay::{DependencyNeed, RemovalDelay};
 
 /// How long to wait before the next step if no change is reported.
@@ -33,9 +33,9 @@ pub(crate) struct NewVersionState {
 #[derive(Clone, Copy)]
 pub(crate) enum RemovalIntent<'a> {
     /// The objects' placement is removed from the cluster.
-    Removed(&'a dyn Demand),
+    Removed(&'a dyn Wants),
     /// A new version of the placement drops the objects.
-    Pruned(&'a dyn Demand, &'a NewVersionState),
+    Pruned(&'a dyn Wants, &'a NewVersionState),
     /// The objects stay, without an owner.
     Orphaned,
     /// The objects stay without an owner, and those that the placement created are annotated with its UID.
@@ -43,10 +43,10 @@ pub(crate) enum RemovalIntent<'a> {
 }
 
 impl<'a> RemovalIntent<'a> {
-    /// The placements' references; none if the objects are only orphaned.
-    pub(super) const fn references(self) -> Option<&'a dyn Demand> {
+    /// What the placements want; none if the objects are only orphaned.
+    pub(super) const fn wants(self) -> Option<&'a dyn Wants> {
         match self {
-            Self::Removed(references) | Self::Pruned(references, _) => Some(references),
+            Self::Removed(wants) | Self::Pruned(wants, _) => Some(wants),
             Self::Orphaned | Self::Left => None,
         }
     }
@@ -87,7 +87,7 @@ impl<'a> RemovalTask<'a> {
     /// Hooks and the programs of charts create objects that nobody owns, such as a webhook's Secret. Their Namespace
     /// then stays, as under Helm, and doesn't hold the removal.
     pub(super) fn may_leave_unowned_objects(&self) -> bool {
-        let placement = self.intent.references().map(Demand::placement);
+        let placement = self.intent.wants().map(Wants::placement);
         let is_addon = placement.is_some_and(|it| it.name.starts_with(ADDON_PLACEMENT_PREFIX));
         is_addon || HookRecord::of(self.work).is_some()
     }

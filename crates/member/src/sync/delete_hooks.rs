@@ -10,23 +10,25 @@ use futures::future::BoxFuture;
 use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::gitops::LASTING_HINT;
-use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys::SKIP_DELETE_HOOKS;
 use windlass_api::work::ExtendedAppliedWork;
+use windlass_render::deletion::Protection;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::hooks::{HookEvent, State};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::Parent;
+use windlass_render::revision::Known;
+use windlass_render::sync::{ApplyTerms, Report};
 use windlass_status::digest::Digest;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
-use crate::removal::demand::Demand;
 use crate::removal::forecast::{WorkloadRemovalForecast, forecast_workload_removal};
 use crate::removal::late_hooks::late_hook_choice;
 use crate::removal::remove_work::{PreRemovalResult, PreRemovalStep};
-use crate::removal::remover::{Progress, Removal, RemovalStep};
+use crate::removal::remover::{Progress, Removal};
+use crate::removal::wants::{SolePlacement, Wants};
 use crate::rules::inventory::inventory_of;
 use crate::sync::facts::SyncContext;
 use crate::sync::hook_objects::{HookObjects, POLL};
@@ -34,7 +36,7 @@ use crate::sync::hook_runner::HookRunner;
 use crate::sync::hooks::EventHooks;
 use crate::sync::inspect::Inspector;
 use crate::sync::item::{ItemAction, build_sync_items};
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::sync::resolve::resolve_kinds;
 use crate::watch::watchers::Watchers;
 
@@ -48,16 +50,22 @@ impl PreRemovalStep for DeleteHooks<'_> {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
-        references: &'a dyn Demand,
+        removal: &'a Removal,
+        wants: &'a dyn Wants,
     ) -> BoxFuture<'a, PreRemovalResult> {
-        self.step(work, references).boxed()
+        self.step(work, removal, wants).boxed()
     }
 }
 
 impl DeleteHooks<'_> {
-    async fn step(&self, work: ExtendedAppliedWork, references: &dyn Demand) -> PreRemovalResult {
+    async fn step(
+        &self,
+        work: ExtendedAppliedWork,
+        removal: &Removal,
+        wants: &dyn Wants,
+    ) -> PreRemovalResult {
         let stored = HookRecord::of(&work);
-        let (record, helpers) = match late_hook_choice(&work, &inventory_of(&work), references) {
+        let (record, helpers) = match late_hook_choice(&work, &inventory_of(&work), removal) {
             Some(LateHookChoice::Rendered { hooks, helpers }) => {
                 (record_with_hooks(stored, hooks), helpers.as_slice())
             }
@@ -79,7 +87,7 @@ impl DeleteHooks<'_> {
                 None => return Ok(Continue(work)),
             },
         };
-        self.decide(work, record, helpers, references).await
+        self.decide(work, record, helpers, removal, wants).await
     }
 
     /// Runs the hooks of a record if all workloads go.
@@ -88,18 +96,19 @@ impl DeleteHooks<'_> {
         mut work: ExtendedAppliedWork,
         mut record: HookRecord,
         helpers: &[Value],
-        references: &dyn Demand,
+        removal: &Removal,
+        wants: &dyn Wants,
     ) -> PreRemovalResult {
-        let has_hooks = !record.on_delete.is_empty() && !references.skips_delete_hooks();
+        let has_hooks = !record.on_delete.is_empty() && !removal.skips_delete_hooks;
         match (record.event, has_hooks) {
-            (HookEvent::Delete, true) => return self.run(work, record, references).await,
+            (HookEvent::Delete, true) => return self.run(work, record, wants).await,
             (HookEvent::Delete, false) => return Ok(Continue(work)),
             _ => {}
         }
-        match forecast_workload_removal(self.connection, &work, references).await? {
+        match forecast_workload_removal(self.connection, &work, wants).await? {
             WorkloadRemovalForecast::Deleted if has_hooks => {
-                match Box::pin(self.create_helpers(work, helpers, references)).await? {
-                    Continue(work) => self.run(work, record, references).await,
+                match Box::pin(self.create_helpers(work, helpers, wants)).await? {
+                    Continue(work) => self.run(work, record, wants).await,
                     waits @ Break(_) => Ok(waits),
                 }
             }
@@ -141,13 +150,13 @@ impl DeleteHooks<'_> {
         &self,
         work: ExtendedAppliedWork,
         helpers: &[Value],
-        references: &dyn Demand,
+        wants: &dyn Wants,
     ) -> PreRemovalResult {
         if helpers.is_empty() {
             return Ok(Continue(work));
         }
-        let desired = hooks_as_desired(&work, helpers, references);
-        let mut facts = SyncContext::new(&desired, None, work);
+        let desired = hooks_as_desired(&work, helpers, wants);
+        let mut facts = hook_context(&desired, work);
         let mut items = build_sync_items(&desired, &desired.manifests);
         let inspector = Inspector {
             connection: self.connection,
@@ -173,11 +182,11 @@ impl DeleteHooks<'_> {
         &self,
         work: ExtendedAppliedWork,
         last: HookRecord,
-        references: &dyn Demand,
+        wants: &dyn Wants,
     ) -> PreRemovalResult {
         let (connection, watchers, runner) = (self.connection, self.watchers, self.runner());
-        let desired = hooks_as_desired(&work, &last.on_delete, references);
-        let mut facts = SyncContext::new(&desired, None, work);
+        let desired = hooks_as_desired(&work, &last.on_delete, wants);
+        let mut facts = hook_context(&desired, work);
         let mut items = build_sync_items(&desired, &desired.manifests);
         resolve_kinds(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
         let mut hooks = if last.event == HookEvent::Delete {
@@ -215,19 +224,17 @@ impl DeleteHooks<'_> {
     }
 }
 
-fn routine_wait(what: &str) -> RemovalStep {
-    let (for_what, retry) = (vec![what.to_owned()], None);
-    Removal::Waiting { for_what, retry }.into()
+fn routine_wait(what: &str) -> Report {
+    Progress::Routine.report(vec![what.to_owned()], None)
 }
 
-fn wait_for_hooks(state: &str, retry: Option<Duration>, progress: Progress) -> RemovalStep {
+fn wait_for_hooks(state: &str, retry: Option<Duration>, progress: Progress) -> Report {
     let for_what = vec![format!(
         "the pre-delete hooks. {}. To remove the objects without them, annotate the placement or its Addon with \
          {SKIP_DELETE_HOOKS}=true {LASTING_HINT}",
         state.trim_end_matches('.')
     )];
-    let removal = Removal::Waiting { for_what, retry };
-    RemovalStep { removal, progress }
+    progress.report(for_what, retry)
 }
 
 /// The record that the cluster would have if its version had come with these hooks, and no removal had begun.
@@ -243,24 +250,25 @@ fn record_with_hooks(stored: Option<HookRecord>, hooks: &[Value]) -> HookRecord 
     record
 }
 
-fn hooks_as_desired(
-    work: &ExtendedAppliedWork,
-    hooks: &[Value],
-    references: &dyn Demand,
-) -> Desired {
+fn hooks_as_desired(work: &ExtendedAppliedWork, hooks: &[Value], wants: &dyn Wants) -> Desired {
     let manifest = |object: &Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {
-            placement: references.placement().clone(),
+            placement: wants.placement().clone(),
             rival: None,
         },
         work_name: work.name_any(),
         work_namespace: work.spec.work_namespace.clone(),
         digest: Digest::of_bytes(b"pre-delete"),
-        strategy: ApplyStrategy::default(),
-        mirror: false,
-        ignored: Vec::new(),
-        is_protected: false,
+        known: Known::default(),
+        health_rules: None,
+        terms: ApplyTerms::default(),
         manifests: hooks.iter().map(manifest).collect(),
     }
+}
+
+/// A removal that runs hooks is not protected, and records no version.
+fn hook_context(desired: &Desired, work: ExtendedAppliedWork) -> SyncContext {
+    let wants = SolePlacement::wants(&desired.parent.placement, Protection::Off);
+    SyncContext::new(desired, None, work, wants)
 }

@@ -29,8 +29,8 @@ impl SyncDeletion<'_> {
     pub fn verdict(&self, sync: &SyncContext, survey: SurveyFacts) -> Verdict {
         decide_deletion(&DeletionFacts {
             object: ObjectFacts::of(self.id, &as_json(self.live)),
-            placement: sync.references.placement(),
-            protection: sync.references.protection(),
+            placement: sync.wants.placement(),
+            protection: sync.wants.protection(),
             // The rules for replacements and hooks don't depend on other placements, a retention or the rollout.
             hub: HubFacts {
                 cause: self.cause,

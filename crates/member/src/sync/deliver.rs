@@ -10,19 +10,19 @@ use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, DroppedObjects};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::whose;
-pub use windlass_render::revision::Kept;
-use windlass_render::revision::{Known, Standing, Unknown, assess_version_with_counts, text_of};
+use windlass_render::revision::{Kept, Standing, Unknown, assess_version_with_counts, text_of};
+use windlass_render::sync::{Findings, Report, State};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::left_objects::LeftObjects;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
-use crate::removal::demand::Demand;
 use crate::removal::ownership_transfer::OwnershipTransferrer;
 use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::ensure_work;
-use crate::removal::remover::{RemovalProgress, Remover};
+use crate::removal::remover::{RemovalProgress, Remover, failure_report};
+use crate::removal::wants::Wants;
 use crate::rules::released::Lineage;
 use crate::rules::restarts::recorded_changes;
 use crate::sync::apply::WaveApplier;
@@ -40,9 +40,9 @@ use crate::sync::hook_objects::HookObjects;
 use crate::sync::hook_runner::HookRunner;
 use crate::sync::hooks::EventHooks;
 use crate::sync::inspect::{Inspector, rule_out_outage};
-use crate::sync::item::{SyncItem, WAIT, build_outcome, build_sync_items};
+use crate::sync::item::{SyncItem, WAIT, build_sync_items, delivery_report};
 use crate::sync::new_namespaces::SyncInterruption;
-use crate::sync::outcome::{Desired, Outcome};
+use crate::sync::order::Desired;
 use crate::sync::pods::{delete_stuck_pods, judge_crashes};
 use crate::sync::prune::{dropped_kinds, prune};
 use crate::sync::reclaim::Reclaimer;
@@ -63,9 +63,6 @@ use crate::watch::watchers::Watchers;
 /// Retry delay for a cluster that is not set up for deliveries.
 const UNPREPARED: Duration = Duration::from_secs(30);
 
-/// How a sync ended, if the cluster answered.
-type WorkSyncResult = Result<Outcome, Kept>;
-
 /// One delivery of a desired state.
 pub(crate) struct WorkSync<'a> {
     pub connection: &'a MemberApiConnection,
@@ -74,13 +71,12 @@ pub(crate) struct WorkSync<'a> {
     pub lock_client: &'a OwnershipLockClient,
     pub remover: Remover<'a>,
     pub desired: &'a Desired,
-    pub known: Option<&'a Known>,
-    pub references: Option<&'a Arc<dyn Demand>>,
+    pub wants: &'a Arc<dyn Wants>,
 }
 
 impl WorkSync<'_> {
     /// Runs the sync under the Work's lock. Retries once if a Namespace is not new, or the AppliedWork may have changed.
-    pub async fn run(&self) -> WorkSyncResult {
+    pub async fn run(&self) -> Report {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
         let _sync = self
@@ -88,13 +84,14 @@ impl WorkSync<'_> {
             .placed
             .own_write_filter()
             .begin_sync(&self.desired.work_name);
-        let mut result = self.attempt().await;
+        let mut findings = Findings::default();
+        let mut result = self.attempt(&mut findings).await;
         if matches!(result, Err(SyncInterruption::NamespaceRefused(_)))
             || self.may_be_outdated(&result)
         {
-            result = self.attempt_again().await;
+            result = self.attempt_again(&mut findings).await;
         }
-        match result.map_err(SyncInterruption::into_error) {
+        let report = match result.map_err(SyncInterruption::into_error) {
             Ok(passed) => {
                 self.connection.record_contact();
                 passed
@@ -105,29 +102,27 @@ impl WorkSync<'_> {
                      --member-context CONTEXT",
                     self.connection.cluster
                 );
-                Ok(Outcome::unsupported(why, Some(UNPREPARED)))
+                unsupported(why, Some(UNPREPARED))
             }
-            Err(error) => Ok(Outcome {
-                error: Some(error),
-                ..Outcome::default()
-            }),
-        }
+            Err(error) => failure_report(&error),
+        };
+        Report { findings, ..report }
     }
 
     /// Reads the AppliedWork again, and checks everything once more.
-    async fn attempt_again(&self) -> Result<WorkSyncResult, SyncInterruption> {
+    async fn attempt_again(&self, findings: &mut Findings) -> Result<Report, SyncInterruption> {
         self.works.read(&self.desired.work_name).await?;
-        self.attempt().await
+        self.attempt(findings).await
     }
 
     /// Whether an attempt may have used an outdated AppliedWork. An attempt that keeps a version writes nothing, so no
     /// conflict would reveal that.
-    fn may_be_outdated(&self, result: &Result<WorkSyncResult, SyncInterruption>) -> bool {
+    fn may_be_outdated(&self, result: &Result<Report, SyncInterruption>) -> bool {
         match result {
-            Ok(Err(kept)) => self
-                .known
-                .is_some_and(|it| it.kept.as_ref() != Some(&kept.record)),
-            Ok(Ok(_)) => false,
+            Ok(report) => match &report.state {
+                State::Kept(kept) => self.desired.known.kept.as_ref() != Some(&kept.record),
+                _ => false,
+            },
             Err(why) => matches!(
                 why,
                 SyncInterruption::Failed(ApiError::Conflict(_) | ApiError::NotFound(_))
@@ -135,9 +130,9 @@ impl WorkSync<'_> {
         }
     }
 
-    async fn report_only(&self) -> Result<WorkSyncResult, ApiError> {
-        if let Some(refused) = self.outcome_if_locked_out(AccessIntent::Read).await? {
-            return Ok(Ok(refused));
+    async fn report_only(&self) -> Result<Report, ApiError> {
+        if let Some(refused) = self.report_if_locked_out(AccessIntent::Read).await? {
+            return Ok(refused);
         }
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
         // Only the binding's status records an unknown version. A report of differences would erase that record.
@@ -150,13 +145,13 @@ impl WorkSync<'_> {
             fill_generated_values(self.connection, &self.watchers.placed, &work, manifests).await?;
         // Values that can't be kept are differences.
         let manifests = adapted.unwrap_or_else(|_| Arc::clone(manifests));
-        let facts = SyncContext::new(self.desired, None, work);
+        let facts = SyncContext::new(self.desired, None, work, Arc::clone(self.wants));
         let items = build_sync_items(self.desired, &manifests);
-        report_diff(&self.inspector(&facts), items).await.map(Ok)
+        report_diff(&self.inspector(&facts), items).await
     }
 
-    async fn attempt(&self) -> Result<WorkSyncResult, SyncInterruption> {
-        if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
+    async fn attempt(&self, findings: &mut Findings) -> Result<Report, SyncInterruption> {
+        if EffectiveApply::of(Some(&self.desired.terms.strategy)).reports_diff() {
             self.watchers.causes.forget_work(&self.desired.work_name);
             self.watchers.claims.forget_work(&self.desired.work_name);
             self.watchers
@@ -164,8 +159,7 @@ impl WorkSync<'_> {
                 .forget_work(&self.desired.work_name);
             // Nothing is deleted in this mode, so no deadline applies.
             let (holdings, dropped) = (None, Some(DroppedObjects::default()));
-            self.references
-                .inspect(|it| it.report_data(DataReport { holdings, dropped }));
+            findings.data = Some(DataReport { holdings, dropped });
             return Ok(self.report_only().await?);
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
@@ -175,12 +169,12 @@ impl WorkSync<'_> {
         } else {
             AccessIntent::Write
         };
-        if let Some(refused) = self.outcome_if_locked_out(intent).await? {
-            return Ok(Ok(refused));
+        if let Some(refused) = self.report_if_locked_out(intent).await? {
+            return Ok(refused);
         }
         let work = match self.ensure_applied_work().await? {
             Ok(work) => work,
-            Err(outcome) => return Ok(Ok(outcome)),
+            Err(refused) => return Ok(refused),
         };
         let standing = self.judge_applied_version(&work);
         if let Standing::Kept(why) = standing {
@@ -188,10 +182,8 @@ impl WorkSync<'_> {
         }
         let manifests = &resolve_scopes(&self.connection.discovery, self.desired).await?;
         if work.metadata.deletion_timestamp.is_some() {
-            return Ok(Ok(wait_for_work_deletion(
-                &work,
-                build_sync_items(self.desired, manifests),
-            )));
+            let items = build_sync_items(self.desired, manifests);
+            return Ok(wait_for_work_deletion(&work, items));
         }
         let work = Box::pin(self.take_from_predecessors(work, manifests)).await?;
         let manifests =
@@ -199,23 +191,18 @@ impl WorkSync<'_> {
                 .await?
             {
                 Ok(manifests) => manifests,
-                Err(why) => return Ok(Ok(Outcome::unsupported(why, Some(UNPREPARED)))),
+                Err(why) => return Ok(unsupported(why, Some(UNPREPARED))),
             };
         let items = build_sync_items(self.desired, &manifests);
-        let revision = self.known.map(|known| known.wanted.clone());
-        let mut facts = SyncContext::new(self.desired, revision, work);
+        let (known, wants) = (&self.desired.known, Arc::clone(self.wants));
+        let mut facts = SyncContext::new(self.desired, Some(known.wanted.clone()), work, wants);
         facts.is_taken = standing == Standing::Taken;
-        if let Some(known) = self.known {
-            facts.lineage = Lineage::new(&self.desired.work_name, known);
-            facts.has_found_copy = facts.is_taken
-                && known.accepted.is_some()
-                && known.accepted.as_deref() == text_of(&facts.work);
-        }
-        if let Some(references) = self.references {
-            facts.references = Arc::clone(references);
-        }
+        facts.lineage = Lineage::new(&self.desired.work_name, known);
+        facts.has_found_copy = facts.is_taken
+            && known.accepted.is_some()
+            && known.accepted.as_deref() == text_of(&facts.work);
         facts.has_found_copy |= facts.has_unknown_counts();
-        self.converge(items, facts).await
+        self.converge(items, facts, findings).await
     }
 
     async fn take_from_predecessors(
@@ -230,8 +217,7 @@ impl WorkSync<'_> {
             wake: self.remover.wake,
         };
         let placement = &self.desired.parent.placement;
-        let predecessors = self.references.map(|it| it.predecessors());
-        for predecessor in predecessors.unwrap_or_default() {
+        for predecessor in &self.desired.terms.predecessors {
             self.lock_client.check_write_allowed().await?;
             work = transferrer
                 .take(predecessor, placement, work, manifests)
@@ -245,7 +231,8 @@ impl WorkSync<'_> {
         &self,
         mut items: Vec<SyncItem<'m>>,
         mut facts: SyncContext,
-    ) -> Result<WorkSyncResult, SyncInterruption> {
+        findings: &mut Findings,
+    ) -> Result<Report, SyncInterruption> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
         self.inspector(&facts).resolve_kinds(&mut items).await?;
         let runner = self.hook_runner();
@@ -263,17 +250,14 @@ impl WorkSync<'_> {
         }
         let kept = inspector.inspect_uncached(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
-        match self
-            .known
-            .and_then(|it| judge_found_copy(&items, &facts, it))
-        {
+        match judge_found_copy(&items, &facts, &self.desired.known) {
             None => {}
             Some(CopyVerdict::TakeOver) => facts.has_found_copy = true,
-            Some(CopyVerdict::Keep(kept)) => return Ok(Err(kept)),
+            Some(CopyVerdict::Keep(kept)) => return Ok(State::Kept(kept).into()),
             Some(CopyVerdict::Wait(copy)) => {
-                facts.references.report_found_copy(copy);
+                findings.found = Some(copy);
                 let why = "the cluster already runs another version, and waits for its turn";
-                return Ok(Ok(Outcome::unsupported(why.to_owned(), None)));
+                return Ok(unsupported(why.to_owned(), None));
             }
         }
         // Any write would replace the record which shows that the hub has not counted the replicas.
@@ -282,9 +266,9 @@ impl WorkSync<'_> {
         ensure_work_is_current(works, &items, &facts).await?;
         if (needs_writes(&items, &facts)
             || hooks.as_ref().is_some_and(|it| it.needs_writes(&facts)))
-            && let Some(refused) = self.outcome_if_locked_out(AccessIntent::Write).await?
+            && let Some(refused) = self.report_if_locked_out(AccessIntent::Write).await?
         {
-            return Ok(Ok(refused));
+            return Ok(refused);
         }
         let pruned = match awaits_count {
             true => RemovalProgress::undecided(),
@@ -293,9 +277,9 @@ impl WorkSync<'_> {
                     .await?
             }
         };
-        Ok(Ok(self
-            .report_and_watch(items, hooks, pruned, kept, &facts)
-            .await?))
+        Ok(self
+            .report_and_watch(items, hooks, pruned, kept, &facts, findings)
+            .await?)
     }
 
     /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
@@ -369,14 +353,11 @@ impl WorkSync<'_> {
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,
     ) -> Result<bool, ApiError> {
-        let Some(known) = self.known else {
-            return Ok(false);
-        };
         let reclaimer = Reclaimer {
             connection: self.connection,
             works: self.works,
             watches: &self.watchers.placed,
-            known,
+            known: &self.desired.known,
         };
         Box::pin(reclaimer.run(items, facts)).await
     }
@@ -389,10 +370,11 @@ impl WorkSync<'_> {
         pruned: RemovalProgress,
         mut unplaced: Vec<UnplacedObject>,
         facts: &SyncContext,
-    ) -> Result<Outcome, ApiError> {
+        findings: &mut Findings,
+    ) -> Result<Report, ApiError> {
         let (connection, watchers) = (self.connection, self.watchers);
         let name = &self.desired.work_name;
-        facts.references.report_data(DataReport {
+        findings.data = Some(DataReport {
             holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
             dropped: pruned.retention_report(false),
         });
@@ -410,36 +392,31 @@ impl WorkSync<'_> {
         for (id, running) in &mut replicas.divided {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }
-        facts.references.report_replicas(replicas);
-        facts
-            .references
-            .report_old_values(workloads_with_old_values(&items, facts));
-        facts.references.report_outdated_pods(outdated_pods(&items));
-        let tracked = self.untracker(facts).tracked_objects(&items).await;
-        facts.references.report_tracked(tracked);
+        findings.replicas = replicas;
+        findings.old_values = workloads_with_old_values(&items, facts);
+        findings.outdated_pods = outdated_pods(&items);
+        findings.tracked = self.untracker(facts).tracked_objects(&items).await;
         if let Some(hooks) = hooks {
-            if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
-                facts.references.report_hooks(report);
-            }
+            findings.hooks = hooks.report(facts, &watchers.causes.diagnoses(name));
             hooks.return_to_items(&mut items);
         }
-        let without_status = first_without_status(&connection.discovery, &items).await?;
-        facts.references.report_without_status(without_status);
-        let kept = unplaced.iter().filter_map(UnplacedObject::kept_crd);
-        facts.references.report_kept_crds(kept.collect());
-        unplaced.extend(related::read_related_objects(connection, &watchers.unmarked, facts).await);
+        findings.without_status = first_without_status(&connection.discovery, &items).await?;
+        findings.kept_crds = Vec::from_iter(unplaced.iter().filter_map(UnplacedObject::kept_crd));
+        let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;
+        let missing = related.iter().filter(|it| it.live.is_none());
+        findings.missing = missing.map(|it| it.id.clone()).collect();
+        unplaced.extend(related);
         let again = watch_unlabelled_objects(watchers, &items, &unplaced, facts).await;
-        let mut outcome = Outcome {
-            leftovers: pruned.waits,
-            stuck: pruned.stuck,
-            ..build_outcome(&items, again.into_iter().chain(pruned.retry).min())
-        };
-        if self.desired.mirror {
-            for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
-                manifest.live = item.applied_object();
+        let mut report = delivery_report(&items, again.into_iter().chain(pruned.retry).min());
+        if let State::Delivered(objects) = &mut report.state {
+            (objects.leftovers, objects.stuck) = (pruned.waits, pruned.stuck);
+            if facts.terms.mirror {
+                for (item, manifest) in items.iter().zip(&mut objects.manifests) {
+                    manifest.live = item.applied_object();
+                }
             }
         }
-        Ok(outcome)
+        Ok(report)
     }
 
     const fn hook_runner(&self) -> HookRunner<'_> {
@@ -504,25 +481,21 @@ impl WorkSync<'_> {
     }
 
     fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
-        let counts = self.references.and_then(|it| it.counts());
-        let judged = |known| assess_version_with_counts(work, self.desired.digest, known, counts);
-        self.known.map_or(Standing::Ours, judged)
+        let (desired, counts) = (self.desired, self.desired.terms.counts.as_ref());
+        assess_version_with_counts(work, desired.digest, &desired.known, counts)
     }
 
-    /// The outcome for a cluster that another hub manages; none if this hub may continue.
-    async fn outcome_if_locked_out(
-        &self,
-        intent: AccessIntent,
-    ) -> Result<Option<Outcome>, ApiError> {
+    /// The report for a cluster that another hub manages; none if this hub may continue.
+    async fn report_if_locked_out(&self, intent: AccessIntent) -> Result<Option<Report>, ApiError> {
         let elsewhere = self.lock_client.check_ownership(intent).await?;
-        Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
+        Ok(elsewhere.map(|elsewhere| unsupported(elsewhere.message, None)))
     }
 
-    /// The AppliedWork for the desired state, or the outcome to report if it can't be created.
-    async fn ensure_applied_work(&self) -> Result<Result<ExtendedAppliedWork, Outcome>, ApiError> {
+    /// The AppliedWork for the desired state, or the report if it can't be created.
+    async fn ensure_applied_work(&self) -> Result<Result<ExtendedAppliedWork, Report>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
-        let refused = |message, retry| Ok(Err(Outcome::unsupported(message, Some(retry))));
+        let refused = |message, retry| Ok(Err(unsupported(message, Some(retry))));
         if let Some(message) = other_cluster_conflict(&work, namespace) {
             return refused(message, UNPREPARED);
         }
@@ -541,13 +514,18 @@ impl WorkSync<'_> {
     }
 }
 
-fn keep_applied_version(work: &ExtendedAppliedWork, why: Unknown) -> WorkSyncResult {
+/// The report on why nothing was changed.
+fn unsupported(why: String, retry: Option<Duration>) -> Report {
+    Report::new(State::Unsupported(why), retry)
+}
+
+fn keep_applied_version(work: &ExtendedAppliedWork, why: Unknown) -> Report {
     let record = text_of(work).unwrap_or_default().to_owned();
-    Err(Kept { why, record })
+    State::Kept(Kept { why, record }).into()
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
-fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_>>) -> Outcome {
+fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_>>) -> Report {
     let message = format!(
         "AppliedWork {} is being deleted on the cluster; waiting for the deletion to finish",
         work.name_any()
@@ -556,5 +534,5 @@ fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_
         .iter_mut()
         .filter(|item| item.problem.is_none())
         .for_each(|item| item.mark_waiting(message.clone()));
-    build_outcome(&items, None)
+    delivery_report(&items, None)
 }

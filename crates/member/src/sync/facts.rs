@@ -8,17 +8,17 @@ use windlass_api::extension::work::AppliedVersion;
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Record, Revision, version_of};
+use windlass_render::sync::ApplyTerms;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
-use crate::removal::demand::{Demand, SinglePlacementReferences};
+use crate::removal::wants::Wants;
 use crate::rules::inventory::{Inventory, inventory_of};
 use crate::rules::marks::{is_placed_by, lacks_work};
 use crate::rules::released::Lineage;
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::watch::placed::Watches;
 
 pub(crate) struct SyncContext {
@@ -26,6 +26,7 @@ pub(crate) struct SyncContext {
     pub work_uid: String,
     pub inventory: Inventory,
     pub apply: EffectiveApply,
+    pub terms: ApplyTerms,
     pub digest: Digest,
     /// The version to deliver, if the caller tracks versions.
     pub revision: Option<Revision>,
@@ -37,18 +38,24 @@ pub(crate) struct SyncContext {
     /// The app runs, and this binding has not placed or counted it, or a user lets the hub replace its unknown version.
     pub has_found_copy: bool,
     /// What all placements want on the cluster.
-    pub references: Arc<dyn Demand>,
+    pub wants: Arc<dyn Wants>,
     /// The hooks of the version. They are desired, although most steps of a sync don't see them.
     pub hooks: Vec<ManifestId>,
 }
 
 impl SyncContext {
-    pub fn new(desired: &Desired, revision: Option<Revision>, work: ExtendedAppliedWork) -> Self {
+    pub fn new(
+        desired: &Desired,
+        revision: Option<Revision>,
+        work: ExtendedAppliedWork,
+        wants: Arc<dyn Wants>,
+    ) -> Self {
         Self {
             work_uid: work.uid().unwrap_or_default(),
             inventory: inventory_of(&work),
             work,
-            apply: EffectiveApply::of(Some(&desired.strategy)),
+            apply: EffectiveApply::of(Some(&desired.terms.strategy)),
+            terms: desired.terms.clone(),
             digest: desired.digest,
             revision,
             lineage: Lineage::default(),
@@ -56,11 +63,7 @@ impl SyncContext {
             inherited: 0,
             has_found_copy: false,
             hooks: Vec::new(),
-            references: SinglePlacementReferences::new_shared(
-                &desired.parent.placement,
-                Cause::Removed,
-                desired.is_protected,
-            ),
+            wants,
         }
     }
 
@@ -87,7 +90,7 @@ impl SyncContext {
 
     /// Identifies what a sync tries. A failure delays the next attempt only while this stays the same.
     pub fn attempt_digest(&self) -> Digest {
-        match self.references.allows_recreation() {
+        match self.terms.allows_recreation {
             true => Digest::of_bytes(self.digest.to_string().as_bytes()),
             false => self.digest,
         }
@@ -104,7 +107,7 @@ impl SyncContext {
     /// Whether the binding has lost the counts that it gave this cluster. After a restore, an edit may raise its
     /// generation so far that they don't look like an unknown version.
     pub fn has_unknown_counts(&self) -> bool {
-        let (Some(revision), Some(wanted)) = (&self.revision, self.references.counts()) else {
+        let (Some(revision), Some(wanted)) = (&self.revision, self.terms.counts.as_ref()) else {
             return false;
         };
         let recorded = version_of(&self.work).and_then(|it| it.replica_counts);
@@ -121,7 +124,7 @@ impl SyncContext {
         let digest = Some(self.digest.to_string());
         let known = version_of(&self.work).unwrap_or_default();
         // The record must show that this binding has counted the replicas.
-        let has_new_counts = self.has_found_copy && self.references.counts().is_some();
+        let has_new_counts = self.has_found_copy && self.terms.counts.is_some();
         let is_recorded = known.digest == digest && known.revision.is_some() && !has_new_counts;
         match &self.revision {
             None => AppliedVersion {
@@ -130,7 +133,7 @@ impl SyncContext {
             },
             Some(_) if !self.is_taken && is_recorded => known,
             Some(revision) => {
-                Record::new(Some(self.digest), revision).into_version(self.references.counts())
+                Record::new(Some(self.digest), revision).into_version(self.terms.counts.as_ref())
             }
         }
     }
@@ -143,7 +146,7 @@ impl SyncContext {
         };
         let mut record = Record::new(None, revision);
         record.is_taking = self.is_taken;
-        Some(record.into_version(self.references.counts()))
+        Some(record.into_version(self.terms.counts.as_ref()))
     }
 
     /// Whether the AppliedWork records that the desired state was applied completely.

@@ -11,7 +11,7 @@ use windlass_render::outdated_pods::OutdatedPods;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, SyncItem, WAIT};
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::sync::related::UnplacedObject;
 use crate::sync::webhooks::update_endpoint_watches;
 use crate::watch::causes::WorkloadState;
@@ -29,7 +29,7 @@ pub(crate) async fn watch_kinds(
     items: &[SyncItem<'_>],
     others: &[KnownKind],
 ) {
-    watches.mirror(&desired.work_name, desired.mirror);
+    watches.mirror(&desired.work_name, desired.terms.mirror);
     let kinds = items.iter().filter_map(|item| item.kind.as_ref());
     let kinds: Vec<&KnownKind> = kinds.chain(others).collect();
     watches.claim(&desired.work_name, &kinds).await;

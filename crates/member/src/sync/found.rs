@@ -36,12 +36,12 @@ pub(crate) fn judge_found_copy(
     };
     if known.accepted.as_ref() == Some(&copy.record)
         || is_desired_version(&Record::parse(&copy.record), items, facts, known)
-            && !(facts.references.may_replace() == MayReplace::Nothing
+            && !(facts.terms.may_replace == MayReplace::Nothing
                 && is_edited_since_release(items, facts))
     {
         return Some(CopyVerdict::TakeOver);
     }
-    let may_replace = facts.references.may_replace();
+    let may_replace = facts.terms.may_replace;
     let is_lost = copy
         .revision_of(&known.wanted.placement_uid)
         .is_some_and(|it| {
@@ -102,7 +102,7 @@ fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Op
 /// Whether an object still runs as it did under the placement's former name.
 fn is_from_predecessor(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
     let entry = facts.inventory.get(item.id());
-    !facts.references.predecessors().is_empty() && entry.is_some_and(|it| it.ordinal == HANDED_OVER)
+    !facts.terms.predecessors.is_empty() && entry.is_some_and(|it| it.ordinal == HANDED_OVER)
 }
 
 fn is_desired_version(
@@ -117,9 +117,10 @@ fn is_desired_version(
         .as_ref()
         .is_some_and(|text| digests.any(|it| it.is(text)));
     // A digest includes the counts of divided replicas, which a new binding doesn't know.
-    let needs_comparison = record.revision.as_ref().is_none_or(|it| {
-        facts.references.counts().is_some() && known.wanted.hash.starts_with(&it.hash)
-    });
+    let needs_comparison = record
+        .revision
+        .as_ref()
+        .is_none_or(|it| facts.terms.counts.is_some() && known.wanted.hash.starts_with(&it.hash));
     has_digest || needs_comparison && !items.iter().any(changes_content)
 }
 

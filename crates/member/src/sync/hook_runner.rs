@@ -10,6 +10,7 @@ use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{is_container, is_workload};
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::hooks::record::{HookRecord, PriorInstallState, manifests_digest};
 use windlass_render::hooks::{
     HookEvent, HookPhase, State, awaits_workloads, is_runnable_kind, objects_created_on_delete,
@@ -24,7 +25,7 @@ use crate::sync::hooks::{EventHooks, HookBlocker};
 use crate::sync::inspect::{Inspector, rule_out_outage};
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::new_namespaces::SyncInterruption;
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::sync::record::write_ahead_of_hooks;
 
 pub(crate) struct HookRunner<'a> {
@@ -59,7 +60,8 @@ impl HookRunner<'_> {
                     false => PriorInstallState::Version,
                 };
                 let versions = applied.revision.as_ref().zip(facts.revision.as_ref());
-                let direction = facts.references.direction().for_revisions(versions);
+                let direction = facts.terms.direction.unwrap_or(RolloutDirection::Forward);
+                let direction = direction.for_revisions(versions);
                 let event = HookRecord::next_event(last.as_ref(), before, direction);
                 let mut record = HookRecord::start_event(last.clone(), content, event);
                 // An earlier release has applied this very version, or a restored hub has forgotten the next one.

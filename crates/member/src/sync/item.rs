@@ -19,6 +19,7 @@ use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
 use windlass_render::report::ManifestOutcome;
+use windlass_render::sync::{Report, State, SyncedObjects};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
@@ -35,7 +36,7 @@ use crate::rules::released::ReleaseRecord;
 use crate::rules::webhooks::{self, FailOpenState};
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::facts::SyncContext;
-use crate::sync::outcome::{Desired, Outcome};
+use crate::sync::order::Desired;
 use crate::watch::memory::{CachedComparison, Memory};
 use crate::watch::placed::Watches;
 use crate::watch::reverts::OngoingFight;
@@ -145,7 +146,7 @@ pub(crate) fn build_sync_items<'a>(
         let mut item = SyncItem {
             ordinal,
             manifest,
-            ignored: IgnoredFields::of(manifest, &desired.ignored, &scaled),
+            ignored: IgnoredFields::of(manifest, &desired.terms.ignored, &scaled),
             opening: FailOpenState::of(manifest, manifests),
             comparison: None,
             listed_as: None,
@@ -197,18 +198,19 @@ pub(crate) fn build_sync_items<'a>(
 }
 
 /// The result of a sync. `again` is when to retry for a reason other than an item.
-pub(crate) fn build_outcome(items: &[SyncItem<'_>], again: Option<Duration>) -> Outcome {
-    Outcome {
+pub(crate) fn delivery_report(items: &[SyncItem<'_>], again: Option<Duration>) -> Report {
+    let objects = SyncedObjects {
         manifests: items.iter().map(SyncItem::outcome).collect(),
         differences: items.iter().filter_map(SyncItem::object_diff).collect(),
-        retry: items
-            .iter()
-            .flat_map(|item| [item.retry, item.fight.as_ref().map(|it| it.ends_in)])
-            .flatten()
-            .chain(again)
-            .min(),
-        ..Outcome::default()
-    }
+        ..SyncedObjects::default()
+    };
+    let retries = items
+        .iter()
+        .flat_map(|item| [item.retry, item.fight.as_ref().map(|it| it.ends_in)]);
+    Report::new(
+        State::Delivered(objects),
+        retries.flatten().chain(again).min(),
+    )
 }
 
 impl SyncItem<'_> {

@@ -1,6 +1,7 @@
 use windlass_api::ObjectKey;
-use windlass_api::placement::ApplyStrategy;
 use windlass_render::parent::Parent;
+use windlass_render::revision::Known;
+use windlass_render::sync::ApplyTerms;
 
 use serde_json::json;
 
@@ -15,10 +16,9 @@ pub(crate) fn desired(manifests: &[Arc<Manifest>]) -> Desired {
         work_name: "w".into(),
         work_namespace: "n".into(),
         digest: Digest::of_bytes(b""),
-        strategy: ApplyStrategy::default(),
-        mirror: false,
-        ignored: Vec::new(),
-        is_protected: false,
+        known: Known::default(),
+        health_rules: None,
+        terms: ApplyTerms::default(),
         manifests: manifests.into(),
     }
 }

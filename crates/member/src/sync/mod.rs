@@ -18,7 +18,7 @@ mod hooks;
 mod inspect;
 mod item;
 mod new_namespaces;
-pub mod outcome;
+pub mod order;
 mod overwrite;
 mod planner;
 mod pods;

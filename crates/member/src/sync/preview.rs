@@ -11,13 +11,14 @@ use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::data::AffectedVolumes;
 use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Cause, Contents, Verdict};
+use windlass_render::deletion::{Cause, Contents, Protection, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::revision::{Record, Revision};
+use windlass_render::revision::Record;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::examiner::owner_facts;
+use crate::removal::wants::SolePlacement;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only};
@@ -28,7 +29,7 @@ use crate::sync::facts::SyncContext;
 use crate::sync::generated::fill_generated_values;
 use crate::sync::inspect::{Inspector, rule_out_outage};
 use crate::sync::item::{ItemAction, SyncItem, build_sync_items};
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::sync::report_only::read_all;
 use crate::sync::resolve::resolve_scopes;
 use crate::watch::watchers::Watchers;
@@ -65,7 +66,7 @@ pub(crate) struct Previewer<'a> {
     pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
     pub desired: &'a Desired,
-    pub placement_uid: &'a str,
+    pub protection: Protection,
     pub question: Question,
 }
 
@@ -77,7 +78,7 @@ impl Previewer<'_> {
         let record = Record::read(&facts.work);
         if record
             .revision
-            .is_some_and(|known| known.placement_uid != self.placement_uid)
+            .is_some_and(|known| known.placement_uid != self.desired.known.wanted.placement_uid)
         {
             let is_delivery = self.question == Question::Delivery;
             objects.extend(is_delivery.then(|| earlier_placement_preview(self.desired)));
@@ -97,12 +98,10 @@ impl Previewer<'_> {
     }
 
     async fn preview_context(&self) -> Result<SyncContext, ApiError> {
-        let revision = Revision {
-            placement_uid: self.placement_uid.to_owned(),
-            ..Revision::default()
-        };
+        let revision = self.desired.known.wanted.clone();
+        let wants = SolePlacement::wants(&self.desired.parent.placement, self.protection);
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
-        Ok(SyncContext::new(self.desired, Some(revision), work))
+        Ok(SyncContext::new(self.desired, Some(revision), work, wants))
     }
 
     async fn preview_items(

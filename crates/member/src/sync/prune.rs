@@ -83,7 +83,7 @@ pub(crate) async fn prune(
         // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
         intent: match facts.is_taken {
             true => RemovalIntent::Orphaned,
-            false => RemovalIntent::Pruned(&*facts.references, &successor),
+            false => RemovalIntent::Pruned(&*facts.wants, &successor),
         },
         about: facts.digest,
     };
@@ -136,7 +136,7 @@ fn new_version_state(
     if successor.rollout != Rollout::Applied {
         return (successor, None);
     }
-    if facts.references.restarts_on_config_change() {
+    if facts.terms.restarts_on_config_change {
         // Its value may be why the workload is not available.
         let is_optional = |id: &ManifestId| workloads().any(|it| is_optional_for(it.manifest, id));
         successor

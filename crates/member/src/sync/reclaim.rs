@@ -163,7 +163,7 @@ impl Reclaimer<'_> {
             return Ok(Vec::new());
         };
         let (kind, client) = (kind.resource, self.connection.writer.client().clone());
-        let api: Api<DynamicObject> = match facts.references.placement().namespace.as_str() {
+        let api: Api<DynamicObject> = match facts.wants.placement().namespace.as_str() {
             "" => Api::all_with(client, &kind),
             namespace => Api::namespaced_with(client, namespace, &kind),
         };

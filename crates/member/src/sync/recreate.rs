@@ -74,7 +74,7 @@ impl RejectedUpdate<'_> {
                 Some((claim, _)) => ruled_out(format!(
                     "{why}; deleting it also deletes {claim}, with its data"
                 )),
-                None if self.is_recreate_allowed() || self.facts.references.allows_recreation() => {
+                None if self.is_recreate_allowed() || self.facts.terms.allows_recreation => {
                     ruled_out(format!("{why}; {NOT_COVERED}"))
                 }
                 None => refused(why),
@@ -90,7 +90,7 @@ impl RejectedUpdate<'_> {
             true => writer.delete_without_cascade(kind, &permit).await?,
             false => writer.delete(kind, &permit).await?,
         }
-        self.facts.references.deleted(&permit);
+        self.facts.wants.deleted(&permit);
         Ok(Refusal::Raced.into())
     }
 
@@ -133,7 +133,7 @@ impl RejectedUpdate<'_> {
             !Schema::of(self.item.id()).is_builtin() && !self.live.finalizers().is_empty();
         let own = annotation(&self.item.manifest.object, keys::ALLOW_RECREATE);
         own.map_or_else(
-            || self.facts.references.allows_recreation() && !has_outside,
+            || self.facts.terms.allows_recreation && !has_outside,
             |it| it == "true",
         )
     }
@@ -167,7 +167,7 @@ impl RejectedUpdate<'_> {
         let entry = entry.filter(|it| it.uid == self.live.metadata.uid);
         match (entry.and_then(|it| it.source_uid.as_ref()), source) {
             (Some(applied), Some(source)) if *applied != source.uid => {
-                self.facts.references.is_replaced(id, applied).await
+                self.facts.wants.is_replaced(id, applied).await
             }
             _ => false,
         }

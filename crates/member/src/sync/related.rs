@@ -40,14 +40,14 @@ impl UnplacedObject {
     }
 }
 
-/// Reads the objects, and reports those that are missing. One that can't be read doesn't count as missing.
+/// Reads the objects. One that can't be read is left out, so that it doesn't count as missing.
 pub(crate) async fn read_related_objects(
     connection: &MemberApiConnection,
     watched: &UnlabelledWatches,
     facts: &SyncContext,
 ) -> Vec<UnplacedObject> {
     let mut all = Vec::new();
-    for id in facts.references.related() {
+    for id in &facts.terms.related {
         let Ok(Some(kind)) = connection.discovery.kind(&id.gvk()).await else {
             continue;
         };
@@ -70,9 +70,5 @@ pub(crate) async fn read_related_objects(
             });
         }
     }
-    let missing = all.iter().filter(|it| it.live.is_none());
-    facts
-        .references
-        .report_missing(missing.map(|it| it.id.clone()).collect());
     all
 }

@@ -137,7 +137,7 @@ impl JobReplacer<'_> {
             return Ok(JobAction::Wait);
         };
         self.connection.writer.delete(kind, &permit).await?;
-        self.facts.references.deleted(&permit);
+        self.facts.wants.deleted(&permit);
         Ok(JobAction::Deleted)
     }
 

@@ -31,7 +31,7 @@ fn compare_uncounted_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Optio
 /// Leaves the workloads alone that their first share would shrink. The hub then raises the share, and lowers it when
 /// the other clusters are available. Returns whether there are any.
 pub(crate) fn keep_uncounted_replicas(items: &mut [SyncItem<'_>], facts: &SyncContext) -> bool {
-    if facts.references.counts().is_none() {
+    if facts.terms.counts.is_none() {
         return false;
     }
     let mut any = false;

@@ -7,12 +7,12 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::{Manifest, Problem};
+use windlass_render::sync::Report;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::follow::watch_unlabelled_objects;
 use crate::sync::inspect::{Inspector, rule_out_outage};
-use crate::sync::item::{SyncItem, build_outcome};
-use crate::sync::outcome::Outcome;
+use crate::sync::item::{SyncItem, delivery_report};
 use crate::sync::resolve::{crd_defines_kind, skip_with_backoff};
 use crate::watch::memory::Memory;
 
@@ -21,7 +21,7 @@ const FAILED: ManifestReason = ManifestReason::FailedToReportDiff;
 pub(crate) async fn report_diff(
     inspector: &Inspector<'_>,
     mut items: Vec<SyncItem<'_>>,
-) -> Result<Outcome, ApiError> {
+) -> Result<Report, ApiError> {
     let (watchers, comparer) = (inspector.watchers, inspector.comparer());
     watchers.unwatch_placed(inspector.facts.work_name()).await;
     read_all(inspector, &mut items).await?;
@@ -37,7 +37,7 @@ pub(crate) async fn report_diff(
         item.listed_as = (item.problem.is_none() && should_exist).then_some(DiffKind::Diff);
     }
     let again = watch_unlabelled_objects(watchers, &items, &[], inspector.facts).await;
-    Ok(build_outcome(&items, again))
+    Ok(delivery_report(&items, again))
 }
 
 /// Reads the objects of all items. Afterwards, an item without a problem and without an object is missing.

@@ -9,7 +9,7 @@ use windlass_render::manifest::{Manifest, ManifestId, Problem};
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
-use crate::sync::outcome::Desired;
+use crate::sync::order::Desired;
 use crate::watch::memory::Memory;
 
 /// The desired manifests, without the namespace that the hub has guessed for a kind that is cluster-scoped here.

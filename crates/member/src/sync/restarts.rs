@@ -71,7 +71,7 @@ impl Restarter<'_> {
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
-        if facts.references.restarts_on_config_change() {
+        if facts.terms.restarts_on_config_change {
             hold_config_of_unread_workloads(items);
         }
         let mut writes = BTreeMap::new();
@@ -173,7 +173,7 @@ impl Restarter<'_> {
                 .changes
                 .get(&name)
                 .filter(|it| it.has_template_of(live));
-            let restarts = facts.references.restarts_on_config_change()
+            let restarts = facts.terms.restarts_on_config_change
                 || known.is_some_and(|it| it.follow_up == FollowUp::Restart);
             let follow_up = match restarts && !has_on_delete_strategy(&item.manifest.object) {
                 true => FollowUp::Restart,
@@ -203,7 +203,7 @@ impl Restarter<'_> {
             change.add(replaced, starts.into_iter().flatten().max());
             self.changes.insert(name, change);
         }
-        if facts.references.restarts_on_config_change()
+        if facts.terms.restarts_on_config_change
             && let Some(why) = config::overflow_message(&self.changes)
         {
             return Err(ApiError::Rejected(why));

@@ -140,11 +140,11 @@ impl ServiceChecker<'_> {
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
-        if facts.references.inherited_routes().is_empty() {
+        if facts.terms.inherited_routes.is_empty() {
             return Ok(());
         }
         let mut record = RouteRecord::of(&facts.work.metadata);
-        record.inherit(facts.references.inherited_routes(), |id| {
+        record.inherit(&facts.terms.inherited_routes, |id| {
             items.iter().any(|it| {
                 it.id() == id && it.live.is_none() && matches!(it.todo, ItemAction::Apply(_))
             })

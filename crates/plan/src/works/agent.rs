@@ -5,7 +5,7 @@
 //!
 //! | message | written by | where |
 //! |---|---|---|
-//! | [`order::Order`]: deliver these Works, or remove the placement | hub | annotation `windlass.dev/order` |
+//! | [`order::AgentOrder`]: deliver these Works, or remove the placement | hub | annotation `windlass.dev/order` |
 //! | [`report::AgentReport`]: the result | agent | `status.report` |
 //! | [`question::Question`]: may these objects be removed? | agent | in the report |
 //! | [`question::Answer`] | hub | annotation `windlass.dev/answer` |

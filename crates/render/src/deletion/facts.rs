@@ -10,6 +10,7 @@
 //! | out of the caller's reach | [`OwnerFacts::ASSUMED`], [`SurveyFacts::without_survey`] | the assumption counts |
 
 use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
@@ -124,25 +125,32 @@ impl<'a> ObjectFacts<'a> {
     }
 }
 
-/// What only the hub knows about the object.
-#[derive(Clone, Debug)]
+/// What only the hub knows about the object. It answers an agent's question with these, as JSON.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct HubFacts {
     pub cause: Cause,
     /// The placements that want, or may want, the object on this cluster.
     pub wants: Vec<Want>,
     /// The object's last version on the hub had a keep annotation. That version may never have reached the cluster.
     pub is_kept: bool,
-    /// The placement must keep the object if it got it in an ownership transfer.
+    /// The placement must keep the object if it got it in an ownership transfer: a later version adds the object, or
+    /// only a flag of the hub excludes it.
     pub keeps_inherited: bool,
     /// How long the object stays if it would take a bound claim or a volume with it.
+    #[serde(default, skip_serializing_if = "is_off")]
     pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted_on_hub: bool,
 }
 
+fn is_off(retention: &DataRetention) -> bool {
+    *retention == DataRetention::Off
+}
+
 impl HubFacts {
-    /// Whether Argo CD or Flux has deleted the placement. An agent of an earlier release takes these facts for a move,
-    /// and so releases the data.
+    /// Whether Argo CD or Flux has deleted the placement.
     #[must_use]
     pub fn is_deleted_by_tool(&self) -> bool {
         self.cause == Cause::PlacementDeleted && self.retention == DataRetention::Unlimited

@@ -12,19 +12,19 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
-use windlass_member::demand::Assessment;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::record::{AVAILABLE_DIGESTS, ROLLED_BACK};
 use windlass_render::data::DataRetention;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Want, is_container};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted_entries;
 
-use super::{DropTrigger, HubReferenceLookup, find_manifest, is_manifest_of};
+use super::{DropTrigger, HubWants, find_manifest, is_manifest_of};
 use crate::caches::addons::addon_placement_name;
 use crate::decisions::ReconcileDecision;
 use crate::world::World;
@@ -36,12 +36,12 @@ const FIRST_RETRIES: Duration = Duration::from_mins(5);
 /// How long a new Addon may take to get its placement.
 const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
 
-impl HubReferenceLookup {
+impl HubWants {
     /// Records, for each object, which placements want it.
     pub(super) async fn add_all_references(
         &self,
         ids: &[ManifestId],
-        all: &mut [Assessment],
+        all: &mut [HubFacts],
     ) -> Result<(), ApiError> {
         let world = &self.delivery.world;
         let cluster = world.cluster(self.cluster());
@@ -122,7 +122,7 @@ impl HubReferenceLookup {
         decision: &ReconcileDecision,
         may_pick_later: bool,
         ids: &[ManifestId],
-        all: &mut [Assessment],
+        all: &mut [HubFacts],
     ) -> Result<(), ApiError> {
         let (contents, key) = (&self.delivery.contents, ObjectKey::of(placement));
         let (binding, is_own) = (self.binding_of(&key), key == self.placement);
@@ -349,7 +349,7 @@ fn may_have_envelopes(world: &World, placement: &Placement) -> bool {
         })
 }
 
-fn add_to_all(all: &mut [Assessment], want: &Want) {
+fn add_to_all(all: &mut [HubFacts], want: &Want) {
     for assessment in all {
         assessment.wants.push(want.clone());
     }

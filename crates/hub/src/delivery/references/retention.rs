@@ -6,17 +6,17 @@ use kube::api::ListParams;
 use kube::core::DynamicObject;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_member::demand::Assessment;
 use windlass_plan::removal::{self, causes, tools};
 use windlass_render::data::DataRetention;
 use windlass_render::deletion::Cause;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::manifest::ManifestId;
 
-use super::HubReferenceLookup;
+use super::HubWants;
 use crate::history::ObjectNames;
 use crate::tool_deletions::is_namespace_pruned;
 
-impl HubReferenceLookup {
+impl HubWants {
     pub(super) fn retention(&self, cause: Cause) -> DataRetention {
         let cluster = self.delivery.world.cluster(self.cluster());
         let length = removal::retention_on(cluster.as_deref(), self.delivery.retention);
@@ -32,7 +32,7 @@ impl HubReferenceLookup {
     pub(super) async fn add_deletions_on_hub(
         &self,
         ids: &[ManifestId],
-        all: &mut [Assessment],
+        all: &mut [HubFacts],
     ) -> Result<(), ApiError> {
         let mut deleted = Vec::new();
         for (id, assessment) in ids.iter().zip(all) {

@@ -8,21 +8,22 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::member::AgentStatus;
 use windlass_api::work::RemovalMode;
 use windlass_render::availability::Availability;
-use windlass_render::cause::Diagnoses;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
 use windlass_render::report::{ManifestOutcome, conditions};
 use windlass_render::revision::Known;
+use windlass_render::sync::SyncedObjects;
 use windlass_status::digest::Digest;
 
 use super::AgentKind;
-use super::order::{Order, OrderId, Part, Task, Version};
-use super::question::{Answer, Facts, MAX_OBJECTS, Question};
+use super::order::{AgentOrder, OrderId, Part, Task, Version};
+use super::question::{Answer, MAX_OBJECTS, Question};
 use super::report::{AgentReport, Results};
 use crate::works::layout::layout;
 
-/// One line per message, as the first release with an agent stored them. Add lines, but never change one.
+/// One line per message. Add lines; a change to one needs a new protocol number.
 const STORED: &str = include_str!("stored.jsonl");
 
 type Edit = fn(&mut Known);
@@ -33,7 +34,7 @@ fn config(name: &str) -> Manifest {
 }
 
 /// The desired state for these manifests, and the objects of each of its Works.
-fn order(manifests: &[Arc<Manifest>], known: Known) -> (Order, Vec<Vec<Value>>) {
+fn order(manifests: &[Arc<Manifest>], known: Known) -> (AgentOrder, Vec<Vec<Value>>) {
     let (groups, places) = layout(manifests);
     let digest = Digest::of_bytes(b"version");
     let mut version = Version::new(digest, manifests, places, known);
@@ -47,7 +48,7 @@ fn order(manifests: &[Arc<Manifest>], known: Known) -> (Order, Vec<Vec<Value>>) 
     let (placement, conflict) = (ObjectKey::cluster("web"), None);
     let task = Task::Deliver(Box::new(version));
     (
-        Order::new(
+        AgentOrder::new(
             Parent {
                 placement,
                 rival: conflict,
@@ -59,8 +60,13 @@ fn order(manifests: &[Arc<Manifest>], known: Known) -> (Order, Vec<Vec<Value>>) 
     )
 }
 
+fn facts(cause: Cause, wants: Vec<Want>) -> HubFacts {
+    let facts = json!({"cause": cause, "wants": wants, "isKept": false, "keepsInherited": false});
+    serde_json::from_value(facts).unwrap()
+}
+
 fn version_of(text: &str) -> Version {
-    match Order::parse(text).unwrap().task {
+    match AgentOrder::parse(text).unwrap().task {
         Task::Deliver(version) => *version,
         Task::Remove { .. } => panic!("it is a removal"),
     }
@@ -74,7 +80,7 @@ fn stored_messages_are_read_and_written_unchanged() {
     for line in STORED.lines() {
         let (kind, stored): (String, Value) = serde_json::from_str(line).unwrap();
         let written = match kind.as_str() {
-            "order" => again::<Order>(&stored),
+            "order" => again::<AgentOrder>(&stored),
             "report" => again::<AgentReport>(&stored),
             _ => again::<Answer>(&stored),
         };
@@ -186,16 +192,20 @@ fn abridged_report_gives_the_same_status_as_the_whole_result() {
     };
     let whole: Vec<_> = manifests.iter().enumerate().map(outcome).collect();
     let leftovers: Vec<String> = (0..300).map(|at| format!("{at} stays")).collect();
-    let results =
-        Results::new(&whole, &[], &Diagnoses::new(), false).with_leftovers(&leftovers, &[]);
+    let objects = SyncedObjects {
+        manifests: whole,
+        leftovers,
+        ..SyncedObjects::default()
+    };
+    let results = Results::new(&objects, false);
     let text = serde_json::to_string(&results).unwrap();
     assert!(text.len() < 100_000, "{}", text.len());
     let results: Results = serde_json::from_str(&text).unwrap();
-    let read = results.manifests(&manifests).unwrap();
+    let read = results.clone().expand(&manifests).unwrap();
     for from in [0, 600] {
         let (push, pull) = (
-            conditions(&whole[from..], &leftovers),
-            conditions(&read[from..], &results.leftovers),
+            conditions(&objects.manifests[from..], &objects.leftovers),
+            conditions(&read.manifests[from..], &read.leftovers),
         );
         assert_eq!(pull.conditions, push.conditions);
         let now = jiff::Timestamp::UNIX_EPOCH;
@@ -204,19 +214,19 @@ fn abridged_report_gives_the_same_status_as_the_whole_result() {
             push.failed_placements(&[], now)
         );
     }
-    assert!(results.manifests(&manifests[1..]).is_none());
+    assert!(results.expand(&manifests[1..]).is_none());
 }
 
 #[test]
 fn answer_counts_only_for_its_question() {
     let ids = |count: usize| (0..count).map(|at| config(&format!("c{at}")).id);
     let question = Question::new("one".into(), ids(2), Vec::new());
-    let wanted = Facts::new(
+    let wanted = facts(
         Cause::Removed,
         vec![Want::Wanted(ObjectKey::cluster("other"))],
     );
-    let facts = vec![wanted.clone(), Facts::new(Cause::Override, Vec::new())];
-    let answer = Answer::new(&question, facts, Vec::new(), Vec::new());
+    let all = vec![wanted.clone(), facts(Cause::Override, Vec::new())];
+    let answer = Answer::new(&question, all, Vec::new(), Vec::new());
     assert_eq!(answer.facts(&question).unwrap()[&config("c0").id], wanted);
     assert_eq!(
         answer.facts(&Question::new("two".into(), ids(2), Vec::new())),

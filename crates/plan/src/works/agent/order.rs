@@ -11,11 +11,10 @@ use windlass_render::chart_crds::source::is_unmarked_crd_of_addon;
 use windlass_render::deletion::Protection;
 use windlass_render::found::MayReplace;
 use windlass_render::hooks::late::LateHooks;
-use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
-use windlass_render::revision::{Known, ReplicaCountsRevision};
-use windlass_render::services::Route;
+use windlass_render::revision::Known;
+use windlass_render::sync::ApplyTerms;
 use windlass_status::digest::Digest;
 
 use super::run_length_encode;
@@ -27,7 +26,7 @@ const MAX_BYTES: usize = 200 * 1024;
 /// What an agent must do with a placement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Order {
+pub struct AgentOrder {
     /// The placement.
     pub parent: Parent,
     /// The placement's deletion protection.
@@ -72,43 +71,15 @@ pub struct Version {
     pub manifests: Vec<(usize, Place)>,
     /// For each manifest, the short UID of its object on the hub, separated by commas.
     pub sources: String,
-    /// The apply strategy.
-    pub strategy: ApplyStrategy,
-    /// Whether the hub copies the objects' statuses.
-    pub mirror: bool,
-    /// Fields that are left to the cluster.
-    pub ignored: Vec<IgnoredDifferences>,
     /// The health rules of the placement's class.
     pub health_rules: Vec<HealthRule>,
     /// The hub's records, which show whether it knows the version on the cluster.
     pub known: Known,
-    /// The counts of divided replicas.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub counts: Option<ReplicaCountsRevision>,
-    /// Set if the version has hooks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub direction: Option<RolloutDirection>,
-    /// Objects may be recreated when an immutable field changes.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub allows_recreation: bool,
-    /// A workload restarts when a ConfigMap or Secret that it uses changes.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub restarts_on_config_change: bool,
-    /// The objects that belong to the app, and that the version lacks.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub related: Vec<ManifestId>,
-    /// For a new copy: the routes that have worked on another cluster, and that the version may cut off.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub inherited_routes: Vec<Route>,
-    /// The placements whose objects the version takes, because this placement is their new name.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub predecessors: Vec<Parent>,
     /// The positions of the manifests that the hub vouches for, as far as that matters to an agent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub vouched: Vec<usize>,
-    /// Which copies the version may change that its binding has not placed.
-    #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
-    pub may_replace: MayReplace,
+    #[serde(flatten)]
+    pub terms: ApplyTerms,
 }
 
 /// One Work of a version.
@@ -167,7 +138,7 @@ pub fn limits(
     Digest::of_json(&json!([strategy, ignored, protection]))
 }
 
-impl Order {
+impl AgentOrder {
     /// Creates a desired state.
     #[must_use]
     pub const fn new(parent: Parent, protection: Protection, task: Task) -> Self {
@@ -205,7 +176,9 @@ impl Order {
                 .text(),
             // An agent that would apply packs or hooks as ordinary objects can't read these, and so does nothing.
             Task::Deliver(version) if version.has_packs() => renamed("DeliverPacks"),
-            Task::Deliver(version) if version.direction.is_some() => renamed("DeliverWithHooks"),
+            Task::Deliver(version) if version.terms.direction.is_some() => {
+                renamed("DeliverWithHooks")
+            }
             _ => text,
         }
     }
@@ -223,9 +196,13 @@ impl OrderId {
     /// The identity of the desired state in an annotation; none if it can't be read.
     #[must_use]
     pub fn of(text: &str) -> Option<Self> {
-        let order = Order::parse(text).ok()?;
+        let order = AgentOrder::parse(text).ok()?;
         let limits = match &order.task {
-            Task::Deliver(it) => Some(limits(&it.strategy, &it.ignored, order.protection)),
+            Task::Deliver(it) => Some(limits(
+                &it.terms.strategy,
+                &it.terms.ignored,
+                order.protection,
+            )),
             Task::Remove { .. } => None,
         };
         let essence = order.with_edited_version(|version| {
@@ -233,9 +210,9 @@ impl OrderId {
             version.known.accepted = known.accepted;
             version.known.wanted = known.wanted;
             version.known.wanted.generation = 0;
-            version.may_replace = MayReplace::Anything;
+            version.terms.may_replace = MayReplace::Anything;
             // The digest covers them, and earlier releases left them out.
-            version.counts = None;
+            version.terms.counts = None;
             version.vouched.clear();
         });
         Some(Self {
@@ -275,25 +252,15 @@ impl Version {
             works: Vec::new(),
             manifests: run_length_encode(places),
             sources: sources.join(","),
-            strategy: ApplyStrategy::default(),
-            mirror: false,
-            ignored: Vec::new(),
             health_rules: Vec::new(),
             known,
-            counts: None,
-            direction: None,
-            allows_recreation: false,
-            restarts_on_config_change: false,
-            related: Vec::new(),
-            inherited_routes: Vec::new(),
-            predecessors: Vec::new(),
             vouched: (0..manifests.len())
                 .filter(|at| {
                     manifests[*at].id_if_cluster_scoped().is_some()
                         || is_unmarked_crd_of_addon(&manifests[*at])
                 })
                 .collect(),
-            may_replace: MayReplace::Anything,
+            terms: ApplyTerms::default(),
         }
     }
 

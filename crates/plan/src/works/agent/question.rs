@@ -4,9 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use windlass_render::data::DataRetention;
+use windlass_render::deletion::Want;
 use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
@@ -63,56 +62,6 @@ impl Question {
     }
 }
 
-/// What the hub knows about an object that a placement no longer places.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Facts {
-    /// Why the placement no longer places the object.
-    pub cause: Cause,
-    /// Which placements still want the object on the cluster.
-    pub wants: Vec<Want>,
-    /// The object's last version on the hub had a keep annotation.
-    pub is_kept: bool,
-    /// The placement must keep the object if it got it in an ownership transfer.
-    pub keeps_inherited: bool,
-    /// How long the object stays if it would take a bound claim or a volume with it.
-    #[serde(default, skip_serializing_if = "is_off")]
-    pub retention: DataRetention,
-    /// A person has deleted this very object, or its Namespace, on the hub.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_deleted_on_hub: bool,
-}
-
-fn is_off(retention: &DataRetention) -> bool {
-    *retention == DataRetention::Off
-}
-
-impl From<HubFacts> for Facts {
-    fn from(facts: HubFacts) -> Self {
-        Self {
-            cause: facts.cause,
-            wants: facts.wants,
-            is_kept: facts.is_kept,
-            keeps_inherited: facts.keeps_inherited,
-            retention: facts.retention,
-            is_deleted_on_hub: facts.is_deleted_on_hub,
-        }
-    }
-}
-
-impl From<Facts> for HubFacts {
-    fn from(facts: Facts) -> Self {
-        Self {
-            cause: facts.cause,
-            wants: facts.wants,
-            is_kept: facts.is_kept,
-            keeps_inherited: facts.keeps_inherited,
-            retention: facts.retention,
-            is_deleted_on_hub: facts.is_deleted_on_hub,
-        }
-    }
-}
-
 /// The hub's answer to a [`Question`]. The hub keeps it up to date while the question is in the agent's report.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -120,7 +69,7 @@ pub struct Answer {
     /// The question's ID.
     pub question: String,
     /// The facts for [`Question::objects`], as series of equal entries.
-    facts: Vec<(usize, Facts)>,
+    facts: Vec<(usize, HubFacts)>,
     /// For each of [`Question::replaced`], whether somebody has replaced the hub's object.
     pub replaced: Vec<bool>,
     /// The placements that can receive objects.
@@ -130,7 +79,12 @@ pub struct Answer {
 impl Answer {
     /// Creates the answer to a question.
     #[must_use]
-    pub fn new(to: &Question, facts: Vec<Facts>, replaced: Vec<bool>, heirs: Vec<Parent>) -> Self {
+    pub fn new(
+        to: &Question,
+        facts: Vec<HubFacts>,
+        replaced: Vec<bool>,
+        heirs: Vec<Parent>,
+    ) -> Self {
         Self {
             question: to.id.clone(),
             facts: run_length_encode(facts),
@@ -141,7 +95,7 @@ impl Answer {
 
     /// The facts by object; none if this is not the answer to that question.
     #[must_use]
-    pub fn facts(&self, to: &Question) -> Option<BTreeMap<ManifestId, Facts>> {
+    pub fn facts(&self, to: &Question) -> Option<BTreeMap<ManifestId, HubFacts>> {
         let ids = to.objects();
         let facts = run_length_decode(&self.facts, ids.len()).filter(|_| self.question == to.id)?;
         Some(ids.into_iter().zip(facts.cloned()).collect())

@@ -1,5 +1,5 @@
-//! An agent's report on a desired state. It has everything that the apply engine returns in push mode, so the hub
-//! computes the same status from it.
+//! An agent's report on a desired state. It is the apply engine's [`Report`], abridged to what a status can show, so
+//! the hub computes the same status as in push mode.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,18 +10,13 @@ use serde_json::{Value, json};
 use windlass_api::collections::StableSort;
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_render::availability::Availability;
-use windlass_render::cause::{Diagnoses, Diagnosis};
-use windlass_render::chart_crds::KeptCrd;
-use windlass_render::data::DataReport;
+use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
-use windlass_render::found::FoundCopy;
-use windlass_render::hooks::HookReport;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
-use windlass_render::outdated_pods::OutdatedPods;
-use windlass_render::replicas::ReplicaReport;
 use windlass_render::report::ManifestOutcome;
-use windlass_render::revision::{Kept, Revision};
+use windlass_render::revision::Revision;
+use windlass_render::sync::{Findings, Report, State, SyncedObjects};
 use windlass_status::digest::Digest;
 
 use super::question::Question;
@@ -35,7 +30,7 @@ pub struct AgentReport {
     /// Digest of the text of the desired state that the report is about.
     pub order: Digest,
     /// The result of the last attempt.
-    pub state: State,
+    pub state: State<Results>,
     /// What the agent must know to continue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<Question>,
@@ -48,42 +43,14 @@ pub struct AgentReport {
     /// In a report with hooks: the version whose delivery has begun and not ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<Revision>,
-    /// What the attempt has learned about the placement's data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data: Option<DataReport>,
-    /// What the cluster runs, if replicas are divided or a workload is not available.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replicas: Option<ReplicaReport>,
-    /// The state of the version's hooks, if it has any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hooks: Option<HookReport>,
-    /// The related objects of the desired state that the cluster lacks.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub missing: Vec<ManifestId>,
-    /// The workloads whose Pods keep an old value of a ConfigMap or Secret.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub old_values: Vec<ManifestId>,
-    /// The available workloads that keep Pods of an earlier version.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub outdated_pods: Vec<OutdatedPods>,
-    /// The placed objects that the cluster's own Argo CD or Flux tracks.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub tracked: Vec<ManifestId>,
-    /// The CRDs that stay although the chart's have more.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub kept_crds: Vec<KeptCrd>,
-    /// The first custom resource that has no status although its kind has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub without_status: Option<ManifestId>,
-    /// The copy that the desired state may not replace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub found: Option<FoundCopy>,
+    #[serde(flatten)]
+    pub findings: Findings,
 }
 
 impl AgentReport {
     /// Creates a report.
     #[must_use]
-    pub const fn new(order: Digest, state: State) -> Self {
+    pub fn new(order: Digest, state: State<Results>) -> Self {
         Self {
             order,
             state,
@@ -91,16 +58,21 @@ impl AgentReport {
             deleted_claims: Vec::new(),
             running: None,
             partial: None,
-            data: None,
-            replicas: None,
-            hooks: None,
-            missing: Vec::new(),
-            old_values: Vec::new(),
-            outdated_pods: Vec::new(),
-            tracked: Vec::new(),
-            kept_crds: Vec::new(),
-            without_status: None,
-            found: None,
+            findings: Findings::default(),
+        }
+    }
+
+    /// The engine's report, from the manifests that the agent of a cluster was sent.
+    #[must_use]
+    pub fn into_report(mut self, cluster: &str, sent: &[Arc<Manifest>]) -> Report {
+        let unfit = || State::Unsupported(unreadable_report_message(cluster));
+        let expand = |results: Results| results.expand(sent).map_or_else(unfit, State::Delivered);
+        self.findings
+            .retain_placed(|id| sent.iter().any(|it| it.id == *id));
+        Report {
+            state: self.state.and_then(expand),
+            findings: self.findings,
+            retry: None,
         }
     }
 
@@ -111,27 +83,12 @@ impl AgentReport {
     }
 }
 
-/// The result of an agent's attempt to carry out a desired state.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum State {
-    /// The agent has applied or compared the objects.
-    Delivered(Results),
-    /// The cluster keeps a version that the hub does not know.
-    Kept(Kept),
-    /// Why the agent has changed nothing.
-    Unsupported(String),
-    /// The member has rejected a request, with this message.
-    Rejected(String),
-    /// The member did not answer, with this message.
-    Unreachable(String),
-    /// The removal makes progress, and waits for these objects.
-    Removing(Vec<String>),
-    /// The removal is blocked by these objects.
-    Blocked(Vec<String>),
-    /// No placed object is left.
-    Removed,
-    /// The objects belong to another placement of the same name, so they stay.
-    OtherPlacement,
+/// What a binding says about a report that is damaged, or that doesn't fit its desired state.
+#[must_use]
+pub fn unreadable_report_message(cluster: &str) -> String {
+    format!(
+        "the hub can't read the report of the agent of cluster {cluster}; run the same release on both"
+    )
 }
 
 /// An object that an agent has deleted.
@@ -147,16 +104,6 @@ pub struct Deleted {
 }
 
 impl Deleted {
-    /// The record of a deletion, if its object is a PersistentVolumeClaim.
-    #[must_use]
-    pub fn claim(permit: &Permit) -> Option<Self> {
-        (permit.id().kind == "PersistentVolumeClaim").then(|| Self {
-            id: permit.id().clone(),
-            uid: permit.uid().unwrap_or_default().to_owned(),
-            cause: permit.cause(),
-        })
-    }
-
     /// The records of all claims that a deletion takes with it.
     pub fn for_volume_claims(permit: &Permit) -> impl Iterator<Item = Self> {
         permit.deleted_volume_claims().map(|(id, uid)| Self {
@@ -178,10 +125,10 @@ pub struct Results {
     differences: Vec<AgentObjectDiff>,
     /// Objects that are no longer desired but still exist, with the reason; sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub leftovers: Vec<String>,
+    leftovers: Vec<String>,
     /// The leftovers that are stuck.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub stuck: Vec<(ManifestId, String)>,
+    stuck: Vec<(ManifestId, String)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<(ManifestId, Diagnosis)>,
 }
@@ -241,34 +188,32 @@ impl AgentObjectResult {
 impl Results {
     /// Summarizes what the apply engine has returned. `with_statuses`: the hub copies the objects' statuses.
     #[must_use]
-    pub fn new(
-        manifests: &[ManifestOutcome],
-        differences: &[ObjectDiff],
-        diagnoses: &Diagnoses,
-        with_statuses: bool,
-    ) -> Self {
-        let diagnoses = diagnoses.iter().map(|(id, it)| (id.clone(), it.clone()));
+    pub fn new(objects: &SyncedObjects, with_statuses: bool) -> Self {
+        let (mut leftovers, mut stuck) = (objects.leftovers.clone(), objects.stuck.clone());
+        let messages = stuck.iter_mut().map(|(_, why)| why).skip(LIMIT);
+        let others = leftovers.iter_mut().skip(LIMIT);
+        messages.chain(others).for_each(String::clear);
         Self {
-            objects: run_length_encode(object_results(manifests, with_statuses)),
-            differences: abridge_differences(differences),
-            diagnoses: diagnoses.collect(),
-            ..Self::default()
+            objects: run_length_encode(object_results(&objects.manifests, with_statuses)),
+            differences: abridge_differences(&objects.differences),
+            leftovers,
+            stuck,
+            diagnoses: objects.diagnoses.clone().into_iter().collect(),
         }
     }
 
-    /// Sets the objects that are no longer desired but still exist.
-    #[must_use]
-    pub fn with_leftovers(mut self, all: &[String], stuck: &[(ManifestId, String)]) -> Self {
-        (self.leftovers, self.stuck) = (all.to_vec(), stuck.to_vec());
-        let messages = self.stuck.iter_mut().map(|(_, why)| why).skip(LIMIT);
-        let others = self.leftovers.iter_mut().skip(LIMIT);
-        messages.chain(others).for_each(String::clear);
-        self
+    /// Reverses [`Self::new`]; none if the desired state has another number of manifests.
+    pub(super) fn expand(self, ordered: &[Arc<Manifest>]) -> Option<SyncedObjects> {
+        Some(SyncedObjects {
+            manifests: self.manifests(ordered)?,
+            differences: self.differences(ordered),
+            leftovers: self.leftovers,
+            stuck: self.stuck,
+            diagnoses: self.diagnoses.into_iter().collect(),
+        })
     }
 
-    /// The result for each manifest of the desired state; none if their numbers differ.
-    #[must_use]
-    pub fn manifests(&self, ordered: &[Arc<Manifest>]) -> Option<Vec<ManifestOutcome>> {
+    fn manifests(&self, ordered: &[Arc<Manifest>]) -> Option<Vec<ManifestOutcome>> {
         let outcome = |(manifest, object): (&Arc<Manifest>, &AgentObjectResult)| {
             let live = object.status.as_ref().map(|status| DynamicObject {
                 types: None,
@@ -292,8 +237,7 @@ impl Results {
     }
 
     /// The objects that have drifted or differ. An agent can write anything, so only those of the desired state count.
-    #[must_use]
-    pub fn differences(&self, ordered: &[Arc<Manifest>]) -> Vec<ObjectDiff> {
+    fn differences(&self, ordered: &[Arc<Manifest>]) -> Vec<ObjectDiff> {
         if self.differences.is_empty() {
             return Vec::new();
         }
@@ -310,12 +254,6 @@ impl Results {
             })
         };
         self.differences.iter().filter_map(diff).collect()
-    }
-
-    /// Why workloads are not available.
-    #[must_use]
-    pub fn diagnoses(&self) -> Diagnoses {
-        self.diagnoses.iter().cloned().collect()
     }
 }
 
