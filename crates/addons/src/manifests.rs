@@ -31,7 +31,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Map, Value};
-use windlass_api::addon::extended::HookPolicy;
+use windlass_api::addon::render::HookPolicy;
 use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;

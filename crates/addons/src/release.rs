@@ -18,8 +18,8 @@ mod variant;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::{
-    AddonSpecExtension, AddonStatusExtension, HookPolicy, VariantState, VariantStatus, variant_name,
+use windlass_api::addon::render::{
+    HookPolicy, RenderDetails, RenderOptions, VariantState, VariantStatus, variant_name,
 };
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
@@ -49,7 +49,7 @@ pub struct ReleaseRenderRequest<'a> {
     pub helm: &'a str,
     pub addon: &'a str,
     pub request: &'a RenderRequest,
-    pub options: &'a AddonSpecExtension,
+    pub options: &'a RenderOptions,
     pub archive: &'a [u8],
     pub scope_of: &'a ScopeOf<'a>,
     pub fleet: &'a FleetVariants,
@@ -74,14 +74,14 @@ pub struct Release {
     /// The number of objects of each kind, in any variant.
     pub counts: BTreeMap<String, i32>,
     pub is_reproducible: bool,
-    pub details: AddonStatusExtension,
+    pub details: RenderDetails,
 }
 
 /// The digest of a render's inputs. Options that have their defaults don't count. The status stores the digest, so
 /// another format would render every Addon again.
 #[must_use]
-pub fn digest(request: &RenderRequest, options: &AddonSpecExtension, helm: &str) -> Digest {
-    let effective = AddonSpecExtension {
+pub fn digest(request: &RenderRequest, options: &RenderOptions, helm: &str) -> Digest {
+    let effective = RenderOptions {
         hooks: options.hooks.filter(|it| *it != HookPolicy::Skip),
         crds: options.crds.filter(|it| *it != Default::default()),
         // It changes no object.
@@ -89,7 +89,7 @@ pub fn digest(request: &RenderRequest, options: &AddonSpecExtension, helm: &str)
         cluster_values: options.cluster_values.clone().filter(|it| !it.is_empty()),
         rotations: options.rotations.clone().filter(|it| !it.is_empty()),
     };
-    match effective == AddonSpecExtension::default() {
+    match effective == RenderOptions::default() {
         true => request.digest(helm),
         false => Digest::of_json(&json!([request.digest(helm).to_string(), effective])),
     }
@@ -104,7 +104,7 @@ impl ReleaseRenderRequest<'_> {
             content: Content::default(),
             counts: BTreeMap::new(),
             is_reproducible: true,
-            details: AddonStatusExtension::default(),
+            details: RenderDetails::default(),
         };
         if self.fleet.rules.is_empty() {
             let made = variant::render(

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, Semaphore};
-use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
+use windlass_api::addon::render::{CrdPolicy, HookPolicy};
 use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 

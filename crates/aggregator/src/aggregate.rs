@@ -6,8 +6,7 @@ use jiff::Timestamp;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::extension::placement::{OmittedEntries, PlacementExtension};
-use windlass_api::extension::{Extended, Extensible};
+use windlass_api::placement::OmittedEntries;
 use windlass_api::placement::{
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
     RolloutStrategyType,
@@ -28,8 +27,8 @@ use crate::short;
 use crate::summary::Report;
 use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
-/// Bytes reserved for the condition and the notes about omissions, and for field names.
-const RESERVE: usize = 512;
+/// Bytes reserved for the field, the condition and the notes about omissions, and for field names.
+const RESERVE: usize = 576;
 
 /// The result of the roll-up.
 #[derive(Clone, Debug, PartialEq)]
@@ -44,10 +43,6 @@ pub struct Aggregate {
     pub clusters: Counts,
     /// Whether every condition of the chain is True, so that the desired state runs everywhere.
     pub completed: bool,
-}
-
-impl Extensible for Aggregate {
-    type Extension = PlacementExtension;
 }
 
 /// Number of selected clusters, by state. Each is counted once.
@@ -83,24 +78,13 @@ pub fn aggregate_with(
     unreachable: &Unreachable<'_>,
     now: Timestamp,
 ) -> Aggregate {
-    aggregate_extended(view, &PlacementExtension::default(), unreachable, now).released
-}
-
-/// As [`aggregate_with`], with the further fields of the status. `previous` has those of the previous status.
-#[must_use]
-pub fn aggregate_extended(
-    view: &AggregateView<'_>,
-    previous: &PlacementExtension,
-    unreachable: &Unreachable<'_>,
-    now: Timestamp,
-) -> Extended<Aggregate> {
     match view.scheduling {
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
-            aggregate_while_scheduling(view, previous, unreachable, Status::False, &message, now)
+            aggregate_while_scheduling(view, unreachable, Status::False, &message, now)
         }
         Scheduling::Undecided(message) => {
-            aggregate_while_scheduling(view, previous, unreachable, Status::Unknown, message, now)
+            aggregate_while_scheduling(view, unreachable, Status::Unknown, message, now)
         }
         Scheduling::Pending => {
             let kept = PlacementStatus {
@@ -164,20 +148,16 @@ fn lacks_cluster_names(policy: Option<&PlacementPolicy>) -> bool {
 /// The status while scheduling is incomplete. It still reports the current state, per cluster and in total.
 fn aggregate_while_scheduling(
     view: &AggregateView<'_>,
-    previous: &PlacementExtension,
+
     unreachable: &Unreachable<'_>,
     scheduled: Status,
     message: &str,
     now: Timestamp,
-) -> Extended<Aggregate> {
+) -> Aggregate {
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
-        let omitted = omissions::omitted_entries(&kept, previous);
-        return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now).with_omitted(
-            view,
-            previous.clone(),
-            omitted,
-        );
+
+        return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now);
     };
     let scheduled = not_scheduled_condition(view, scheduled, message.to_owned());
     let view = AggregateView {
@@ -223,7 +203,7 @@ fn aggregate_decisions(
     unreachable: &Unreachable<'_>,
     scheduled: NewCondition<'_>,
     now: Timestamp,
-) -> Extended<Aggregate> {
+) -> Aggregate {
     let (chosen, refused) = partition_by_selected(view.decisions);
     let previous = PreviousStatusEntries::of(view.previous);
     let clusters: Vec<ClusterStatusEntry<'_>> = chosen
@@ -539,7 +519,7 @@ impl Aggregate {
         view: &AggregateView<'_>,
         available: Option<usize>,
         now: Timestamp,
-    ) -> Extended<Self> {
+    ) -> Self {
         let omitted = OmittedEntries {
             clusters: self.omitted_clusters,
             available,
@@ -553,25 +533,7 @@ impl Aggregate {
             omissions::record(&mut self.status, omitted, view.generation, previous, now);
             order(view.scope, self.status.conditions.get_or_insert_default());
         }
-        self.with_omitted(view, PlacementExtension::default(), omitted)
-    }
-
-    /// Adds the field if it fits. Otherwise readers use the reason. A larger reserve would list fewer entries, so an
-    /// upgrade would rewrite the status.
-    fn with_omitted(
-        self,
-        view: &AggregateView<'_>,
-        mut extension: PlacementExtension,
-        omitted: OmittedEntries,
-    ) -> Extended<Self> {
-        let field = PlacementExtension {
-            omitted: Some(omitted),
-            ..PlacementExtension::default()
-        };
-        let size = || view.budget.rest + stored_size(&self.status) + stored_size(&field);
-        let is_written = omitted != OmittedEntries::default() && size() <= view.budget.total;
-        extension.omitted = is_written.then_some(omitted);
-        Extended::new(self, extension)
+        self
     }
 }
 

@@ -35,7 +35,6 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::aggregate_extended;
 pub use aggregate::{Aggregate, Counts, aggregate_with, omitted_clusters, order};
 pub use cluster::is_change_pending;
 pub use short::unlisted_objects;

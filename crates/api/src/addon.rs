@@ -6,8 +6,8 @@
 //! in the hub's own namespace, never in objects of these kinds.
 
 pub mod chart;
-pub mod extended;
 pub mod placed;
+pub mod render;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::CustomResource;

@@ -1,18 +1,20 @@
 //! ClusterResourceBinding: one placement on one cluster.
 
+mod running;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::extension::binding::BindingExtension;
-use crate::extension::{self, Extensible, ExtensibleStatus};
 use crate::placement::{
     ApplyStrategy, DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, NamespacedName,
 };
 use crate::schema;
 use crate::snapshot::ClusterDecision;
+
+pub use self::running::*;
 
 /// ClusterResourceBinding records which version of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -122,7 +124,6 @@ impl From<BindingState> for String {
 /// Status of the placement on the cluster. Only the delivery controller writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(transform = extension::add_to_schema::<BindingExtension>)]
 pub struct BindingStatus {
     /// Objects that failed to apply or to become available.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -163,10 +164,10 @@ pub struct BindingStatus {
     /// VersionKept or CopyFound is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept_version: Option<String>,
+    /// Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub observed_replicas: Option<ObservedReplicas>,
+    /// Extension: what the cluster runs. Unset if it has applied no version that the hub knows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running: Option<RunningStatus>,
 }
-
-impl Extensible for BindingStatus {
-    type Extension = BindingExtension;
-}
-
-impl ExtensibleStatus for BindingStatus {}

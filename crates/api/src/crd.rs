@@ -140,13 +140,12 @@ fn addon_crds() -> Result<Vec<Value>, serde_json::Error> {
             addon::VERSION,
         )
     };
-    let mut extended = serde_json::to_value(Addon::crd())?;
-    addon::extended::add_to_crd(&mut extended);
+
     Ok(vec![
         default_observed_generation(finished(AddonRepository::crd())?),
         finished(AddonChart::crd())?,
         default_observed_generation(finish_with_storage_version(
-            extended,
+            serde_json::to_value(Addon::crd())?,
             &[addon::VERSION],
             addon::VERSION,
         )?),

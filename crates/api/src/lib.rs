@@ -43,7 +43,7 @@ pub mod crd;
 pub mod decisions;
 pub mod division;
 pub mod eviction;
-pub mod extension;
+
 pub mod finalizers;
 pub mod gitops;
 pub mod gzip;

@@ -3,6 +3,7 @@
 mod policy;
 mod status;
 mod strategy;
+mod versions;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube_derive::CustomResource;
@@ -14,6 +15,7 @@ use crate::schema;
 pub use self::policy::*;
 pub use self::status::*;
 pub use self::strategy::*;
+pub use self::versions::*;
 
 /// ClusterResourcePlacement selects cluster-scoped resources and whole namespaces on the hub and places
 /// them on member clusters.

@@ -3,8 +3,6 @@
 //!
 //! An object with a namespace has the namespaced kind, and an object without one has the cluster-scoped kind.
 
-mod extended;
-
 use std::borrow::Cow;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -14,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::binding::{BindingSpec, BindingStatus};
 use crate::class::{self, MetricCheckSpec, MetricCheckStatus};
 use crate::log::PlacementLogSpec;
-use crate::placement::{PlacementSpec, PlacementStatus};
+use crate::placement::{PlacementSpec, PlacementStatus, RollbackStatus, VersionStatus};
 use crate::run::{
     ApprovalRequestSpec, ApprovalRequestStatus, UpdateRunSpec, UpdateRunStatus, UpdateStrategySpec,
 };
@@ -233,6 +231,20 @@ pub struct NoStatus {}
 
 /// Metadata of a snapshot object, as the watch delivers it.
 pub type SnapshotMeta = PartialObjectMeta<Snapshot>;
+
+impl Placement {
+    /// The versions that the status lists, oldest first.
+    #[must_use]
+    pub fn versions(&self) -> &[VersionStatus] {
+        self.status.as_ref().map_or(&[], |it| &it.versions)
+    }
+
+    /// The rollback that the status reports.
+    #[must_use]
+    pub fn rollback(&self) -> Option<&RollbackStatus> {
+        self.status.as_ref()?.rollback.as_ref()
+    }
+}
 
 #[cfg(test)]
 mod tests {

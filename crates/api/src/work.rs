@@ -1,13 +1,12 @@
 //! AppliedWork: the owner and the inventory of one placement's objects on a member.
 
-mod extended;
+mod version;
 
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::extended::ExtendedAppliedWork;
-use crate::extension;
+pub use self::version::*;
 
 /// AppliedWork owns the objects that a placement put on this cluster.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -34,14 +33,17 @@ pub struct AppliedWorkSpec {
 /// Inventory of applied objects.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(transform = extension::add_to_schema::<extension::work::AppliedWorkExtension>)]
 pub struct AppliedWorkStatus {
     /// Every object that was, or is about to be, applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied_resources: Option<Vec<AppliedResourceMeta>>,
-    /// Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.
+    /// Extension: the values of appliedVersion, joined with slashes. Statuses and messages name the version
+    /// by this text.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
+    /// Extension: the version on the cluster. It is recorded before the first object changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub applied_version: Option<AppliedVersion>,
 }
 
 /// One object in the inventory.

@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use windlass_api::ObjectKey;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::{Binding, Snapshot};
 use windlass_cluster::Writer;
 use windlass_plan::planner::history::is_run_of;
@@ -37,18 +36,17 @@ pub async fn read_deleted(
 
 /// The versions of a placement that the hub still has, and its log.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<HistoryWithLog, Failure> {
-    let placement = objects::extended_placement(hub.client(), key).await;
+    let placement = objects::placement(hub.client(), key).await;
     let placement = placement.map_err(|error| api_failure("reading the placement", &error))?;
     let placement = placement.ok_or_else(|| format!("placement {key} has just been deleted"))?;
     let (api, selector) = rollback::api_and_selector::<Snapshot>(hub, key);
     let snapshots = objects::list(&api, Some(&selector)).await;
     let snapshots = snapshots.map_err(|error| api_failure("reading the versions", &error))?;
-    let (api, selector) = rollback::api_and_selector::<Extended<Binding>>(hub, key);
+    let (api, selector) = rollback::api_and_selector::<Binding>(hub, key);
     let bindings = objects::list(&api, Some(&selector)).await;
     let bindings = bindings.map_err(|error| api_failure("reading the bindings", &error))?;
-    let running = running::by_cluster(&placement.extension, &bindings);
-    let bindings = Vec::from_iter(bindings.into_iter().map(|it| it.released));
-    let placement = placement.released;
+    let running = running::by_cluster(placement.versions(), &bindings);
+
     let mut runs = match is_external(&placement) {
         true => rollback::list_runs(hub, key).await?,
         false => Vec::new(),

@@ -7,7 +7,6 @@ use kube::api::{ListParams, PartialObjectMeta};
 use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, Unreadable};
@@ -65,16 +64,12 @@ where
 
 /// Reads a placement by key. Returns `None` if it does not exist.
 pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
-    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
-    let found = get(&api, &key.name).await;
+    let found = placement(client, key).await;
     found.map_err(|error| api_failure("reading the placement", &error))
 }
 
-/// Reads a placement with our own status fields, if it exists.
-pub async fn extended_placement(
-    client: &Client,
-    key: &ObjectKey,
-) -> Result<Option<Extended<Placement>>, ApiError> {
+/// As [`existing`], for a caller that retries.
+pub async fn placement(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, ApiError> {
     get(&api_in(client.clone(), &key.namespace), &key.name).await
 }
 

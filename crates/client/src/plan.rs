@@ -356,8 +356,7 @@ async fn read_gates(
     let invalid = proposed.invalid_classes();
     let invalid = invalid.filter(|(name, _)| reported != Some(*name));
     warnings.extend(invalid.map(|(_, why)| why));
-    let gates =
-        preview::gates::read_extended(client, live, visible.extensions.clone(), proposed).await;
+    let gates = preview::gates::read(client, live, proposed).await;
     let gates = gates.map_err(|error| api_failure("reading the hub", &error))?;
     warnings.extend_from_slice(gates.warnings());
     Ok((gates, warnings))

@@ -14,7 +14,6 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
-use windlass_api::extension::Extended;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
 use windlass_api::run::{RunState, UpdateRunSpec};
@@ -251,15 +250,7 @@ pub struct NeedsIndex(String);
 
 /// Reads a placement, which must exist.
 pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
-    Ok(read_extended_placement(hub, key).await?.released)
-}
-
-/// As [`read_placement`], with our own fields of the status.
-pub async fn read_extended_placement(
-    hub: &Writer,
-    key: &ObjectKey,
-) -> Result<Extended<Placement>, Failure> {
-    let found = objects::extended_placement(hub.client(), key).await;
+    let found = objects::placement(hub.client(), key).await;
     let found = found.map_err(|error| api_failure("reading the placement", &error))?;
     found.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));

@@ -18,7 +18,7 @@
 mod content;
 mod delta;
 mod entry;
-mod extended;
+
 mod feed;
 mod field;
 mod object;
@@ -156,8 +156,7 @@ where
 /// The objects of one watch, by key and by index. Clones share the cache.
 pub struct Cache<K> {
     content: Arc<SharedStore>,
-    /// Whether it also keeps the fields that `K` lacks.
-    is_extended: bool,
+
     trim: Option<fn(&mut K)>,
 }
 
@@ -165,7 +164,7 @@ impl<K> Clone for Cache<K> {
     fn clone(&self) -> Self {
         Self {
             content: Arc::clone(&self.content),
-            is_extended: self.is_extended,
+
             trim: self.trim,
         }
     }
@@ -242,7 +241,6 @@ where
             indexes.push(index.name);
         }
         Self {
-            is_extended: false,
             trim: options.trim,
             content: SharedStore::new(name, Arc::new(options), indexes, codec),
         }
@@ -411,10 +409,7 @@ where
     ///
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
-        let mut object = trim_and_erase_type(object, self.trim);
-        if self.is_extended {
-            object = extended::with_cached_extension(&self.content, object);
-        }
+        let object = trim_and_erase_type(object, self.trim);
         self.content.put(object, store::ObjectOrigin::Own);
     }
 

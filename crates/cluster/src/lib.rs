@@ -45,6 +45,7 @@ mod apply_body;
 pub mod cache;
 pub mod client;
 pub mod clock;
+mod decode;
 pub mod discovery;
 pub mod error;
 pub mod events;

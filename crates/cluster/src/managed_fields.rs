@@ -4,12 +4,14 @@ use std::borrow::Cow;
 
 use serde::de::{DeserializeOwned, IgnoredAny};
 
+use crate::decode::decode_object;
+
 /// Decodes an object whose managed fields the caller does not need. The result may still have them.
-pub(crate) fn strip_and_decode<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+pub(crate) fn strip_and_decode<T: DeserializeOwned + 'static>(text: &str) -> serde_json::Result<T> {
     match strip_managed_fields(text) {
-        Cow::Borrowed(_) => serde_json::from_str(text),
+        Cow::Borrowed(_) => decode_object(text),
         // An error must have its position in the original text.
-        Cow::Owned(short) => serde_json::from_str(&short).or_else(|_| serde_json::from_str(text)),
+        Cow::Owned(short) => decode_object(&short).or_else(|_| decode_object(text)),
     }
 }
 

@@ -29,6 +29,7 @@ pub use self::url::escape as escape_name;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::decode::decode_object;
 use http::Method;
 use kube::core::{ApiResource, DynamicObject, Status};
 use kube::{Client, Resource, ResourceExt};
@@ -166,7 +167,7 @@ impl Writer {
     /// See [`ApiError`]; `AlreadyExists` if an object of that name exists.
     pub async fn create<K>(&self, object: &K) -> Result<K, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned + 'static,
     {
         let kind = K::DynamicType::of(object);
         let collection = url::collection_path::<K>(&kind, object.namespace().as_deref())?;
@@ -183,7 +184,7 @@ impl Writer {
     /// See [`ApiError`]; `Conflict` if it has changed since.
     pub async fn replace<K>(&self, object: &K) -> Result<K, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned + 'static,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
         self.decode_response(&self.put(&url, "", &WriteBody::of(object, &kind)?).await?)
@@ -196,7 +197,7 @@ impl Writer {
     /// As [`Self::replace`].
     pub async fn replace_untracked<K>(&self, mut object: K) -> Result<K, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned + 'static,
     {
         object.meta_mut().managed_fields = Some(vec![Default::default()]);
         self.replace(&object).await
@@ -209,7 +210,7 @@ impl Writer {
     /// See [`ApiError`]; `Conflict` if it has changed since.
     pub async fn add_finalizer<K>(&self, object: &K, finalizer: &str) -> Result<Option<K>, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned + 'static,
     {
         if finalizers::has(object, finalizer) {
             return Ok(None);
@@ -230,7 +231,7 @@ impl Writer {
         finalizers: &[&str],
     ) -> Result<Option<K>, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned + 'static,
     {
         let mut changed = object.clone();
         finalizers::remove(&mut changed, finalizers);
@@ -247,7 +248,7 @@ impl Writer {
     /// See [`ApiError`]; `Conflict` if it has changed since.
     pub async fn replace_status<K>(&self, object: &K) -> Result<K, ApiError>
     where
-        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
+        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned + 'static,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
         self.decode_response(
@@ -299,12 +300,13 @@ impl Writer {
     /// See [`ApiError`].
     pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> Result<Option<K>, ApiError>
     where
-        K: Resource<DynamicType = ()> + DeserializeOwned,
+        K: Resource<DynamicType = ()> + DeserializeOwned + 'static,
     {
         let text = self
             .read(&url::object_path::<K>(&(), namespace, name)?)
             .await?;
-        text.as_deref().map(decode).transpose()
+        let object = text.as_deref().map(decode_object).transpose();
+        object.map_err(|error| ApiError::from_decode_error(&error))
     }
 
     /// Creates an object of any kind in the namespace of its metadata.

@@ -6,7 +6,6 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
-use windlass_api::extension::Extended;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -137,11 +136,7 @@ async fn prepare_for_placement(
     key: &ObjectKey,
     action: PlacementAction,
 ) -> Result<(Confirmation, ActionWrite), Failure> {
-    // The names come from the status, because the right to resume doesn't depend on the right to read snapshots.
-    let Extended {
-        released: placement,
-        extension: names,
-    } = rollback::read_extended_placement(hub, key).await?;
+    let placement = rollback::read_placement(hub, key).await?;
     let is_paused = decisions::is_paused(&placement);
     let (question, write) = match action {
         PlacementAction::Rollback if is_external(&placement) => {
@@ -171,7 +166,7 @@ async fn prepare_for_placement(
         PlacementAction::Resume if !is_paused && paused_condition(&placement).is_none() => {
             return Err(format!("{key} is not paused").into());
         }
-        PlacementAction::Resume => (prompts::resume(&placement, &names), PlacementWrite::Resume),
+        PlacementAction::Resume => (prompts::resume(&placement), PlacementWrite::Resume),
     };
     Ok((question, ActionWrite::Placement(Box::new(placement), write)))
 }

@@ -35,14 +35,6 @@ pub const BY_PARENT: &str = "parent";
 
 /// A kind that the dashboard watches for its pages.
 pub trait FeedKind: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
-    fn start_cache(
-        api: Api<Self>,
-        config: watcher::Config,
-        options: CacheOptions<Self>,
-    ) -> Cache<Self> {
-        Cache::start("dashboard", api, config, options)
-    }
-
     /// Removes the fields that no page shows.
     fn trim(&mut self) {}
 
@@ -118,7 +110,7 @@ impl<K: FeedKind> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
             trim: Some(K::trim),
             on_change: Arc::new(move |_| changed.notify_one()),
         };
-        Arc::new(K::start_cache(self(client), config, options))
+        Arc::new(Cache::start("dashboard", self(client), config, options))
     }
 }
 

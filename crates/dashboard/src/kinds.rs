@@ -2,10 +2,10 @@
 
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
-use kube::Api;
+
 use kube::ResourceExt;
-use kube::runtime::watcher;
-use windlass_api::addon::extended::ExtendedAddon;
+
+use windlass_api::addon::Addon;
 use windlass_api::addon::{AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
@@ -14,7 +14,7 @@ use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
 use windlass_api::{Condition, ObjectKey, labels};
-use windlass_cluster::{Cache, CacheOptions};
+
 use windlass_plan::owner::{placement_of, placement_of_run};
 use windlass_plan::record::{FAILED_OVER, REPLICAS};
 use windlass_render::data::DataRecord;
@@ -38,14 +38,6 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
 }
 
 impl FeedKind for Placement {
-    fn start_cache(
-        api: Api<Self>,
-        config: watcher::Config,
-        options: CacheOptions<Self>,
-    ) -> Cache<Self> {
-        Cache::start_extended("dashboard", api, config, options, None)
-    }
-
     fn trim(&mut self) {
         self.metadata
             .annotations
@@ -60,14 +52,6 @@ impl FeedKind for Placement {
 }
 
 impl FeedKind for Binding {
-    fn start_cache(
-        api: Api<Self>,
-        config: watcher::Config,
-        options: CacheOptions<Self>,
-    ) -> Cache<Self> {
-        Cache::start_extended("dashboard", api, config, options, None)
-    }
-
     fn trim(&mut self) {
         (self.metadata.finalizers, self.metadata.owner_references) = (None, None);
         // Every binding of an app with data has a record, but pages show only what is retained.
@@ -151,6 +135,6 @@ impl FeedKind for PlacementLog {}
 
 impl FeedKind for Lease {}
 
-impl FeedKind for ExtendedAddon {}
+impl FeedKind for Addon {}
 
 impl FeedKind for AddonRepository {}

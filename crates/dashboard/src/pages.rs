@@ -10,10 +10,10 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::addon::{AddonChart, AddonRepository};
-use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
 use windlass_api::member::MemberCluster;
+use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
@@ -21,7 +21,6 @@ use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::snapshots::Groups;
@@ -147,8 +146,7 @@ async fn prepare_placement_page(
     let placement = placement.ok_or_else(|| Problem::placement_not_found(&key))?;
     match tab {
         Tab::Clusters | Tab::Scheduling | Tab::Versions | Tab::Log | Tab::Events => {
-            let names = placements.extension_of(&placement);
-            prepare_placement_tab(placement, names, tab, route, reader).await
+            prepare_placement_tab(placement, tab, route, reader).await
         }
         Tab::Diff { from, to } => prepare_diff_page(key, [from, to], reader, filter.clone()).await,
         Tab::Objects(cluster) => {
@@ -162,7 +160,6 @@ async fn prepare_placement_page(
 
 async fn prepare_placement_tab(
     placement: Arc<Placement>,
-    names: PlacementExtension,
     tab: Tab,
     route: PageRoute,
     reader: &mut FeedReader,
@@ -174,9 +171,9 @@ async fn prepare_placement_tab(
         Tab::Scheduling => reader.read_scoped::<Binding>(&key.namespace).await,
         _ => reader.read_scoped_or_loading(&key.namespace).await,
     };
-    let (bindings, extensions) = reader
+    let bindings = reader
         .ok_or_add_notice("Timeouts and clusters that the status omits", bindings)
-        .map(|all| BindingExtensions::split(all.extended_by_index(BY_PARENT, &key.to_string())))
+        .map(|all| all.by_index(BY_PARENT, &key.to_string()))
         .unwrap_or_default();
     let mut observed = ObservedState::of(placement, clock::now());
     let runs = match observed.is_external() {
@@ -197,13 +194,8 @@ async fn prepare_placement_tab(
     }
     (observed.clusters, observed.bindings) = (clusters, bindings);
     shared_draw_job(move || {
-        let placed = PlacementWithEntries::extended(
-            Arc::clone(&observed.placement),
-            &observed.bindings,
-            &extensions,
-            &runs,
-        )
-        .with_names(names);
+        let placed =
+            PlacementWithEntries::new(Arc::clone(&observed.placement), &observed.bindings, &runs);
         let context =
             ClusterContext::of(&observed.placement, &observed.bindings, &observed.clusters);
         let app = App::of(placed.overview(&context));
@@ -358,8 +350,8 @@ async fn prepare_runs_page(route: PageRoute, reader: &mut FeedReader) -> Result<
         let names = |key: &ObjectKey| {
             let found = placements
                 .get(&key.namespace)
-                .and_then(|it| it.as_ref()?.get_extended(key));
-            found.map(|it| it.extension).unwrap_or_default()
+                .and_then(|it| it.as_ref()?.get(key));
+            found.map(|it| it.versions().to_vec()).unwrap_or_default()
         };
         html::run::list_page(&route, &run::list(&runs, &route.search), &names)
     })
@@ -368,10 +360,10 @@ async fn prepare_runs_page(route: PageRoute, reader: &mut FeedReader) -> Result<
 /// Adds the name of a run's version, if no cluster has it any more and the viewer can read snapshots.
 async fn add_name_from_snapshot(
     run: &UpdateRun,
-    names: &mut PlacementExtension,
+    names: &mut Vec<VersionStatus>,
     reader: &mut FeedReader,
 ) {
-    let Some(index) = index_used(run).filter(|it| names.version(*it).is_none()) else {
+    let Some(index) = index_used(run).filter(|it| VersionStatus::find(names, *it).is_none()) else {
         return;
     };
     let key = placement_of_run(run);
@@ -383,7 +375,7 @@ async fn add_name_from_snapshot(
     };
     let groups = Groups::of(&all.by_index(BY_PARENT, &key.to_string()));
     let group = groups.iter().find(|(known, _)| **known == index);
-    names.versions.extend(group.map(|(_, group)| VersionStatus {
+    names.extend(group.map(|(_, group)| VersionStatus {
         index,
         name: versions::name_of(group),
         ..VersionStatus::default()
@@ -402,9 +394,8 @@ async fn prepare_run_page(
     let found = found.ok_or_else(|| Problem::Absent(format!("There is no update run {key}.")))?;
     let placements = reader.read_scoped::<Placement>(&key.namespace).await;
     let placements = reader.ok_or_add_notice("Errors on clusters", placements);
-    let placement = placements.and_then(|all| all.get_extended(&placement_of_run(&found)));
-    let (placement, names) = placement.map(|it| (it.released, it.extension)).unzip();
-    let mut names = names.unwrap_or_default();
+    let placement = placements.and_then(|all| all.get(&placement_of_run(&found)));
+    let mut names = Vec::from_iter(placement.iter().flat_map(|it| it.versions()).cloned());
     add_name_from_snapshot(&found, &mut names, reader).await;
     let checks = match may_have_checks(&found, placement.as_deref()) {
         true => read_metric_checks(&found, reader).await,
@@ -434,7 +425,7 @@ async fn prepare_addons_page(
     route: PageRoute,
     reader: &mut FeedReader,
 ) -> Result<DrawJob, Problem> {
-    let installed = reader.read_all::<ExtendedAddon>().await;
+    let installed = reader.read_all::<Addon>().await;
     let repositories = reader.read_all::<AddonRepository>().await;
     if let (Err(problem), Err(_)) = (&installed, &repositories) {
         return Err(problem.clone());

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use dashmap::DashMap;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Binding;
 
 /// The UID and the unwritten status of each binding. Clones share their state.
@@ -18,12 +17,12 @@ pub(crate) struct UnwrittenStatuses(Arc<DashMap<ObjectKey, AwaitedStatus>>);
 #[derive(Clone, PartialEq)]
 struct AwaitedStatus {
     uid: Option<String>,
-    status: Extended<BindingStatus>,
+    status: BindingStatus,
 }
 
 impl UnwrittenStatuses {
     /// Records the unwritten status of a binding. Returns whether it has changed.
-    pub(crate) fn set(&self, binding: &Binding, status: &Extended<BindingStatus>) -> bool {
+    pub(crate) fn set(&self, binding: &Binding, status: &BindingStatus) -> bool {
         let new = AwaitedStatus {
             uid: binding.metadata.uid.clone(),
             status: status.clone(),
@@ -37,23 +36,22 @@ impl UnwrittenStatuses {
     }
 
     /// A copy of the binding with its unwritten status, or `None` if there is no such status.
-    pub(crate) fn with_unwritten_status(&self, binding: &Binding) -> Option<Extended<Binding>> {
+    pub(crate) fn with_unwritten_status(&self, binding: &Binding) -> Option<Binding> {
         let known = self.0.get(&ObjectKey::of(binding))?;
-        let with_status = |status| Binding {
-            status: Some(status),
+        (known.uid == binding.metadata.uid).then(|| Binding {
+            status: Some(known.status.clone()),
             ..binding.clone()
-        };
-        (known.uid == binding.metadata.uid).then(|| known.status.clone().map(with_status))
+        })
     }
 
     /// Replaces the stored statuses of these bindings with their unwritten ones, if any.
-    pub(crate) fn overlay_statuses(&self, bindings: &mut [Extended<Arc<Binding>>]) {
+    pub(crate) fn overlay_statuses(&self, bindings: &mut [Arc<Binding>]) {
         if self.0.is_empty() {
             return;
         }
         for binding in bindings {
-            if let Some(awaited) = self.with_unwritten_status(&binding.released) {
-                *binding = awaited.map(Arc::new);
+            if let Some(awaited) = self.with_unwritten_status(binding) {
+                *binding = Arc::new(awaited);
             }
         }
     }

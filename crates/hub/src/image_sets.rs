@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use dashmap::DashMap;
 use windlass_api::ObjectKey;
-use windlass_api::extension::placement::ImageSet;
+use windlass_api::placement::ImageSet;
 use windlass_cluster::clock;
 use windlass_plan::images::{Images, image_set_of_cluster, images_that_stay};
 use windlass_render::manifest::Manifest;

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::class::{GateCondition, NotificationEvent, class_of};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::placement::VersionStatus;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::version::VersionName;
@@ -108,11 +109,11 @@ impl Notifier {
     fn latest_version(&self, placement: &Placement) -> Option<NoticeVersion> {
         let key = ObjectKey::of(placement);
         let index = self.world.groups_of(&key).latest()?.0;
-        let status = self.world.placements.extension_of(placement);
-        let sets = status
-            .version(index)
-            .into_iter()
-            .flat_map(|it| &it.image_sets);
+        let listed = self.world.placements.get(&key);
+        let version = listed
+            .as_ref()
+            .and_then(|it| VersionStatus::find(it.versions(), index));
+        let sets = version.into_iter().flat_map(|it| &it.image_sets);
         let images = BTreeSet::from_iter(sets.flat_map(|it| it.images.iter().cloned()));
         Some(NoticeVersion {
             images: Vec::from_iter(images),

@@ -465,7 +465,7 @@ fn register_version_metric(
     let placements = world.placements.clone();
     let read = move || {
         let all = placements.list().into_iter();
-        all.map(|it| (ObjectKey::of(&*it), placements.extension_of(&it).versions))
+        all.map(|it| (ObjectKey::of(&*it), it.versions().to_vec()))
             .collect()
     };
     world.observer.register_versions(registry, Box::new(read))

@@ -212,7 +212,7 @@ async fn own_status_writes_of_other_kinds_trigger_no_reconcile() {
         of(json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n", "placement": {}}));
     only_others_trigger(
         |all| caches::addons::enqueue_changed(&all.queues),
-        |new| new.addon.status.as_ref(),
+        |new| new.status.as_ref(),
         &addon,
     );
     let addons = Cache::detached("add-ons", Default::default());

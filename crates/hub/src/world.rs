@@ -11,7 +11,6 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::class::class_of;
-use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -121,7 +120,7 @@ impl World {
                 on_change: triggers.binding_with_addons(addons.clone()),
             };
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
-            Cache::start_extended("bindings", api, all(), options, Some(similar))
+            Cache::start_packed("bindings", api, all(), options, similar)
         });
         let restores = RestoreDetector::default();
         let placements = ScopedCache::start_both_scopes(client, caches, |api| {
@@ -134,7 +133,7 @@ impl World {
                     values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
                 }],
             };
-            Cache::start_extended("placements", api, all(), options, None)
+            Cache::start("placements", api, all(), options)
         });
         let copies = indexed_options(triggers.status_copy(), BY_NAME, |copy| {
             vec![copy.name_any()]
@@ -174,13 +173,7 @@ impl World {
             ),
             copies: caches.add(
                 "status copies",
-                Cache::start_extended(
-                    "status copies",
-                    Api::all(client.clone()),
-                    all(),
-                    copies,
-                    None,
-                ),
+                Cache::start("status copies", Api::all(client.clone()), all(), copies),
             ),
             placements,
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
@@ -206,16 +199,7 @@ impl World {
     /// Bindings of a placement, by name. Those that wait for their agents have a status that is not written.
     #[must_use]
     pub fn bindings_of(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        let all = self.extended_bindings_of(placement).into_iter();
-        all.map(|it| it.released).collect()
-    }
-
-    /// Like [`Self::bindings_of`], with the further fields of their statuses.
-    pub(crate) fn extended_bindings_of(
-        &self,
-        placement: &ObjectKey,
-    ) -> Vec<Extended<Arc<Binding>>> {
-        let mut bindings = self.bindings.extended_under(BY_PLACEMENT, placement);
+        let mut bindings = self.bindings.under(BY_PLACEMENT, placement);
         self.awaited.overlay_statuses(&mut bindings);
         bindings
     }

@@ -143,7 +143,7 @@ impl Member {
     /// # Errors
     /// The cluster did not answer.
     pub async fn placement_of(&self, work: &str) -> Result<Option<ObjectKey>, ApiError> {
-        Ok(whose(&*self.works.find_or_empty(work).await?))
+        Ok(whose(&self.works.find_or_empty(work).await?))
     }
 
     /// The plural name of an object's kind, if the cluster has that kind.

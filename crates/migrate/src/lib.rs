@@ -11,9 +11,29 @@ pub mod addon;
 pub mod runtime;
 pub mod snapshot;
 
+mod applied_work;
+mod binding;
+mod placement_status;
+#[cfg(test)]
+mod testing;
+
 use std::any::Any;
+
+use windlass_api::scoped::Placement;
+use windlass_api::status_copy::ClusterResourcePlacementStatus;
 
 /// Converts an object in place. One of the current form, or of a kind that never changed, stays as it is.
 pub fn upgrade(object: &mut dyn Any) {
-    let _ = object;
+    if let Some(binding) = object.downcast_mut() {
+        binding::upgrade(binding);
+    } else if let Some(placement) = object.downcast_mut::<Placement>() {
+        placement
+            .status
+            .iter_mut()
+            .for_each(placement_status::upgrade);
+    } else if let Some(copy) = object.downcast_mut::<ClusterResourcePlacementStatus>() {
+        placement_status::upgrade(&mut copy.source_status);
+    } else if let Some(work) = object.downcast_mut() {
+        applied_work::upgrade(work);
+    }
 }

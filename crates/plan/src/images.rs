@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::{Value, json};
-use windlass_api::extension::placement::ImageSet;
+use windlass_api::placement::ImageSet;
 use windlass_api::text;
 use windlass_render::app_overrides::is_override;
 use windlass_render::hooks::Hook;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+pub use windlass_api::binding::ReplicaConflict;
 use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
-pub use windlass_api::extension::binding::ReplicaConflict;
 use windlass_api::registry::keys;
 
 use crate::fields::{annotation, set_label};

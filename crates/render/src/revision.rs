@@ -4,15 +4,13 @@
 //! cluster back nor delete objects that it does not know. So an AppliedWork records the placement's UID, and the index
 //! and hash of its snapshot. Before the hub changes anything, [`judge`] compares them with the hub's snapshots.
 
-mod legacy;
-
 use std::collections::BTreeMap;
 use std::fmt;
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
-use windlass_api::extension::work::{AppliedCounts, AppliedRevision, AppliedVersion};
-use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
+use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedCounts, AppliedRevision, AppliedVersion};
 use windlass_status::digest::Digest;
 
 use crate::deletion::holds_data;
@@ -53,7 +51,7 @@ impl Revision {
 pub struct Record {
     /// Digest of the desired state that was applied completely.
     pub digest: Option<String>,
-    /// The version on the cluster. `None` in records from earlier hub versions.
+    /// The version on the cluster. `None` if the record has only a digest.
     pub revision: Option<Revision>,
     /// The placement is taking over existing objects, and has not finished yet.
     pub is_taking: bool,
@@ -76,12 +74,12 @@ impl Record {
     /// Parses the `status.digest` of an AppliedWork. If the index is missing or invalid, the record has no revision.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        Self::of_version(legacy::parse_status_digest(text))
+        Self::of_version(AppliedVersion::named(text))
     }
 
     /// Reads the record of an AppliedWork. It is empty if there is none.
     #[must_use]
-    pub fn read(work: &ExtendedAppliedWork) -> Self {
+    pub fn read(work: &AppliedWork) -> Self {
         Self::of_version(version_of(work).unwrap_or_default())
     }
 
@@ -131,26 +129,23 @@ impl Record {
     }
 }
 
-/// The version that an AppliedWork records. Every release writes `status.digest`, so that counts if the field differs.
+/// The version that an AppliedWork records.
 #[must_use]
-pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
-    let text = text_of(work)?;
-    let field = work.extension.applied_version.clone();
-    let field = field.filter(|it| legacy::format_status_digest(it) == text);
-    Some(field.unwrap_or_else(|| legacy::parse_status_digest(text)))
+pub fn version_of(work: &AppliedWork) -> Option<AppliedVersion> {
+    work.status.as_ref()?.applied_version.clone()
 }
 
 /// Records a version in an AppliedWork.
-pub fn set_version(work: &mut ExtendedAppliedWork, version: Option<AppliedVersion>) {
-    // The text of an unchanged version must stay, because a user may have allowed the hub to replace exactly that.
-    if version != version_of(work) {
-        work.work.status.get_or_insert_default().digest =
-            version.as_ref().map(legacy::format_status_digest);
+pub fn set_version(work: &mut AppliedWork, version: Option<AppliedVersion>) {
+    let status = work.status.get_or_insert_default();
+    // The name of an unchanged version must stay, because a user may have allowed the hub to replace exactly that.
+    if version != status.applied_version {
+        status.digest = version.as_ref().map(ToString::to_string);
+        status.applied_version = version;
     }
-    work.extension.applied_version = version;
 }
 
-/// Returns the unparsed record of an AppliedWork.
+/// The name of the version that an AppliedWork records.
 #[must_use]
 pub fn text_of(work: &AppliedWork) -> Option<&str> {
     work.status.as_ref()?.digest.as_deref()
@@ -158,7 +153,7 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
 
 /// Whether a removal has left nothing of the recorded version but its data.
 #[must_use]
-pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
+pub fn has_only_data(work: &AppliedWork) -> bool {
     let mut entries = work
         .status
         .iter()
@@ -176,7 +171,7 @@ pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
 
 /// The UID of the placement whose app an AppliedWork has, unless that is being deleted or only its data is left.
 #[must_use]
-pub fn running_placement_uid(work: &ExtendedAppliedWork) -> Option<String> {
+pub fn running_placement_uid(work: &AppliedWork) -> Option<String> {
     let revision = Record::read(work).revision?;
     (work.metadata.deletion_timestamp.is_none() && !has_only_data(work))
         .then_some(revision.placement_uid)
@@ -184,9 +179,7 @@ pub fn running_placement_uid(work: &ExtendedAppliedWork) -> Option<String> {
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&legacy::format_status_digest(
-            &self.clone().into_version(None),
-        ))
+        self.clone().into_version(None).fmt(f)
     }
 }
 
@@ -219,7 +212,7 @@ impl ReplicaCountsRevision {
     /// The counts in the text of a record.
     #[must_use]
     pub fn of(record: &str) -> Option<AppliedCounts> {
-        legacy::parse_status_digest(record).replica_counts
+        AppliedVersion::named(record).replica_counts
     }
 }
 
@@ -302,14 +295,14 @@ pub enum Unknown {
 /// | no version | ours |
 #[must_use]
 pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
-    assess_version_with_counts(&work.clone().into(), desired, known, None)
+    assess_version_with_counts(work, desired, known, None)
 }
 
 /// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
 /// version, and the same counts are the desired state whatever their serial.
 #[must_use]
 pub fn assess_version_with_counts(
-    work: &ExtendedAppliedWork,
+    work: &AppliedWork,
     desired: Digest,
     known: &Known,
     counts: Option<&ReplicaCountsRevision>,

@@ -27,6 +27,7 @@ fn work(record: Option<&str>) -> AppliedWork {
     work.status = Some(AppliedWorkStatus {
         applied_resources: Some(vec![AppliedResourceMeta::default()]),
         digest: record.map(str::to_owned),
+        applied_version: record.map(AppliedVersion::named),
     });
     work
 }
@@ -295,14 +296,10 @@ fn counts_from_a_later_state_of_the_binding_are_kept() {
             ..revision(uid, 3, "cccccccc")
         };
         let record = Record::new(Some(digest("old")), &revision);
-        let mut current = ExtendedAppliedWork::from(work(None));
+        let mut current = work(None);
         set_version(&mut current, Some(record.into_version(Some(&recorded))));
-        let without_field = current.work.clone().into();
-        for work in [current, without_field] {
-            let found =
-                assess_version_with_counts(&work, digest("wanted"), &known(), Some(&wanted));
-            assert_eq!(found, expected, "{work:?}");
-        }
+        let found = assess_version_with_counts(&current, digest("wanted"), &known(), Some(&wanted));
+        assert_eq!(found, expected, "{current:?}");
     }
 }
 
@@ -326,26 +323,13 @@ fn version_is_also_written_in_the_form_that_earlier_releases_read() {
             "/u/5/h/b/7/taking/2.c.o",
         ),
     ] {
-        let mut written = ExtendedAppliedWork::default();
+        let mut written = AppliedWork::default();
         set_version(&mut written, serde_json::from_value(field.clone()).unwrap());
         assert_eq!(
             json!(written)["status"],
             json!({"appliedVersion": field, "digest": text})
         );
-        assert_eq!(json!(version_of(&work(Some(text)).into())), field);
-    }
-}
-
-#[test]
-fn stale_field_is_ignored_and_corrected_by_the_next_write() {
-    for text in [Some("e/u/6/h/b/8"), Some("e/u/6/h"), None] {
-        let mut stale = ExtendedAppliedWork::from(work(text));
-        stale.extension.applied_version = Some(legacy::parse_status_digest("d/u/5/h/b/7"));
-        let version = version_of(&stale);
-        assert_eq!(version, text.map(legacy::parse_status_digest));
-        set_version(&mut stale, version.clone());
-        assert_eq!(text_of(&stale), text);
-        assert_eq!(stale.extension.applied_version, version);
+        assert_eq!(json!(version_of(&work(Some(text)))), field);
     }
 }
 

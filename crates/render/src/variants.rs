@@ -10,7 +10,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_api::addon::extended::{VariantState, variant_name};
+use windlass_api::addon::render::{VariantState, variant_name};
 use windlass_api::class;
 use windlass_api::registry::keys;
 use windlass_scheduler::selector::matches;

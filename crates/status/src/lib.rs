@@ -25,7 +25,7 @@ pub mod health;
 pub mod health_rules;
 pub mod kstatus;
 pub mod kubefleet;
-mod legacy;
+
 pub mod managed_fields;
 pub mod omissions;
 pub mod own_cause;

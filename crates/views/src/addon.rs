@@ -3,7 +3,8 @@
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::addon::Addon;
-use windlass_api::addon::extended::{ExtendedAddon, variant_name};
+use windlass_api::addon::AddonStatus;
+use windlass_api::addon::render::variant_name;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
 use windlass_api::text;
@@ -27,25 +28,14 @@ const TIMED_OUT: &str = "(spec.timeout): ";
 /// The Addon can't be serialized.
 pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     let deadline = clock(addon).and_then(|clock| clock.ends.deadline());
-    Ok(Summary::with_deadline(
-        &serde_json::to_value(addon)?,
-        deadline,
-        now,
-    ))
+    let summary = Summary::with_deadline(&serde_json::to_value(addon)?, deadline, now);
+    Ok(summary.with_running_version(running_version(addon).map(str::to_owned)))
 }
 
 /// The chart versions that clusters run.
 #[must_use]
-pub fn running_version(addon: &ExtendedAddon) -> Option<&str> {
-    addon.details.running_version.as_deref()
-}
-
-/// As [`summary`], with the chart versions that run.
-///
-/// # Errors
-/// The Addon can't be serialized.
-pub fn extended_summary(addon: &ExtendedAddon, now: Timestamp) -> serde_json::Result<Summary> {
-    Ok(summary(addon, now)?.with_running_version(running_version(addon).map(str::to_owned)))
+pub fn running_version(addon: &Addon) -> Option<&str> {
+    addon.status.as_ref()?.running_version.as_deref()
 }
 
 /// The message of one of an Addon's conditions, for default output. It has no reason, and doesn't name the placement
@@ -111,7 +101,10 @@ pub fn text_of_summary(addon: &Addon, summary: &Summary, now: Timestamp) -> Stri
 
 /// What the hub has rendered and left out, for the end of [`text`].
 #[must_use]
-pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
+pub fn format_render_details(addon: &Addon, clusters: &[MemberCluster]) -> String {
+    let Some(AddonStatus { details, .. }) = &addon.status else {
+        return String::new();
+    };
     let mut parts = Vec::new();
     let skipped = addon
         .status
@@ -121,16 +114,11 @@ pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) 
         ("SKIPPED HOOKS (see spec.hooks)", skipped),
         (
             "GENERATED VALUES (each cluster keeps its own; new clusters all get the same)",
-            addon.details.generated_values.as_ref(),
+            details.generated_values.as_ref(),
         ),
         (
             "NOT CHECKED IN values.schema.json",
-            addon
-                .details
-                .unchecked_schema
-                .clone()
-                .map(|it| vec![it])
-                .as_ref(),
+            details.unchecked_schema.clone().map(|it| vec![it]).as_ref(),
         ),
     ] {
         parts.extend(entries.map(|all| {
@@ -138,11 +126,16 @@ pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) 
                 .fold(format!("\n{title}\n"), |text, it| text + &line(it) + "\n")
         }));
     }
-    if let Some(variants) = &addon.details.variants {
-        let rules = addon.options.values_rules().iter().map(|it| VariantRule {
-            name: it.name.clone(),
-            label_selector: it.label_selector.clone(),
-        });
+    if let Some(variants) = &details.variants {
+        let rules = addon
+            .spec
+            .options
+            .values_rules()
+            .iter()
+            .map(|it| VariantRule {
+                name: it.name.clone(),
+                label_selector: it.label_selector.clone(),
+            });
         let rules = Vec::from_iter(rules);
         let matched = Vec::from_iter(clusters.iter().map(|it| {
             matching_rule_names(
@@ -182,31 +175,6 @@ pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) 
 /// # Errors
 /// An Addon can't be serialized.
 pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
-    let rendered = addons.iter().map(|it| AddonRow {
-        addon: it,
-        version: it.status.as_ref().and_then(|it| it.version.as_deref()),
-    });
-    table_with_versions(&Vec::from_iter(rendered), now)
-}
-
-/// As [`texts`], with the chart versions that run instead of the rendered one.
-///
-/// # Errors
-/// An Addon can't be serialized.
-pub fn extended_texts(addons: &[ExtendedAddon], now: Timestamp) -> serde_json::Result<String> {
-    let running = addons.iter().map(|it| AddonRow {
-        addon: it,
-        version: running_version(it),
-    });
-    table_with_versions(&Vec::from_iter(running), now)
-}
-
-struct AddonRow<'a> {
-    addon: &'a Addon,
-    version: Option<&'a str>,
-}
-
-fn table_with_versions(addons: &[AddonRow<'_>], now: Timestamp) -> serde_json::Result<String> {
     if addons.is_empty() {
         return Ok("there are no Addons\n".to_owned());
     }
@@ -220,7 +188,7 @@ fn table_with_versions(addons: &[AddonRow<'_>], now: Timestamp) -> serde_json::R
         "TIMES OUT",
         "MESSAGE",
     ])];
-    for &AddonRow { addon, version } in addons {
+    for addon in addons {
         let [waiting, times_out] = summary(addon, now)?.clock_cells(now);
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
@@ -229,7 +197,7 @@ fn table_with_versions(addons: &[AddonRow<'_>], now: Timestamp) -> serde_json::R
         rows.push(cells([
             &addon.name_any(),
             &line(&addon.spec.chart.name),
-            &line(version.unwrap_or("-")),
+            &line(running_version(addon).unwrap_or("-")),
             &state_cell(ready),
             reason_cell(ready),
             &waiting,

@@ -15,10 +15,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
@@ -34,11 +33,11 @@ use crate::overview::ClusterContext;
 #[derive(Default)]
 pub struct FleetObjects {
     pub clusters: Vec<Arc<MemberCluster>>,
-    pub placements: Vec<Arc<Extended<Placement>>>,
+    pub placements: Vec<Arc<Placement>>,
     /// Only the view of one cluster needs them.
-    pub bindings: Vec<Arc<Extended<Binding>>>,
+    pub bindings: Vec<Arc<Binding>>,
     pub runs: Vec<Arc<UpdateRun>>,
-    pub addons: Vec<Arc<ExtendedAddon>>,
+    pub addons: Vec<Arc<Addon>>,
     pub evictions: Vec<Arc<Eviction>>,
     /// Why these objects may be incomplete or outdated, one sentence each.
     pub warnings: Vec<String>,
@@ -94,7 +93,7 @@ impl FleetReport {
     #[must_use]
     pub fn new(query: &FleetQuery, objects: &FleetObjects, now: Timestamp) -> Self {
         let context = ClusterContext::of_clusters(&objects.clusters);
-        let app_names = AppNames::among(objects.placements.iter().map(|it| &it.released));
+        let app_names = AppNames::among(objects.placements.iter().map(Arc::as_ref));
         let content = match &query.subject {
             FleetSubject::Cluster(name) => {
                 let mut apps = copies::on_cluster(name, objects, &context, &app_names);

@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::collections::StableSort;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, Time, text};
@@ -72,13 +71,13 @@ struct ImageMatch {
 
 /// Whether only its bindings can tell that a placement doesn't run the image.
 #[must_use]
-pub fn may_run(placement: &Extended<Placement>, query: &ImageQuery) -> bool {
-    let versions = &placement.extension.versions;
+pub fn may_run(placement: &Placement, query: &ImageQuery) -> bool {
+    let versions = placement.versions();
     let mut images = versions
         .iter()
         .flat_map(|it| &it.image_sets)
         .flat_map(|it| &it.images);
-    !is_complete(&placement.released)
+    !is_complete(&placement)
         || versions.is_empty()
         || versions
             .iter()
@@ -96,30 +95,22 @@ impl ImageSearch {
     }
 
     /// Searches the clusters of one placement.
-    pub fn add(
-        &mut self,
-        query: &ImageQuery,
-        placement: &Extended<Placement>,
-        bindings: &[Extended<Binding>],
-    ) {
+    pub fn add(&mut self, query: &ImageQuery, placement: &Placement, bindings: &[Binding]) {
         let key = ObjectKey::of(placement);
-        let app = self.names.of_placement(&placement.released);
+        let app = self.names.of_placement(&placement);
         let on = |cluster: &str| AppOnCluster {
             app: app.clone(),
             placement: key.name.clone(),
             namespace: key.namespace.clone(),
             cluster: cluster.to_owned(),
         };
-        let silent = entries(&placement.released)
+        let silent = entries(&placement)
             .iter()
             .filter(|it| mark_of(it).is_some());
         let silent = BTreeSet::from_iter(silent.filter_map(|it| it.cluster_name.as_ref()));
-        let open = bindings
-            .iter()
-            .filter(|it| may_run_more(&it.released, &it.extension));
-        let mut unknown =
-            BTreeSet::from_iter(open.map(|it| it.released.spec.target_cluster.clone()));
-        for (cluster, running) in by_cluster(&placement.extension, bindings) {
+        let open = bindings.iter().filter(|it| may_run_more(it));
+        let mut unknown = BTreeSet::from_iter(open.map(|it| it.spec.target_cluster.clone()));
+        for (cluster, running) in by_cluster(placement.versions(), bindings) {
             let mut seen = BTreeSet::new();
             // An image that several versions have counts for one that has run it: the current version if that has
             // started, and otherwise the oldest.
@@ -234,11 +225,11 @@ fn row(alike: &[&ImageMatch], now: Timestamp) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::running::example::{bindings, extension, now};
+    use crate::running::example::{bindings, now, placement};
 
     fn search(image: &str, clusters: usize) -> String {
         let (query, mut search) = (image.parse().unwrap(), ImageSearch::default());
-        let placement = Extended::new(Placement::new("web", Default::default()), extension());
+        let placement = placement();
         search.add(&query, &placement, &bindings()[..clusters]);
         search.sort();
         search.text(&query, false, now())

@@ -12,14 +12,12 @@ use windlass_api::binding::BindingState;
 use windlass_api::class::GateReason;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
+use windlass_api::placement::VersionStatus;
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::running;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_render::data::is_only_retaining_data;
@@ -135,8 +133,12 @@ pub fn unhealthy_condition(cluster: &MemberCluster) -> Option<&Condition> {
 }
 
 /// Whether the placement may be on clusters for which its status has no entry.
-pub fn has_unlisted_clusters(placement: &Placement, names: &PlacementExtension) -> bool {
-    let running: u64 = names.versions.iter().map(|it| u64::from(it.clusters)).sum();
+pub fn has_unlisted_clusters(placement: &Placement) -> bool {
+    let running: u64 = placement
+        .versions()
+        .iter()
+        .map(|it| u64::from(it.clusters))
+        .sum();
     let has_version =
         |entry: &&Entry| parse_index(entry.observed_resource_index.as_deref()).is_some();
     let listed = status_entries(placement).iter().filter(has_version).count();
@@ -163,9 +165,9 @@ pub struct PlacementWithEntries {
     retained: Vec<retained::RetainedObjectRow>,
     target: Option<u64>,
     runs: Vec<Arc<UpdateRun>>,
-    names: PlacementExtension,
+
     /// The bindings that say what their cluster runs, by cluster.
-    reporting: HashMap<String, Extended<Arc<Binding>>>,
+    reporting: HashMap<String, Arc<Binding>>,
 }
 
 /// The placement on one cluster.
@@ -183,8 +185,8 @@ pub struct Overview<'a> {
     pub placement: &'a Placement,
     pub runs: &'a [Arc<UpdateRun>],
     /// The names and images of the versions.
-    pub names: &'a PlacementExtension,
-    reporting: &'a HashMap<String, Extended<Arc<Binding>>>,
+    pub names: &'a [VersionStatus],
+    reporting: &'a HashMap<String, Arc<Binding>>,
     /// The clusters that are only counted.
     pub unlisted: UnlistedClusters,
     pub key: ObjectKey,
@@ -227,8 +229,7 @@ pub struct UnlistedClusters {
 impl Overview<'_> {
     /// What a cluster runs. None without its binding, or if it has applied no version that the hub knows.
     pub fn running(&self, cluster: &str) -> Option<ClusterRunning> {
-        let binding = self.reporting.get(cluster)?.clone();
-        ClusterRunning::of(self.names, &binding.map(Arc::unwrap_or_clone))
+        ClusterRunning::of(self.names, self.reporting.get(cluster)?)
     }
 
     /// The most urgent of the clusters that the rollout waits for.
@@ -264,21 +265,6 @@ impl PlacementWithEntries {
         bindings: &[Arc<Binding>],
         runs: &[Arc<UpdateRun>],
     ) -> Self {
-        Self::extended(placement, bindings, &BindingExtensions::default(), runs)
-    }
-
-    /// Adds the names and images of the versions.
-    pub fn with_names(self, names: PlacementExtension) -> Self {
-        Self { names, ..self }
-    }
-
-    /// As [`Self::new`], for a page that shows available replicas, or what each cluster runs.
-    pub fn extended(
-        placement: Arc<Placement>,
-        bindings: &[Arc<Binding>],
-        extensions: &BindingExtensions,
-        runs: &[Arc<UpdateRun>],
-    ) -> Self {
         let (name, is_complete) = (placement.name_any(), view::is_reported_complete(&placement));
         let is_deleting = placement.metadata.deletion_timestamp.is_some();
         let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
@@ -288,9 +274,8 @@ impl PlacementWithEntries {
         });
         // A cluster that is selected again has two bindings, and the later entry wins.
         let reporting = leaving.iter().chain(&staying).filter_map(|binding| {
-            let extension = Some(extensions.of(binding)).filter(|it| it.running.is_some())?;
-            let extended = Extended::new(Arc::clone(binding), extension.clone());
-            Some((binding.spec.target_cluster.clone(), extended))
+            binding.status.as_ref()?.running.as_ref()?;
+            Some((binding.spec.target_cluster.clone(), Arc::clone(binding)))
         });
         let reporting = reporting.collect_map();
         let mut known: HashSet<&str> = status_entries(&placement)
@@ -318,17 +303,13 @@ impl PlacementWithEntries {
             .collect();
         Self {
             target: target_version(&placement, runs),
-            replicas: Replicas::of_placement(
-                &placement,
-                bindings.iter().map(Arc::as_ref),
-                extensions,
-            ),
+            replicas: Replicas::of_placement(&placement, bindings.iter().map(Arc::as_ref)),
             placement,
             restored,
             leaving,
             reporting,
             runs: runs.to_vec(),
-            names: PlacementExtension::default(),
+
             retained: retained::rows(bindings.iter().map(Arc::as_ref)),
         }
     }
@@ -387,7 +368,7 @@ impl PlacementWithEntries {
         Overview {
             placement,
             runs: &self.runs,
-            names: &self.names,
+            names: placement.versions(),
             reporting: &self.reporting,
             unlisted: UnlistedClusters {
                 count: missing,

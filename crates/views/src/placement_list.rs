@@ -5,9 +5,9 @@ use std::iter::once;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
+use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 
@@ -22,9 +22,9 @@ use crate::tone::Tone;
 const NAMED: usize = 2;
 
 /// The revisions that clusters run; none if no such version has one.
-fn revisions_cell(extension: &PlacementExtension) -> Option<String> {
+fn revisions_cell(versions: &[VersionStatus]) -> Option<String> {
     let runs = |it: &&VersionStatus| it.clusters + it.remaining > 0;
-    let running = || extension.versions.iter().filter(runs);
+    let running = || versions.iter().filter(runs);
     let label = |it: &VersionStatus| {
         it.name
             .label()
@@ -86,7 +86,7 @@ impl ListedApp {
     fn of_placement(
         placement: &Placement,
         revisions: Option<String>,
-        addons: &[ExtendedAddon],
+        addons: &[Addon],
         names: &AppNames,
         now: Timestamp,
     ) -> Self {
@@ -105,7 +105,7 @@ impl ListedApp {
         }
     }
 
-    fn of_addon(addon: &ExtendedAddon, names: &AppNames, now: Timestamp) -> Self {
+    fn of_addon(addon: &Addon, names: &AppNames, now: Timestamp) -> Self {
         let (name, state) = (addon.name_any(), AppState::of_addon(addon, now));
         let (word, age) = (names.of_addon(&name), state.since.cell(now));
         Self {
@@ -117,12 +117,12 @@ impl ListedApp {
     }
 }
 
-fn is_owner(addon: &ExtendedAddon, placement: &Placement) -> bool {
+fn is_owner(addon: &Addon, placement: &Placement) -> bool {
     owning_addon(placement).is_some_and(|it| Some(it) == addon.metadata.name.as_ref())
 }
 
 /// Whether no placement's row shows an Addon's state. A placement that the Addon only refers to can't show its faults.
-fn needs_own_row(addon: &ExtendedAddon, placements: &[Placement]) -> bool {
+fn needs_own_row(addon: &Addon, placements: &[Placement]) -> bool {
     let used = addon.status.as_ref().and_then(|it| it.placement.as_ref());
     let is_used = |it: &Placement| it.namespace().is_none() && it.metadata.name.as_ref() == used;
     let is_shown = |it| is_owner(addon, it) || is_used(it) && addon_fault(addon).is_none();
@@ -132,16 +132,10 @@ fn needs_own_row(addon: &ExtendedAddon, placements: &[Placement]) -> bool {
 /// A row for each app, problems first. A wide table has only the placements, by name. If any version has a revision,
 /// the column REVISION precedes the last one.
 #[must_use]
-pub fn text(
-    placements: &[Placement],
-    extensions: &[PlacementExtension],
-    addons: &[ExtendedAddon],
-    wide: bool,
-    now: Timestamp,
-) -> String {
+pub fn text(placements: &[Placement], addons: &[Addon], wide: bool, now: Timestamp) -> String {
     let names = AppNames::among(placements);
-    let mut all = Vec::from_iter(placements.iter().zip(extensions).map(|(it, extension)| {
-        let revisions = revisions_cell(extension);
+    let mut all = Vec::from_iter(placements.iter().map(|it| {
+        let revisions = revisions_cell(it.versions());
         match wide {
             true => ListedApp {
                 urgency: None,
@@ -182,21 +176,25 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::running::example::{extension, now};
+    use crate::running::example::{self, now};
     use crate::testing::placements::{condition, placement};
 
     #[test]
     fn the_list_names_the_revisions_that_run_but_not_one_that_waits() {
-        let (placements, mut waiting) = ([Placement::new("web", Default::default())], extension());
-        waiting.versions[1].clusters = 0;
-        for (extension, expected) in [(extension(), "   3f2a9c1, v1.0"), (waiting, "   v1.0")] {
-            let found = text(&placements, &[extension], &[], false, now());
+        let mut waiting = example::placement();
+        waiting.status.as_mut().unwrap().versions[1].clusters = 0;
+        for (placement, expected) in [
+            (example::placement(), "   3f2a9c1, v1.0"),
+            (waiting, "   v1.0"),
+        ] {
+            let found = text(&[placement], &[], false, now());
             assert!(
                 found.contains("REVISION") && found.contains(expected),
                 "{found}"
             );
         }
-        assert!(!text(&placements, &[Default::default()], &[], false, now()).contains("REVISION"));
+        let unnamed = [Placement::new("web", Default::default())];
+        assert!(!text(&unnamed, &[], false, now()).contains("REVISION"));
     }
 
     #[test]
@@ -214,10 +212,7 @@ memo   2         0/0         Blocked   5m
   {why}
 "
         );
-        assert_eq!(
-            text(&[memo], &[Default::default()], &[], false, now()),
-            expected
-        );
+        assert_eq!(text(&[memo], &[], false, now()), expected);
     }
 
     #[test]
@@ -241,8 +236,8 @@ c     2         0/0         Blocked       5m    Blocked on east.
 b     2         0/0         Progressing   5m    1 waits.
 a     2         0/0         Ready         5m
 ";
-        let extensions = [(); 3].map(|()| PlacementExtension::default());
-        assert_eq!(text(&placements, &extensions, &[], false, now()), expected);
+
+        assert_eq!(text(&placements, &[], false, now()), expected);
     }
 
     fn ready(name: &str, addon: Option<&str>) -> Placement {
@@ -253,7 +248,7 @@ a     2         0/0         Ready         5m
         ready
     }
 
-    fn unrendered(name: &str) -> ExtendedAddon {
+    fn unrendered(name: &str) -> Addon {
         let conditions = [
             ("Ready", "False"),
             ("Rendered", "False"),
@@ -278,10 +273,7 @@ APP    VERSION   AVAILABLE   STATE     AGE   MESSAGE
 memo   2         0/0         Stalled   5m    Bad chart
 new    -         -           Stalled   5m    Bad chart
 ";
-        assert_eq!(
-            text(&placements, &[Default::default()], &addons, false, now()),
-            expected
-        );
+        assert_eq!(text(&placements, &addons, false, now()), expected);
     }
 
     #[test]

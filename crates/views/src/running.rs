@@ -10,10 +10,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use windlass_api::Time;
+use windlass_api::binding::RunningVersion;
 use windlass_api::collections::CollectMap;
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::RunningVersion;
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Binding;
 use windlass_api::version::VersionName;
 use windlass_plan::binding_status::workloads::running_of;
@@ -95,11 +94,11 @@ pub(crate) fn describe_with_link(name: &VersionName) -> Option<String> {
 }
 
 impl VersionOnCluster {
-    fn of(placement: &PlacementExtension, cluster: &str, running: &RunningVersion) -> Self {
-        let mut sets = placement.versions.iter().flat_map(|it| &it.image_sets);
+    fn of(versions: &[VersionStatus], cluster: &str, running: &RunningVersion) -> Self {
+        let mut sets = versions.iter().flat_map(|it| &it.image_sets);
         let set = sets.find(|it| Some(&it.id) == running.image_set.as_ref());
         let expand = |image: &String| expand_cluster_name(image, cluster);
-        let version = placement.version(running.index);
+        let version = VersionStatus::find(versions, running.index);
         Self {
             index: running.index,
             name: version.map(|it| it.name.clone()).unwrap_or_default(),
@@ -126,10 +125,10 @@ impl ClusterRunning {
 
     /// None if the cluster has applied no version that the hub knows.
     #[must_use]
-    pub fn of(placement: &PlacementExtension, binding: &Extended<Binding>) -> Option<Self> {
-        let running = running_of(&binding.released, &binding.extension)?;
-        let cluster = &binding.released.spec.target_cluster;
-        let version = |it| VersionOnCluster::of(placement, cluster, it);
+    pub fn of(versions: &[VersionStatus], binding: &Binding) -> Option<Self> {
+        let running = running_of(binding)?;
+        let cluster = &binding.spec.target_cluster;
+        let version = |it| VersionOnCluster::of(versions, cluster, it);
         Some(Self {
             version: version(&running.version),
             since: running.since.clone(),
@@ -144,16 +143,13 @@ impl ClusterRunning {
 
 /// Joins the bindings of a placement with its status.
 #[must_use]
-pub fn by_cluster(
-    placement: &PlacementExtension,
-    bindings: &[Extended<Binding>],
-) -> RunningByCluster {
-    let entry = |binding: &Extended<Binding>| {
-        let cluster = binding.released.spec.target_cluster.clone();
-        Some((cluster, ClusterRunning::of(placement, binding)?))
+pub fn by_cluster(versions: &[VersionStatus], bindings: &[Binding]) -> RunningByCluster {
+    let entry = |binding: &Binding| {
+        let cluster = binding.spec.target_cluster.clone();
+        Some((cluster, ClusterRunning::of(versions, binding)?))
     };
     // A cluster that was selected again has two bindings for a moment, and the newer one counts.
-    let is_deleted = |it: &&Extended<Binding>| it.released.metadata.deletion_timestamp.is_some();
+    let is_deleted = |it: &&Binding| it.metadata.deletion_timestamp.is_some();
     let (deleted, others): (Vec<_>, Vec<_>) = bindings.iter().partition(is_deleted);
     deleted
         .into_iter()

@@ -161,8 +161,8 @@ fn service_account_stays_selected_when_the_status_is_truncated() {
     };
     eventually("the account is selected", || has_account(&fleet));
     fleet.kill_hub();
-    let cut = r#"[{"op": "remove", "path": "/status/selectedResources"}, {"op": "replace",
-        "path": "/status/conditions/0/message", "value": "9 resources omitted to limit the size of the status"}]"#;
+    let cut = r#"[{"op": "remove", "path": "/status/selectedResources"}, {"op": "add",
+        "path": "/status/omitted", "value": {"clusters": 0, "resources": 9}}]"#;
     let patch = "patch crp shop --subresource status --type json --patch-file /dev/stdin";
     fleet.try_kubectl("hub", patch, Some(cut)).unwrap();
     let changed = APP.replace(", imagePullSecrets: [{name: registry}]", "");

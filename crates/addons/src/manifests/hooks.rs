@@ -1,7 +1,7 @@
 //! Translates Helm's hooks into those of a placement (docs/reference/hooks.md).
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::HookPolicy;
+use windlass_api::addon::render::HookPolicy;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
 use windlass_render::ObjectId;

@@ -12,7 +12,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde_json::Value;
-use windlass_api::addon::extended::{AddonSpecExtension, SchemaPolicy};
+use windlass_api::addon::render::{RenderOptions, SchemaPolicy};
 use windlass_api::text;
 use windlass_cluster::clock;
 
@@ -47,10 +47,7 @@ struct ArchiveScan {
 }
 
 impl PreparedChart {
-    pub async fn prepare(
-        archive: &[u8],
-        options: &AddonSpecExtension,
-    ) -> Result<Self, RenderError> {
+    pub async fn prepare(archive: &[u8], options: &RenderOptions) -> Result<Self, RenderError> {
         let (archive, policy) = (archive.to_vec(), options.values_schema.unwrap_or_default());
         let chart = clock::spawn_blocking("read a chart", move || Self::of(&archive, policy)).await;
         chart.map_err(|_| RenderError::new(RenderFault::HelmFailed, "reading the chart failed"))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::{AddonStatusExtension, ValuesRule, VariantState, variant_name};
+use windlass_api::addon::render::{RenderDetails, ValuesRule, VariantState, variant_name};
 use windlass_api::registry::reasons;
 use windlass_render::Cluster;
 use windlass_render::variables::{ClusterVariable, substitute_with};
@@ -117,7 +117,7 @@ impl FleetVariants {
 
     /// A digest of what a render would try that the last one lacks; none if it lacks nothing.
     #[must_use]
-    pub fn missing_variants_digest(&self, last: &AddonStatusExtension) -> Option<Digest> {
+    pub fn missing_variants_digest(&self, last: &RenderDetails) -> Option<Digest> {
         let is_missing = |group: &&VariantGroup| {
             let found = last
                 .variants
@@ -138,7 +138,7 @@ impl FleetVariants {
     }
 
     /// Updates the number of clusters of each variant.
-    pub fn update_cluster_counts(&self, details: &mut AddonStatusExtension) {
+    pub fn update_cluster_counts(&self, details: &mut RenderDetails) {
         for variant in details.variants.iter_mut().flatten() {
             let clusters = self.group(&variant.rules).map_or(0, |it| it.clusters);
             variant.clusters = i32::try_from(clusters).unwrap_or(i32::MAX);

@@ -18,7 +18,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::AddonSpecExtension;
+use windlass_api::addon::render::RenderOptions;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::text;
 use windlass_render::fields::{self, annotation, leaves};
@@ -40,7 +40,7 @@ pub(super) struct Rotations {
 
 impl Rotations {
     /// `previous` has the objects of all variants. A cluster that changes its variant must not find a higher number.
-    pub fn of(options: &AddonSpecExtension, previous: &[Value]) -> Self {
+    pub fn of(options: &RenderOptions, previous: &[Value]) -> Self {
         let mut made = BTreeMap::new();
         for object in previous {
             if let Some(generated) = GeneratedFields::of(object) {

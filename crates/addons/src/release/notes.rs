@@ -1,18 +1,12 @@
 //! What an Addon's Ready condition says about its render, because people read that condition first. Pure.
 
 use windlass_api::addon::AddonStatus;
-use windlass_api::addon::extended::{
-    AddonSpecExtension, AddonStatusExtension, HookPolicy, VariantState, variant_name,
-};
+use windlass_api::addon::render::{HookPolicy, RenderOptions, VariantState, variant_name};
 use windlass_api::text;
 
 /// One or two sentences for each thing that the user should know.
 #[must_use]
-pub fn render_notes(
-    options: &AddonSpecExtension,
-    status: &AddonStatus,
-    details: &AddonStatusExtension,
-) -> Vec<String> {
+pub fn render_notes(options: &RenderOptions, status: &AddonStatus) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(skipped) = &status.skipped_hooks {
         let has = |event: &str| {
@@ -32,7 +26,11 @@ pub fn render_notes(
             text::some_of(skipped, 2)
         ));
     }
-    let generated = details.generated_values.as_deref().unwrap_or_default();
+    let generated = status
+        .details
+        .generated_values
+        .as_deref()
+        .unwrap_or_default();
     if !generated.is_empty() {
         notes.push(format!(
             "Each cluster keeps the generated values in {}, but all new clusters get the same ones; to avoid that, \
@@ -58,7 +56,8 @@ pub fn render_notes(
             text::some_of(unknown, 3)
         ));
     }
-    let failed = details
+    let failed = status
+        .details
         .variants
         .iter()
         .flatten()

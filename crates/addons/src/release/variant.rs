@@ -14,7 +14,7 @@ use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
+use windlass_api::addon::render::{CrdPolicy, HookPolicy};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::fields::leaves;

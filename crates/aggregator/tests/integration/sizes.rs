@@ -1,14 +1,10 @@
 //! The status of a placement on a large fleet.
 
 use windlass_aggregator::{Aggregate, Budget, is_change_pending, unlisted_objects};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
-use windlass_status::omissions::{
-    omitted_available, omitted_entries, omitted_resources, selected_clusters,
-};
+use windlass_status::omissions::{omitted_available, omitted_resources, selected_clusters};
 use windlass_status::transitions::of_placement;
 
 use crate::common::World;
@@ -17,26 +13,17 @@ const AVAILABLE: &str = "snap=1 RS=T OV=T WS=T AP=T AV=T";
 const FAILED: &str = "snap=1 RS=T OV=T WS=T AP=F failed";
 
 /// Aggregates a fleet of `size` clusters. The last cluster is in state `last`, all others are in state `most`.
-fn run_extended(
-    mut world: World,
-    size: usize,
-    name_length: usize,
-    [most, last]: [&str; 2],
-) -> Extended<Aggregate> {
+fn run(mut world: World, size: usize, name_length: usize, [most, last]: [&str; 2]) -> Aggregate {
     let names = Vec::from_iter((0..size).map(|number| format!("{number:0name_length$}")));
     for (at, name) in names.iter().enumerate() {
         let state = if at + 1 == size { last } else { most };
         world = world.bound(&format!("{name} {state}"));
     }
     world.budget = Budget::for_clusters(names.iter().map(String::as_str), 5_000);
-    let result = world.run_extended(1_000);
-    let status = result.clone().map(|it| it.status);
-    assert!(stored_size(&status) + 5_000 <= world.budget.total);
-    result
-}
+    let result = world.run(1_000);
 
-fn run(world: World, size: usize, name_length: usize, states: [&str; 2]) -> Aggregate {
-    run_extended(world, size, name_length, states).released
+    assert!(stored_size(&result.status) + 5_000 <= world.budget.total);
+    result
 }
 
 fn entries(result: &Aggregate) -> &[Entry] {
@@ -166,49 +153,33 @@ fn failing_cluster_keeps_its_details_despite_many_selected_resources() {
 }
 
 #[test]
-fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() {
+fn omissions_are_counted_without_messages() {
     let mut world = World::rolling("1");
     world.more_resources = 5_000;
-    let Extended {
-        released: result,
-        extension,
-    } = run_extended(world, 5_000, 12, [AVAILABLE, FAILED]);
+    let result = run(world, 5_000, 12, [AVAILABLE, FAILED]);
     assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
-    let field = omitted_entries(&result.status, &extension);
-    assert_eq!(field.clusters, result.omitted_clusters);
-    let (mut wordless, mut only_notes) = (result.status.clone(), result.status);
-    for condition in wordless.conditions.iter_mut().flatten() {
+    let mut status = result.status;
+    for condition in status.conditions.iter_mut().flatten() {
         condition.message.clear();
     }
-    let stale = PlacementExtension {
-        omitted: Some(Default::default()),
-        ..Default::default()
-    };
-    for extension in [extension, stale] {
-        assert_eq!(omitted_entries(&wordless, &extension), field);
-    }
-    let conditions = only_notes.conditions.as_mut().unwrap();
-    assert_eq!(conditions.pop().unwrap().type_, "StatusTruncated");
-    for status in [wordless, only_notes] {
-        assert_eq!(selected_clusters(&status), 5_000);
-        assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
-        assert_eq!(omitted_resources(&status), result.omitted_resources);
-    }
+    assert_eq!(
+        status.conditions.iter().flatten().last().unwrap().reason,
+        "SizeLimit"
+    );
+    assert_eq!(selected_clusters(&status), 5_000);
+    assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
+    assert_eq!(omitted_resources(&status), result.omitted_resources);
 }
 
 #[test]
-fn field_for_omissions_never_takes_a_status_over_its_budget() {
+fn selected_clusters_are_counted_with_any_budget() {
     let mut world = World::rolling("1").bound(&format!("a {AVAILABLE}"));
     let mut with_field = 0;
     for total in (0..4_000).step_by(10) {
         world.budget = Budget { total, rest: 0 };
-        let status = world.run_extended(1_000).map(|it| it.status);
-        assert!(
-            stored_size(&status) <= total.max(stored_size(&status.released)),
-            "{total}"
-        );
-        assert_eq!(selected_clusters(&status.released), 1);
-        with_field += usize::from(status.extension.omitted.is_some_and(|it| it.clusters == 1));
+        let status = world.run(1_000).status;
+        assert_eq!(selected_clusters(&status), 1);
+        with_field += usize::from(status.omitted.is_some_and(|it| it.clusters == 1));
     }
     assert!(with_field > 0);
 }

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::render::{RenderDetails, RenderOptions};
 use crate::placement::{PlacementPolicy, RolloutStrategy};
 use crate::raw::any_object_schema;
 use crate::schema;
@@ -118,6 +119,8 @@ pub struct AddonSpec {
     pub timeout: Option<String>,
     /// Where to place the rendered chart.
     pub placement: AddonPlacement,
+    #[serde(flatten)]
+    pub options: RenderOptions,
 }
 
 /// Selects a chart and its version or version range.
@@ -275,6 +278,25 @@ pub struct AddonStatus {
     /// rendered output.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
+    #[serde(flatten)]
+    pub details: RenderDetails,
+    /// The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running_version: Option<String>,
+    /// The same for each version that clusters run. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub running: Vec<RunningChart>,
+}
+
+/// A version of the Addon that clusters run.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunningChart {
+    /// Number of the placement's version.
+    pub index: u64,
+    /// The chart's version. Unset if the app's version doesn't record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
 }
 
 /// An envelope created for an Addon: a ResourceEnvelope, or a ClusterResourceEnvelope if it has no namespace.

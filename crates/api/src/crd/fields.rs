@@ -11,7 +11,6 @@ mod tests {
 
     use super::*;
     use crate::crd::hub_crds;
-    use crate::extension::WITH_LEGACY_FORM;
 
     fn write(schema: &Value, depth: usize, text: &mut String) {
         let properties = schema["properties"].as_object().into_iter().flatten();
@@ -25,7 +24,6 @@ mod tests {
             .filter(|(name, field)| {
                 field.is_object() && !["compressedClusters", "report"].contains(name)
             })
-            .filter(|(name, _)| !WITH_LEGACY_FORM.contains(name))
         {
             text.push_str(&format!("{}{name}\n", " ".repeat(depth)));
             write(field, depth + 1, text);

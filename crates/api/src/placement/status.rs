@@ -4,14 +4,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::extension::placement::PlacementExtension;
-use crate::extension::{self, Extensible, ExtensibleStatus};
+use super::versions::{RollbackStatus, VersionStatus};
 use crate::schema;
 
 /// The selected resources and their state, overall and per cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(transform = extension::add_to_schema::<PlacementExtension>)]
 pub struct PlacementStatus {
     /// The resources of the version that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,13 +28,34 @@ pub struct PlacementStatus {
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
+    /// Extension: what this status has no entries for, while the condition StatusTruncated is True.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omitted: Option<OmittedEntries>,
+    /// Extension: number of the version that the condition AutoRun reports as not rolled out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed_resource_index: Option<u64>,
+    /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<VersionStatus>,
+    /// Extension: the rollback that the condition RollbackComplete is about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<RollbackStatus>,
 }
 
-impl Extensible for PlacementStatus {
-    type Extension = PlacementExtension;
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OmittedEntries {
+    /// Number of selected clusters without an entry.
+    #[schemars(with = "u64")]
+    pub clusters: usize,
+    /// How many of those clusters are available. Unset if the placement is complete or only reports differences.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<u64>")]
+    pub available: Option<usize>,
+    /// Number of selected resources without an entry.
+    #[schemars(with = "u64")]
+    pub resources: usize,
 }
-
-impl ExtensibleStatus for PlacementStatus {}
 
 /// Names one object.
 #[derive(

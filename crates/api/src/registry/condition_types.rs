@@ -62,11 +62,11 @@ entries! {
             CLUSTER_RESOURCE_PLACEMENT_DELETION_HELD = "ClusterResourcePlacementDeletionHeld", Condition;
             /// `ClusterResourcePlacementDeletionHeld` for a ResourcePlacement.
             RESOURCE_PLACEMENT_DELETION_HELD = "ResourcePlacementDeletionHeld", Condition;
-            /// True while `AutoRun` has that reason. Its reason, such as `Index:3`, repeats
-            /// `status.failedResourceIndex`. Absent otherwise.
+            /// True while `AutoRun` has that reason. `status.failedResourceIndex` has the version.
+            /// Absent otherwise.
             VERSION_NOT_ROLLED_OUT = "VersionNotRolledOut", Condition;
-            /// True while the status [omits entries](../development/design.md#size-of-a-status). Its reason, such as
-            /// `Clusters:40,Available:38,Resources:0`, repeats `status.omitted`. Absent otherwise.
+            /// True while the status [omits entries](../development/design.md#size-of-a-status). `status.omitted`
+            /// has the numbers. Absent otherwise.
             STATUS_TRUNCATED = "StatusTruncated", Condition;
             /// The state of its [divided replicas](replicas.md).
             REPLICAS_DIVIDED = "ReplicasDivided", Condition;
@@ -110,8 +110,7 @@ entries! {
             /// cluster's entry in the placement has a copy.
             WORKLOAD_FAILING = "WorkloadFailing", Condition;
             /// The replicas on the cluster, if they are divided, or if the placement has a class and a workload is not
-            /// available. Its reason, such as `Reported,W5feceb66:6:4` for 4 of 6, repeats `status.observedReplicas`;
-            /// `crates/plan/src/legacy/replicas.rs` has the format.
+            /// available. `status.observedReplicas` has the numbers.
             REPLICAS_AVAILABLE = "ReplicasAvailable", Condition;
             /// The version has been available, and `Available` is not True now.
             WAS_AVAILABLE = "WasAvailable", Condition;

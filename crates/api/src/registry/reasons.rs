@@ -107,9 +107,15 @@ entries! {
             /// reason is `SyncWorkFailed`.
             REMOVAL_IN_PROGRESS = "RemovalInProgress", Reason;
         }
-        on "`DiffIncomplete`" by "the hub" {
-            /// Some differences are omitted to limit the size of the status.
+        on "`ReplicasAvailable`" by "the hub" {
+            /// The cluster has reported its replicas.
+            REPORTED = "Reported", Reason;
+        }
+        on "`DiffIncomplete` or `StatusTruncated`" by "the hub" {
+            /// Something is omitted to limit the size of the status.
             SIZE_LIMIT = "SizeLimit", Reason;
+        }
+        on "`DiffIncomplete`" by "the hub" {
             /// The API server rejected the status with its lists.
             STATUS_REJECTED = "StatusRejected", Reason;
             /// The cluster rejected a dry run.

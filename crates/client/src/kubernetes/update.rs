@@ -15,7 +15,7 @@ pub async fn edit_with_retry<K>(
     edit: impl Fn(&mut K) -> bool,
 ) -> Result<Option<K>, ApiError>
 where
-    K: Resource<DynamicType = ()> + Serialize + DeserializeOwned,
+    K: Resource<DynamicType = ()> + Serialize + DeserializeOwned + 'static,
 {
     let mut retry = ConflictRetry::with_jitter();
     loop {

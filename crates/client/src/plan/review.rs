@@ -9,7 +9,7 @@ use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 use serde_json::{Value, json};
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::addon::{self, AddonRepository};
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope};
@@ -39,7 +39,7 @@ pub struct ProposedFiles {
     pub files: Files,
     /// The objects that placements may select, and the overrides.
     objects: Vec<Value>,
-    addons: Vec<ExtendedAddon>,
+    addons: Vec<Addon>,
     repositories: Vec<AddonRepository>,
     /// The placements of the Addons that change.
     rendered: Vec<ObjectKey>,

@@ -18,24 +18,6 @@ impl<K: Resource + Send + Sync + 'static> ErasedObject for K {
     }
 }
 
-/// An object with the fields that its type lacks. An object without any is stored as it is.
-pub(super) struct ExtendedObject {
-    pub(super) released: Arc<dyn ErasedObject>,
-    pub(super) extension: Arc<dyn Any + Send + Sync>,
-}
-
-impl ExtendedObject {
-    pub(super) fn of(object: &dyn ErasedObject) -> Option<&Self> {
-        <dyn Any>::downcast_ref(object)
-    }
-}
-
-impl ErasedObject for ExtendedObject {
-    fn metadata(&self) -> &ObjectMeta {
-        self.released.metadata()
-    }
-}
-
 /// The operations of a cache that depend on the type of its objects.
 pub(super) trait ObjectCodec: Send + Sync {
     /// Decodes and trims an object.
@@ -50,10 +32,7 @@ pub(super) trait ObjectCodec: Send + Sync {
 pub(super) fn downcast_object<K: Send + Sync + 'static>(
     object: Arc<dyn ErasedObject>,
 ) -> Option<Arc<K>> {
-    let released = ExtendedObject::of(&*object).map(|it| Arc::clone(&it.released));
-    (released.unwrap_or(object) as Arc<dyn Any + Send + Sync>)
-        .downcast()
-        .ok()
+    (object as Arc<dyn Any + Send + Sync>).downcast().ok()
 }
 
 /// Removes what no reader of a cache needs.

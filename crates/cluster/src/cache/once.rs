@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::object::{ObjectCodec, downcast_object};
 use super::source::{ListWatchSource, ReceivedObject, describe_error};
 use super::{CacheOptions, Unreadable};
+use crate::decode::decode_object;
 use crate::error::ApiError;
 
 /// The objects that a server has sent.
@@ -93,12 +94,23 @@ where
     }
 }
 
+/// The object with that name, if there is one.
+///
+/// # Errors
+/// See [`ApiError`]; `Rejected` if it can't be read.
+pub async fn get_opt<K>(api: &Api<K>, name: &str) -> Result<Option<K>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    Ok(get(api, name).await?.complete()?.pop())
+}
+
 /// Decodes an object that is not a Secret.
 ///
 /// # Errors
 /// Which field can't be read, and why.
-pub fn decode<K: DeserializeOwned>(text: &str) -> Result<K, String> {
-    serde_json::from_str(text).map_err(|error| describe_error(text, &error, false))
+pub fn decode<K: DeserializeOwned + 'static>(text: &str) -> Result<K, String> {
+    decode_object(text).map_err(|error| describe_error(text, &error, false))
 }
 
 fn source<K: Resource + Clone>(api: &Api<K>, label: Option<&str>) -> ListWatchSource {

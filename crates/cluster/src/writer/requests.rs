@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::body::WriteBody;
 use super::{JSON, Propagation, Writer, settle, url};
+use crate::decode::decode_object;
 use crate::error::ApiError;
 use crate::exchange::{ExchangeFailure, decode, exchange};
 use crate::failpoint;
@@ -52,11 +53,15 @@ impl Writer {
     }
 
     /// Decodes the answer to a typed write.
-    pub(super) fn decode_response<K: DeserializeOwned>(&self, answer: &str) -> Result<K, ApiError> {
+    pub(super) fn decode_response<K: DeserializeOwned + 'static>(
+        &self,
+        answer: &str,
+    ) -> Result<K, ApiError> {
         match self.skips_managed_fields {
-            true => strip_and_decode(answer).map_err(|error| ApiError::from_decode_error(&error)),
-            false => decode(answer),
+            true => strip_and_decode(answer),
+            false => decode_object(answer),
         }
+        .map_err(|error| ApiError::from_decode_error(&error))
     }
 
     pub(super) async fn read_text(&self, url: &str) -> Result<String, ApiError> {

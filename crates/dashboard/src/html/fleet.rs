@@ -1,7 +1,6 @@
 //! The pages for the fleet and for one cluster.
 
 use maud::{Markup, html};
-use windlass_api::extension::placement::PlacementExtension;
 
 use super::names::{images_on_cluster, named, started, version_on_cluster};
 use super::parts::{
@@ -164,7 +163,7 @@ pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
 }
 
 fn placement_row(cluster: &str, here: &PlacementOnCluster) -> Markup {
-    let unknown = (PlacementExtension::default(), None);
+    let unknown = (Vec::new(), None);
     let (names, running) = here.details.as_ref().unwrap_or(&unknown);
     let running = running.as_ref();
     html! {

@@ -1,7 +1,7 @@
 //! The grid of apps against stages or a cluster label.
 
 use maud::{Markup, html};
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::placement::VersionStatus;
 use windlass_api::text;
 use windlass_views::tone::Tone;
 
@@ -138,12 +138,7 @@ fn row(row: &Row<'_>, grid: &Grid<'_>, titles: &[String], route: &PageRoute) -> 
 fn app_state(app: &App<'_>, cells: &Cells<'_>, route: &PageRoute) -> Markup {
     let overview = &app.overview;
     let is_in_cells = route.by.is_empty() && matches!(cells, Cells::Split(_));
-    let remaining = overview
-        .names
-        .versions
-        .iter()
-        .rev()
-        .filter(|it| it.remaining > 0);
+    let remaining = overview.names.iter().rev().filter(|it| it.remaining > 0);
     html! {
         small { (app.state) }
         @if app.is_paused() && app.state.1 != "Paused" { small { (status_text(Tone::Waiting, "Paused")) } }
@@ -160,7 +155,7 @@ pub(super) fn approval(approval: &Approval) -> Markup {
     html! { a.s.unknown href=(PageRoute::run(&approval.run)) { (approval.stage) " waits for approval" } }
 }
 
-fn cell(cell: &Cell<'_>, names: &PlacementExtension) -> Markup {
+fn cell(cell: &Cell<'_>, names: &[VersionStatus]) -> Markup {
     let versions = cell.versions();
     let (shown, others) = versions.split_at(versions.len().min(VERSIONS));
     let mut rest = std::collections::BTreeMap::new();

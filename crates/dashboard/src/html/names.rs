@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
-use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
+use windlass_api::placement::VersionStatus;
 use windlass_api::text;
 use windlass_api::version::{VersionName, is_link};
 use windlass_views::running::{ClusterRunning, VersionOnCluster};
@@ -31,8 +31,8 @@ pub fn labelled(index: u64, name: &VersionName) -> Markup {
 }
 
 /// A version of a placement, with the name that its status has.
-pub fn named(index: Option<u64>, names: &PlacementExtension) -> Markup {
-    match index.and_then(|it| names.version(it)) {
+pub fn named(index: Option<u64>, names: &[VersionStatus]) -> Markup {
+    match index.and_then(|it| VersionStatus::find(names, it)) {
         Some(found) => labelled(found.index, &found.name),
         None => version(index),
     }
@@ -42,7 +42,7 @@ pub fn named(index: Option<u64>, names: &PlacementExtension) -> Markup {
 pub fn version_bar(
     versions: &BTreeMap<Option<u64>, usize>,
     compared: &BTreeMap<Option<u64>, usize>,
-    names: &PlacementExtension,
+    names: &[VersionStatus],
 ) -> Markup {
     let parts = versions
         .iter()
@@ -95,8 +95,8 @@ pub fn images_in_use(version: &VersionStatus) -> Vec<&str> {
 }
 
 /// The versions that clusters run or are about to get, newest first.
-pub fn versions_in_use(names: &PlacementExtension) -> Markup {
-    let all = &names.versions;
+pub fn versions_in_use(names: &[VersionStatus]) -> Markup {
+    let all = names;
     html! {
         @if !all.is_empty() {
             ul #versions {
@@ -133,7 +133,7 @@ fn spread(version: &VersionStatus) -> String {
 pub fn version_on_cluster(
     running: Option<&ClusterRunning>,
     given: Option<u64>,
-    names: &PlacementExtension,
+    names: &[VersionStatus],
 ) -> Markup {
     let Some(running) = running else {
         return named(given, names);

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use windlass_aggregator::{is_change_pending, unlisted_objects};
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::placement::VersionStatus;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_render::data::deadline_text;
@@ -349,7 +350,7 @@ pub fn versions_tab(route: &PageRoute, overview: &Overview<'_>, history: &[Versi
 
 /// The images on the clusters, or else those in the manifests.
 fn version_images(row: &VersionRow, overview: &Overview<'_>) -> Markup {
-    let in_use = overview.names.version(row.index).map(names::images_in_use);
+    let in_use = VersionStatus::find(overview.names, row.index).map(names::images_in_use);
     html! {
         @match in_use.filter(|it| !it.is_empty()) {
             Some(all) => (names::images(&all, IMAGES_PER_ROW)),

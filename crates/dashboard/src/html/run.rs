@@ -1,7 +1,7 @@
 //! The pages for update runs.
 
 use maud::{Markup, html};
-use windlass_api::extension::placement::PlacementExtension;
+use windlass_api::placement::VersionStatus;
 use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, Time, text};
 use windlass_views::run::state::Phase;
@@ -35,10 +35,10 @@ fn origin(view: &View) -> Markup {
 }
 
 /// A version leaves the placement's status when no cluster has it any more, but the run keeps a copy of its name.
-fn version_cell(view: &View, names: &PlacementExtension) -> Markup {
+fn version_cell(view: &View, names: &[VersionStatus]) -> Markup {
     let index = index_of(view);
     let own = index
-        .filter(|it| names.version(*it).is_none())
+        .filter(|it| VersionStatus::find(names, *it).is_none())
         .zip(view.version_note());
     html! {
         (names::named(index, names))
@@ -51,7 +51,7 @@ fn version_cell(view: &View, names: &PlacementExtension) -> Markup {
 pub fn list_page(
     route: &PageRoute,
     runs: &[View],
-    names_of: &dyn Fn(&ObjectKey) -> PlacementExtension,
+    names_of: &dyn Fn(&ObjectKey) -> Vec<VersionStatus>,
 ) -> PageContent {
     let rows = html! {
         @for view in runs.iter().take(route.rows) {
@@ -85,7 +85,7 @@ pub fn list_page(
 pub fn page(
     route: &PageRoute,
     shown: &RunPageView,
-    names: &PlacementExtension,
+    names: &[VersionStatus],
     hidden_checks: Option<&Problem>,
 ) -> PageContent {
     let (view, key) = (&shown.view, shown.view.key());
@@ -134,9 +134,9 @@ fn stage_line(stages: &[Stage]) -> Markup {
     }
 }
 
-fn change(shown: &RunPageView, names: &PlacementExtension) -> Markup {
+fn change(shown: &RunPageView, names: &[VersionStatus]) -> Markup {
     let (view, index) = (&shown.view, index_of(&shown.view));
-    let version = index.and_then(|it| names.version(it));
+    let version = index.and_then(|it| VersionStatus::find(names, it));
     // The run has a copy of the name, for viewers who can read neither the placement nor the snapshot.
     let mut notes = view.notes_for_approvers();
     notes.retain(|note| version.is_none() || Some(*note) != view.version_note());
@@ -147,7 +147,7 @@ fn change(shown: &RunPageView, names: &PlacementExtension) -> Markup {
             @for from in shown.replaced.iter().copied() {
                 p {
                     a href=(PageRoute::placement(&placement_key(view), Tab::Diff { from, to })) {
-                        "Compare with " @if let Some(label) = names.version(from).and_then(|it| it.name.label()) { (label) ", " } "version " (from)
+                        "Compare with " @if let Some(label) = VersionStatus::find(names, from).and_then(|it| it.name.label()) { (label) ", " } "version " (from)
                     }
                 }
             }
@@ -224,7 +224,7 @@ mod tests {
         ] {
             let version =
                 json!({ "index": index, "revision": "current", "clusters": 1, "started": 1 });
-            let names = serde_json::from_value(json!({ "versions": [version] })).unwrap();
+            let names = [serde_json::from_value(version).unwrap()];
             let cell = version_cell(&view::of(&run), &names).0;
             assert!(cell.contains(shown) && !cell.contains(hidden), "{cell}");
         }

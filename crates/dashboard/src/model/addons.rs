@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::collections::StableSort;
 use windlass_api::registry::condition_types;
@@ -76,15 +75,14 @@ fn readiness_badge<'a>(
     }
 }
 
-pub fn addon_row(extended: &ExtendedAddon) -> AddonRow<'_> {
-    let addon = &extended.addon;
+pub fn addon_row(addon: &Addon) -> AddonRow<'_> {
     let status = addon.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
     let (_, message) = readiness_badge(addon, conditions);
     AddonRow {
         addon,
-        running: extended.details.running_version.as_deref(),
-        state: addon_badge(extended).into(),
+        running: status.and_then(|it| it.running_version.as_deref()),
+        state: addon_badge(addon).into(),
         message,
         clock: clock(addon),
     }

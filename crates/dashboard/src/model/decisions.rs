@@ -1,7 +1,7 @@
 //! The actions on a placement, and their confirmation prompts.
 
 use kube::ResourceExt;
-use windlass_api::extension::placement::PlacementExtension;
+
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
@@ -49,8 +49,8 @@ fn pause_terms(placement: &Placement) -> [String; 4] {
 }
 
 /// Names the latest version. Without `versions` in its status, only a rolling update reports the latest index.
-fn latest_version_note(placement: &Placement, names: &PlacementExtension) -> Option<String> {
-    let latest = match names.versions.last() {
+fn latest_version_note(placement: &Placement) -> Option<String> {
+    let latest = match placement.versions().last() {
         Some(latest) => match latest.name.describe() {
             Some(name) => format!("{} ({name})", latest.index),
             None => latest.index.to_string(),
@@ -64,8 +64,8 @@ fn latest_version_note(placement: &Placement, names: &PlacementExtension) -> Opt
 }
 
 /// The prompt ends only the pause that it names, and releases only the version that it names.
-pub fn resume(placement: &Placement, names: &PlacementExtension) -> Confirmation {
-    let latest = latest_version_note(placement, names);
+pub fn resume(placement: &Placement) -> Confirmation {
+    let latest = latest_version_note(placement);
     let mut effects = Vec::from_iter(pause_message(placement).map(str::to_owned));
     effects.extend(latest.clone());
     effects.push(match rollback_target_of(placement) {
@@ -129,10 +129,12 @@ mod tests {
         web
     }
 
-    fn names(versions: &[(u64, &str)]) -> PlacementExtension {
+    fn listing(placement: &Placement, versions: &[(u64, &str)]) -> Placement {
         let version = |(index, revision): &(u64, &str)| json!({ "index": index, "revision": revision, "clusters": 0, "started": 0 });
         let all: Value = versions.iter().map(version).collect();
-        serde_json::from_value(json!({ "versions": all })).unwrap()
+        let mut placement = placement.clone();
+        placement.status.get_or_insert_default().versions = serde_json::from_value(all).unwrap();
+        placement
     }
 
     #[test]
@@ -184,7 +186,7 @@ mod tests {
         let rolling = web("Paused", &[]);
         let mut external = rolling.clone();
         external.spec.strategy = serde_json::from_value(json!({ "type": "External" })).unwrap();
-        let (named, unknown) = (names(&[(1, "aaa"), (3, "bbb")]), names(&[]));
+        let (named, unknown) = (vec![(1, "aaa"), (3, "bbb")], Vec::new());
         for (placement, names, expected) in [
             (
                 &rolling,
@@ -207,10 +209,10 @@ mod tests {
                 "about Paused Update runs can continue.",
             ),
         ] {
-            let effects = resume(placement, names).effects.join(" ");
+            let effects = resume(&listing(placement, names)).effects.join(" ");
             assert!(effects.contains(expected), "{effects}");
         }
-        let digest = |versions: &[(u64, &str)]| resume(&rolling, &names(versions)).digest();
+        let digest = |versions: &[(u64, &str)]| resume(&listing(&rolling, versions)).digest();
         assert_ne!(digest(&[(3, "bbb")]), digest(&[(3, "bbb"), (4, "bbb")]));
         assert_eq!(digest(&[(3, "bbb")]), digest(&[(1, "aaa"), (3, "bbb")]));
     }

@@ -8,8 +8,8 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::member::MemberCluster;
+use windlass_api::placement::VersionStatus;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_hub::members::status::{NODE_COUNT, VERSION};
@@ -77,7 +77,7 @@ pub struct PlacementOnCluster {
     pub version: Option<u64>,
     pub target: Option<u64>,
     /// Only the page of one cluster has these.
-    pub details: Option<(PlacementExtension, Option<ClusterRunning>)>,
+    pub details: Option<(Vec<VersionStatus>, Option<ClusterRunning>)>,
 }
 
 pub fn fleet_view(
@@ -158,7 +158,7 @@ fn placements_by_cluster<'a>(
                         version: on.version,
                         target: overview.target,
                         details: (only == Some(on.name))
-                            .then(|| (overview.names.clone(), overview.running(on.name))),
+                            .then(|| (overview.names.to_vec(), overview.running(on.name))),
                     }
                 }));
         }
@@ -260,7 +260,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
 
 /// A line in the list of placements.
 pub struct PlacementRow<'a> {
-    pub names: &'a PlacementExtension,
+    pub names: &'a [VersionStatus],
     pub key: ObjectKey,
     pub state: Badge,
     pub waits_for: Option<String>,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::registry::condition_types;
@@ -42,7 +42,7 @@ pub enum Knowledge {
 /// What the first line is about.
 pub struct Sources<'a> {
     pub apps: &'a [App<'a>],
-    pub addons: &'a [Arc<ExtendedAddon>],
+    pub addons: &'a [Arc<Addon>],
     pub clusters: &'a ClusterContext,
     pub knowledge: Knowledge,
 }
@@ -148,9 +148,8 @@ fn unfinished(from: &Sources<'_>) -> Vec<Subject> {
         .collect()
 }
 
-fn has_failed(addon: &ExtendedAddon) -> bool {
+fn has_failed(addon: &Addon) -> bool {
     let conditions = addon
-        .addon
         .status
         .as_ref()
         .and_then(|it| it.conditions.as_deref());
@@ -163,10 +162,10 @@ fn has_failed(addon: &ExtendedAddon) -> bool {
 /// placement, or none.
 fn addons_besides(
     apps: &[&App<'_>],
-    addons: &[Arc<ExtendedAddon>],
-    is_news: fn(&ExtendedAddon) -> bool,
+    addons: &[Arc<Addon>],
+    is_news: fn(&Addon) -> bool,
 ) -> Vec<Subject> {
-    let is_named = |addon: &ExtendedAddon| {
+    let is_named = |addon: &Addon| {
         let key = ObjectKey::cluster(addon_placement_name(addon));
         apps.iter().any(|app| app.overview.key == key)
     };

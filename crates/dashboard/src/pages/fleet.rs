@@ -6,13 +6,11 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use maud::Markup;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
-use windlass_api::extension::Extended;
+use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_cluster::Cache;
 use windlass_hub::caches::scoped::Scoped;
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_views::placement::is_external;
 
 use super::{
@@ -36,7 +34,7 @@ const OMITTED: &str = "Clusters that a status omits";
 
 /// The placements of a page. Reading them is cheap, and `join` is not, so call that while drawing.
 struct Placements {
-    all: Vec<Extended<Arc<Placement>>>,
+    all: Vec<Arc<Placement>>,
     /// The caches, by namespace.
     bindings: HashMap<String, Cache<Binding>>,
     runs: HashMap<String, Cache<UpdateRun>>,
@@ -47,24 +45,22 @@ impl Placements {
         let kinds = ["ClusterResourcePlacements", "ResourcePlacements"];
         let mut all = Vec::new();
         for cache in caches_for_route::<Placement>(route, reader, kinds).await? {
-            let listed = list_for_route(route, &cache).into_iter();
-            all.extend(listed.filter_map(|it| cache.get_extended(&ObjectKey::of(&*it))));
+            all.extend(list_for_route(route, &cache));
         }
-        let namespaces = |needs: &dyn Fn(&Extended<Arc<Placement>>) -> bool| {
+        let namespaces = |needs: &dyn Fn(&Arc<Placement>) -> bool| {
             let mut found = BTreeSet::new();
             found.extend(
                 all.iter()
                     .filter(|it| needs(it))
-                    .map(|it| it.released.namespace().unwrap_or_default()),
+                    .map(|it| it.namespace().unwrap_or_default()),
             );
             found
         };
         // Only its binding shows that a cluster still has the objects after it is no longer selected. The grid is
         // about versions, so it can tell from their counts whether there is such a cluster.
-        let with_bindings = namespaces(&|it| {
-            route.page != DashboardPage::Grid || has_unlisted_clusters(&it.released, &it.extension)
-        });
-        let with_runs = namespaces(&|it| is_external(&it.released));
+        let with_bindings =
+            namespaces(&|it| route.page != DashboardPage::Grid || has_unlisted_clusters(it));
+        let with_runs = namespaces(&|it| is_external(&it));
         Ok(Self {
             runs: caches_by_namespace(with_runs, reader, "Target versions and approvals").await,
             bindings: caches_by_namespace(with_bindings, reader, OMITTED).await,
@@ -72,14 +68,14 @@ impl Placements {
         })
     }
 
-    /// Joins each placement with its runs and bindings. What a cluster runs is added only for `cluster`.
-    fn join(self, cluster: Option<&str>) -> Vec<PlacementWithEntries> {
-        let join = |placement: Extended<Arc<Placement>>| {
-            let key = ObjectKey::of(&*placement.released);
+    /// Joins each placement with its runs and bindings.
+    fn join(self) -> Vec<PlacementWithEntries> {
+        let join = |placement: Arc<Placement>| {
+            let key = ObjectKey::of(&*placement);
             let runs = self
                 .runs
                 .get(&key.namespace)
-                .filter(|_| is_external(&placement.released));
+                .filter(|_| is_external(&placement));
             let runs = runs
                 .map(|it| it.by_index(BY_PARENT, &key.to_string()))
                 .unwrap_or_default();
@@ -87,23 +83,7 @@ impl Placements {
             let bindings = cache
                 .map(|it| it.by_index(BY_PARENT, &key.to_string()))
                 .unwrap_or_default();
-            let placed = match cluster {
-                None => PlacementWithEntries::new(placement.released, &bindings, &runs),
-                Some(cluster) => {
-                    let here = bindings
-                        .iter()
-                        .filter(|it| it.spec.target_cluster == cluster);
-                    let here = here.filter_map(|it| cache?.get_extended(&ObjectKey::of(&**it)));
-                    let (_, extensions) = BindingExtensions::split(here);
-                    PlacementWithEntries::extended(
-                        placement.released,
-                        &bindings,
-                        &extensions,
-                        &runs,
-                    )
-                }
-            };
-            placed.with_names(placement.extension)
+            PlacementWithEntries::new(placement, &bindings, &runs)
         };
         self.all.into_iter().map(join).collect()
     }
@@ -129,7 +109,7 @@ async fn caches_by_namespace<K: FeedKind + Scoped>(
 
 /// What the first line needs besides placements and clusters.
 struct NewsReads {
-    addons: Vec<Arc<ExtendedAddon>>,
+    addons: Vec<Arc<Addon>>,
     knowledge: Knowledge,
 }
 
@@ -137,7 +117,7 @@ impl NewsReads {
     /// Call this after all other reads, because it takes note of those that have failed.
     async fn read(route: &PageRoute, reader: &mut FeedReader) -> Self {
         let addons = match route.namespace.is_empty() {
-            true => reader.read_all::<ExtendedAddon>().await.map(|it| it.list()),
+            true => reader.read_all::<Addon>().await.map(|it| it.list()),
             false => Ok(Vec::new()),
         };
         let addons = match addons {
@@ -182,7 +162,7 @@ pub async fn prepare_fleet_page(
     let placements = reader.ok_or_add_notice("Placements", placements);
     let news = NewsReads::read(&route, reader).await;
     shared_draw_job(move || {
-        let (clusters, placed) = (clusters.list(), placements.map(|it| it.join(None)));
+        let (clusters, placed) = (clusters.list(), placements.map(Placements::join));
         let fleet = fleet::fleet_view(&clusters, placed.as_deref(), &route);
         news.draw(
             placed.as_deref().unwrap_or_default(),
@@ -227,7 +207,7 @@ pub async fn prepare_grid_page(
         let clusters = clusters.as_ref().map(Cache::list);
         let clusters = clusters.as_deref();
         news.draw(
-            &placements.join(None),
+            &placements.join(),
             clusters.unwrap_or_default(),
             &|headlines, apps| {
                 html::grid::page(&route, headlines, &grid::grid(apps, clusters, &route))
@@ -244,7 +224,7 @@ pub async fn prepare_placements_page(
     let clusters = clusters_for_health(reader).await;
     let news = NewsReads::read(&route, reader).await;
     shared_draw_job(move || {
-        news.draw(&placements.join(None), &clusters, &|headlines, apps| {
+        news.draw(&placements.join(), &clusters, &|headlines, apps| {
             html::placements::list_page(&route, headlines, &fleet::placement_rows(apps, &route))
         })
     })
@@ -260,7 +240,7 @@ pub async fn prepare_cluster_page(
     let placements = reader.ok_or_add_notice("Placements", placements);
     let cluster = require_cluster(&clusters, name)?;
     shared_draw_job(move || {
-        let placed = placements.map(|it| it.join(Some(&cluster.name_any())));
+        let placed = placements.map(Placements::join);
         html::fleet::cluster_page(&route, &fleet::cluster_view(&cluster, placed.as_deref()))
     })
 }

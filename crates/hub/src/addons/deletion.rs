@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::status::update_conditions;
 use kube::ResourceExt;
 use windlass_addons::placed::{Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
-use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::conditions::placement_deleting;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Placement, Scope};
@@ -29,7 +29,6 @@ use super::addon::AddonActor;
 use super::envelopes::{envelope_api_resource, status_entry_without_digest};
 use super::gates;
 use super::owner::{has_hub_finalizer, is_owned_by, remove_owner_reference};
-use super::status::FullAddonStatus;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
@@ -45,10 +44,7 @@ const DETAIL: usize = 2048;
 impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
     /// also deletes the placed resources.
-    pub(super) async fn ensure_finalizer(
-        &self,
-        addon: Arc<ExtendedAddon>,
-    ) -> Result<Arc<ExtendedAddon>, ApiError> {
+    pub(super) async fn ensure_finalizer(&self, addon: Arc<Addon>) -> Result<Arc<Addon>, ApiError> {
         let finalizer = labels::ADDON_FINALIZER;
         match self.writer.add_finalizer(&*addon, finalizer).await {
             Ok(None) => Ok(addon),
@@ -70,16 +66,13 @@ impl AddonActor {
 
     /// Removes the resources of a deleted Addon, or the owner references if the CustomResourceDefinition is being
     /// deleted. Lets the Addon go when nothing is left to wait for.
-    pub(super) async fn reconcile_deletion(
-        &self,
-        mut addon: Arc<ExtendedAddon>,
-    ) -> Result<Next, ApiError> {
+    pub(super) async fn reconcile_deletion(&self, mut addon: Arc<Addon>) -> Result<Next, ApiError> {
         if !has_hub_finalizer(&addon) {
             return Ok(Next::Event);
         }
         let placement = self.placement_of(&addon).await?;
         let is_own = |it: &Placement| is_owned_by(it, &addon);
-        let mut known = FullAddonStatus::of(&addon);
+        let mut known = addon.status.clone().unwrap_or_default();
         let awaited = if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
             self.remove_owner_references(&addon, placement.filter(is_own).as_ref())
                 .await?;
@@ -102,7 +95,8 @@ impl AddonActor {
             }
         };
         if let Some(placement) = awaited {
-            known.update_conditions(
+            update_conditions(
+                &mut known,
                 &addon,
                 Outcome::Rendered(Placed::Waits(deletion_wait_reason(&placement))),
             );

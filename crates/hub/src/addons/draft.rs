@@ -14,7 +14,7 @@ use windlass_addons::pack::Mark;
 use windlass_addons::release::{ReleaseRenderRequest, RenderScope};
 use windlass_addons::render::{Limits, Renderer};
 use windlass_addons::{Before, Reading};
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::addon::{AddonChart, AddonRepository, AddonStatus};
 use windlass_api::member::MemberCluster;
 use windlass_cluster::cache::once;
@@ -59,22 +59,16 @@ impl AddonPreviewer<'_> {
     ///
     /// # Errors
     /// Why the chart can't be rendered.
-    pub async fn preview_addon(
-        &self,
-        mut addon: ExtendedAddon,
-    ) -> Result<Option<AddonPreview>, String> {
+    pub async fn preview_addon(&self, mut addon: Addon) -> Result<Option<AddonPreview>, String> {
         let live = self
             .hub
-            .get::<ExtendedAddon>(None, &addon.name_any())
+            .get::<Addon>(None, &addon.name_any())
             .await
             .map_err(|it| api_error_message(&it))?;
-        if live
-            .as_ref()
-            .is_some_and(|it| it.spec == addon.spec && it.options == addon.options)
-        {
+        if live.as_ref().is_some_and(|it| it.spec == addon.spec) {
             return Ok(None);
         }
-        addon.addon.metadata.uid = Some(
+        addon.metadata.uid = Some(
             live.as_ref()
                 .and_then(ResourceExt::uid)
                 .unwrap_or_else(|| "new".to_owned()),
@@ -82,13 +76,13 @@ impl AddonPreviewer<'_> {
         if let Some(why) = rendering::check_target_namespace(&addon, self.filter) {
             return Err(why.message);
         }
-        let known = live.and_then(|it| it.addon.status).unwrap_or_default();
+        let known = live.and_then(|it| it.status).unwrap_or_default();
         let made = self.render(&addon, &known).await?;
         let listed = envelopes::status_entries(&made.envelopes);
         let mark = Mark {
             addon: addon.name_any(),
             render: Digest::of_bytes(b"preview"),
-            owner: owner_reference(&addon.addon),
+            owner: owner_reference(&addon),
         };
         let name = addon_placement_name(&addon);
         let inline = addon.spec.placement.inline.as_ref();
@@ -129,11 +123,7 @@ impl AddonPreviewer<'_> {
         }))
     }
 
-    async fn render(
-        &self,
-        addon: &ExtendedAddon,
-        known: &AddonStatus,
-    ) -> Result<PackedRender, String> {
+    async fn render(&self, addon: &Addon, known: &AddonStatus) -> Result<PackedRender, String> {
         let renderer = Renderer::new(self.helm.clone(), Limits::default());
         let helm = renderer
             .version()
@@ -170,7 +160,7 @@ impl AddonPreviewer<'_> {
             helm: &helm,
             addon: &addon.name_any(),
             request: &rendering::render_request(addon, rendering::chart_digest(&chosen, &archive)),
-            options: &addon.options,
+            options: &addon.spec.options,
             archive: &archive.bytes,
             scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
             fleet: &rendering::group_clusters_by_values(addon, &members)
@@ -202,7 +192,7 @@ impl AddonPreviewer<'_> {
 
     async fn fetch_archive(
         &self,
-        addon: &ExtendedAddon,
+        addon: &Addon,
         known: &AddonStatus,
         repository: &AddonRepository,
         is_on_hub: bool,

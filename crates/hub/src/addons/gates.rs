@@ -12,13 +12,12 @@ use windlass_api::class::{
 };
 use windlass_api::conditions::Status;
 use windlass_api::division::REPLICAS_DIVIDED;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Placement;
-use windlass_plan::planner::readiness::failed_index;
+
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
@@ -100,11 +99,7 @@ pub(super) fn check_gates_enforced(
 }
 
 /// The gate that holds back the snapshot with this index, with the placement's reason and message.
-pub(super) fn blocking_gate_state(
-    placement: &Placement,
-    extension: &PlacementExtension,
-    index: u64,
-) -> Option<Placed> {
+pub(super) fn blocking_gate_state(placement: &Placement, index: u64) -> Option<Placed> {
     let status = placement.status.as_ref()?;
     let conditions = status.conditions.as_deref()?;
     let readiness = match find(conditions, State::Ready.as_str()) {
@@ -113,7 +108,9 @@ pub(super) fn blocking_gate_state(
     };
     let reason = GateReason::parse(&readiness.reason)?;
     // A snapshot is written before the status. The failure of an earlier render must not stall this one.
-    let is_earlier = failed_index(status, extension).is_some_and(|failed| failed != index);
+    let is_earlier = status
+        .failed_resource_index
+        .is_some_and(|failed| failed != index);
     if reason == GateReason::VersionNotRolledOut && is_earlier {
         return None;
     }
@@ -128,14 +125,9 @@ pub(super) fn blocking_gate_state(
 
 /// The state of a render that is available on all clusters. Its checks may still measure, or have failed. A gate that
 /// would block the next render appears in the message.
-pub(super) fn available_render_state(
-    placement: &Placement,
-    extension: &PlacementExtension,
-    index: u64,
-    message: String,
-) -> Placed {
+pub(super) fn available_render_state(placement: &Placement, index: u64, message: String) -> Placed {
     let unverified = [GateReason::RunInProgress, GateReason::VersionNotRolledOut];
-    let blocker = blocking_gate_state(placement, extension, index).filter(|placed| match placed {
+    let blocker = blocking_gate_state(placement, index).filter(|placed| match placed {
         Placed::Waits(why) | Placed::Refused(why) => {
             unverified.iter().any(|it| it.as_str() == why.reason)
         }
@@ -359,7 +351,7 @@ mod tests {
         ] {
             let placement = with_false(types, reason, "m");
             assert_eq!(
-                available_render_state(&placement, &Default::default(), 3, "up".to_owned()),
+                available_render_state(&placement, 3, "up".to_owned()),
                 expected
             );
         }
@@ -385,20 +377,12 @@ mod tests {
             "VersionNotRolledOut",
             "m",
         );
-        let conditions = placement.status.as_mut().unwrap().conditions.as_mut();
-        conditions.unwrap()[3].reason = "Index:2".to_owned();
-        // The field is current, absent or stale.
-        for field in [Some(2), None, Some(3)] {
-            let extension = PlacementExtension {
-                failed_resource_index: field,
-                ..Default::default()
-            };
-            assert!(matches!(
-                blocking_gate_state(&placement, &extension, 2),
-                Some(Placed::Refused(_))
-            ));
-            assert_eq!(blocking_gate_state(&placement, &extension, 3), None);
-        }
+        placement.status.as_mut().unwrap().failed_resource_index = Some(2);
+        assert!(matches!(
+            blocking_gate_state(&placement, 2),
+            Some(Placed::Refused(_))
+        ));
+        assert_eq!(blocking_gate_state(&placement, 3), None);
     }
 
     #[test]
@@ -429,7 +413,7 @@ mod tests {
                 _ => None,
             };
             assert_eq!(
-                blocking_gate_state(&placement, &Default::default(), 3),
+                blocking_gate_state(&placement, 3),
                 expected,
                 "{types} {message}"
             );

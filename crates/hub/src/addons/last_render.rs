@@ -9,7 +9,8 @@ use windlass_addons::pack::Envelope;
 use windlass_addons::placed::{Outcome, skipped_delete_hooks};
 use windlass_addons::release::{self, RenderScope};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{ExtendedAddon, HookPolicy};
+use windlass_api::addon::Addon;
+use windlass_api::addon::render::HookPolicy;
 use windlass_api::collections::CollectMap;
 use windlass_cluster::ApiError;
 use windlass_plan::content::{Content, hashes_of};
@@ -18,14 +19,13 @@ use windlass_plan::render;
 use super::addon::AddonActor;
 use super::choice::choose_running_version;
 use super::rendering::{self, AddonRenderJob, outcome_message};
-use super::status::FullAddonStatus;
 use crate::caches::addons::addon_placement_name;
 
 impl AddonActor {
     /// Renders a deleted Addon if it runs `pre-delete` hooks, and wakes its removals if that changes anything.
-    pub(super) async fn update_last_render(&self, addon: &ExtendedAddon) -> Result<(), ApiError> {
+    pub(super) async fn update_last_render(&self, addon: &Addon) -> Result<(), ApiError> {
         let renders = &self.world.addons.last_renders;
-        let is_changed = match (addon.options.hooks, renders.get(addon)) {
+        let is_changed = match (addon.spec.options.hooks, renders.get(addon)) {
             (Some(HookPolicy::RunWithDelete), Some(Ok(_))) => false,
             (Some(HookPolicy::RunWithDelete), before) => {
                 let objects = Box::pin(self.objects_with_delete_hooks(addon)).await?;
@@ -49,9 +49,9 @@ impl AddonActor {
     /// This needs Helm and the repository only if the current render has left such hooks out.
     async fn objects_with_delete_hooks(
         &self,
-        addon: &ExtendedAddon,
+        addon: &Addon,
     ) -> Result<Result<Vec<Value>, Outcome>, ApiError> {
-        let known = FullAddonStatus::of(addon);
+        let known = addon.status.clone().unwrap_or_default();
         if skipped_delete_hooks(&known).is_empty() {
             let listed = known.envelopes.as_deref().unwrap_or_default();
             return Ok(Ok(self.read_previous_render(addon, listed).await?.objects));
@@ -73,7 +73,7 @@ impl AddonActor {
             chosen: &chosen,
             fleet: &fleet,
             helm: &helm,
-            digest: release::digest(&request, &addon.options, &helm),
+            digest: release::digest(&request, &addon.spec.options, &helm),
             scope: RenderScope::All,
         };
         let made = self.render_unless_rejected(addon, &known, &job, None);
@@ -84,7 +84,7 @@ impl AddonActor {
     }
 
     /// The objects as a snapshot of the Addon's placement would have them.
-    fn content_of(&self, addon: &ExtendedAddon, objects: Vec<Value>) -> Arc<Content> {
+    fn content_of(&self, addon: &Addon, objects: Vec<Value>) -> Arc<Content> {
         let numbered = objects.into_iter().enumerate();
         let envelope = Envelope {
             namespace: None,

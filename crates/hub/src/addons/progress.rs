@@ -10,7 +10,6 @@ use windlass_api::addon::Addon;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::extension::Extended;
 use windlass_api::placement::{PerClusterPlacementStatus, PlacementStatus, RolloutStrategyType};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
@@ -31,18 +30,14 @@ use crate::world::World;
 pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Placed {
     let name = addon_placement_name(addon);
     let key = ObjectKey::cluster(&name);
-    let Some(Extended {
-        released: placement,
-        extension,
-    }) = world.placements.get_extended(&key)
-    else {
+    let Some(placement) = world.placements.get(&key) else {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not been created yet."
         ));
     };
     let latest = latest_snapshot_state(world, addon, render, &key);
     if let Some((index, true)) = latest
-        && let Some(placed) = running::rollback_state(&placement, &extension, index)
+        && let Some(placed) = running::rollback_state(&placement, index)
     {
         return gates::append_obstacle_messages(&placement, placed);
     }
@@ -55,13 +50,13 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
     };
     let placed = match (reported, latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
-            let blocker = gates::blocking_gate_state(&placement, &extension, index);
+            let blocker = gates::blocking_gate_state(&placement, index);
             let why = blocker.or_else(|| auto_run_progress(&placement));
             why.or_else(|| cluster_refusal_state(&placement))
                 .unwrap_or(waits)
         }
         (Placed::Available(message), Some((index, true))) => {
-            gates::available_render_state(&placement, &extension, index, message)
+            gates::available_render_state(&placement, index, message)
         }
         (placed, _) => placed,
     };

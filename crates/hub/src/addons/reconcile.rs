@@ -9,6 +9,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::status::update_conditions;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
@@ -17,7 +18,6 @@ use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{self, RenderScope};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
@@ -32,7 +32,6 @@ use super::choice::{self, ChosenVersion};
 use super::progress::render_progress;
 use super::progress::running::update_running_charts;
 use super::rendering::{AddonRenderJob, LoadedArchive, PackedRender};
-use super::status::FullAddonStatus;
 use super::{envelopes, placement, rendering};
 use crate::caches::addons::addon_placement_name;
 use crate::worker::{Next, run_worker};
@@ -82,8 +81,8 @@ impl AddonActor {
                 return Ok(next);
             }
         };
-        let mut known = FullAddonStatus::of(&addon);
-        update_running_charts(&self.world, &addon, &mut known.details);
+        let mut known = addon.status.clone().unwrap_or_default();
+        update_running_charts(&self.world, &addon, &mut known);
         let ungated = placement::ensure_gates(&self.world, &self.writer, &addon).await?;
         let now = clock::now();
         if let Some(left) = remaining_backoff(&addon, &known, now).filter(|_| ungated.is_none()) {
@@ -91,8 +90,7 @@ impl AddonActor {
             // The timeout may expire even if the reconcile failed.
             let generation = addon.metadata.generation.unwrap_or_default();
             let (status, ends) = placed::again(&known, generation, Terms::of(&addon, &known), now);
-            self.write_status(&addon, &FullAddonStatus { status, ..known })
-                .await?;
+            self.write_status(&addon, &status).await?;
             let ends = ends.map(|ends| delay_past_deadline(ends.duration_since(now)));
             return Ok(Next::After(ends.into_iter().fold(left, Duration::min)));
         }
@@ -113,11 +111,9 @@ impl AddonActor {
             return Ok(Next::After(left));
         }
         // A render takes time, and the conditions have read the placement after it.
-        update_running_charts(&self.world, &live, &mut known.details);
+        update_running_charts(&self.world, &live, &mut known);
         let poll = poll_interval(&outcome);
-        let again = known
-            .update_conditions(&live, outcome)
-            .map(delay_past_deadline);
+        let again = update_conditions(&mut known, &live, outcome).map(delay_past_deadline);
         self.write_status(&live, &known).await?;
         let again = again.into_iter().chain(later).chain(poll).min();
         Ok(again.map_or(Next::Event, Next::After))
@@ -139,8 +135,8 @@ impl AddonActor {
     /// changes. `known` is the status, which this updates.
     async fn reconcile_spec(
         &self,
-        live: &mut Arc<ExtendedAddon>,
-        known: &mut FullAddonStatus,
+        live: &mut Arc<Addon>,
+        known: &mut AddonStatus,
     ) -> Result<(Outcome, Option<Duration>), ApiError> {
         let addon = Arc::clone(live);
         let addon = &*addon;
@@ -204,7 +200,7 @@ impl AddonActor {
     }
 
     /// Whether clusters need a variant that the hub has not tried to render with their values.
-    fn lacks_variant(&self, addon: &Addon, known: &FullAddonStatus, fleet: &FleetVariants) -> bool {
+    fn lacks_variant(&self, addon: &Addon, known: &AddonStatus, fleet: &FleetVariants) -> bool {
         let missing = fleet.missing_variants_digest(&known.details);
         missing.is_some_and(|it| self.tried.lock().get(&addon.name_any()) != Some(&it))
     }
@@ -212,8 +208,8 @@ impl AddonActor {
     /// Updates the envelopes to the Addon's spec if necessary.
     async fn ensure_rendered(
         &self,
-        live: &mut Arc<ExtendedAddon>,
-        known: &mut FullAddonStatus,
+        live: &mut Arc<Addon>,
+        known: &mut AddonStatus,
         chosen: &ChosenVersion,
         fleet: &FleetVariants,
     ) -> Result<Result<(), Outcome>, ApiError> {
@@ -223,7 +219,7 @@ impl AddonActor {
         };
         // Another Helm causes no render. It applies at the Addon's next change.
         let recorded = known.helm_version.as_deref().unwrap_or_default();
-        let recorded = release::digest(&request, &live.options, recorded);
+        let recorded = release::digest(&request, &live.spec.options, recorded);
         let listed = known.envelopes.clone().unwrap_or_default();
         let is_current = is_render_in_status(known, recorded)
             && !self.is_assumed_scope_known(known).await?
@@ -241,7 +237,7 @@ impl AddonActor {
             true => (RenderScope::MissingVariants, recorded),
             false => (
                 RenderScope::All,
-                release::digest(&request, &live.options, &helm),
+                release::digest(&request, &live.spec.options, &helm),
             ),
         };
         let job = AddonRenderJob {
@@ -302,8 +298,8 @@ impl AddonActor {
     /// Renders the chart, and writes the result.
     async fn render_and_write(
         &self,
-        live: &mut Arc<ExtendedAddon>,
-        known: &mut FullAddonStatus,
+        live: &mut Arc<Addon>,
+        known: &mut AddonStatus,
         job: &AddonRenderJob<'_>,
         archive: Option<LoadedArchive>,
     ) -> Result<Result<(), Outcome>, ApiError> {
@@ -355,8 +351,8 @@ impl AddonActor {
     /// Records the new render in the status, then writes its envelopes.
     async fn publish_render(
         &self,
-        live: &mut Arc<ExtendedAddon>,
-        known: &mut FullAddonStatus,
+        live: &mut Arc<Addon>,
+        known: &mut AddonStatus,
         job: &AddonRenderJob<'_>,
         made: PackedRender,
     ) -> Result<Result<(), Outcome>, ApiError> {
@@ -388,7 +384,7 @@ impl AddonActor {
         let writing = Outcome::Rendered(Placed::Progressing(
             "The hub is writing the rendered chart.".to_owned(),
         ));
-        known.update_conditions(live, writing);
+        update_conditions(known, live, writing);
         *live = self.write_status(live, known).await?;
         match job.fleet.missing_variants_digest(&known.details) {
             Some(missing) => self.tried.lock().insert(live.name_any(), missing),
@@ -432,7 +428,7 @@ fn is_render_in_status(known: &AddonStatus, digest: Digest) -> bool {
 }
 
 /// Whether the current render matches the Addon's spec, apart from newer versions in a range.
-fn render_matches_spec(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
+fn render_matches_spec(addon: &Addon, known: &AddonStatus) -> bool {
     let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
         return false;
     };
@@ -441,7 +437,7 @@ fn render_matches_spec(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
             known,
             release::digest(
                 &rendering::render_request(addon, chart.clone()),
-                &addon.options,
+                &addon.spec.options,
                 helm,
             ),
         )

@@ -14,7 +14,7 @@ use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_m
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
+use windlass_api::addon::render::RenderDetails;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_hub_namespace;
@@ -51,7 +51,7 @@ pub(super) struct AddonRenderJob<'a> {
 pub(super) struct PackedRender {
     /// Digest of the chart.
     pub chart_digest: String,
-    pub details: AddonStatusExtension,
+    pub details: RenderDetails,
     /// The envelopes to write.
     pub envelopes: Vec<Envelope>,
     /// Number of objects of each kind.
@@ -101,7 +101,7 @@ pub(super) fn render_request_for_version(
 
 /// Groups the clusters by the values that an Addon's rules give them.
 pub(super) fn group_clusters_by_values(
-    addon: &ExtendedAddon,
+    addon: &Addon,
     members: &[Arc<MemberCluster>],
 ) -> Result<FleetVariants, Why> {
     let labels = Vec::from_iter(members.iter().map(|it| values::labels_and_values(it)));
@@ -109,15 +109,12 @@ pub(super) fn group_clusters_by_values(
         name: member.metadata.name.as_deref().unwrap_or_default(),
         labels,
     });
-    FleetVariants::of(addon.options.values_rules(), &Vec::from_iter(clusters))
+    FleetVariants::of(addon.spec.options.values_rules(), &Vec::from_iter(clusters))
 }
 
 impl AddonActor {
-    pub(super) fn group_clusters_by_values(
-        &self,
-        addon: &ExtendedAddon,
-    ) -> Result<FleetVariants, Why> {
-        match addon.options.values_rules().is_empty() {
+    pub(super) fn group_clusters_by_values(&self, addon: &Addon) -> Result<FleetVariants, Why> {
+        match addon.spec.options.values_rules().is_empty() {
             true => group_clusters_by_values(addon, &[]),
             false => group_clusters_by_values(addon, &self.world.clusters.list()),
         }
@@ -126,7 +123,7 @@ impl AddonActor {
     /// Renders and packs the chart, unless the same render was rejected before.
     pub(super) async fn render_unless_rejected(
         &self,
-        addon: &ExtendedAddon,
+        addon: &Addon,
         known: &AddonStatus,
         job: &AddonRenderJob<'_>,
         archive: Option<LoadedArchive>,
@@ -134,13 +131,13 @@ impl AddonActor {
         let name = addon.name_any();
         let variants = job
             .fleet
-            .missing_variants_digest(&AddonStatusExtension::default())
+            .missing_variants_digest(&RenderDetails::default())
             .map(|it| it.to_string());
         let digest = Digest::of_json(&json!([
             job.digest.to_string(),
             job.helm,
             variants,
-            addon.options
+            addon.spec.options
         ]));
         let before = self.refused.lock().get(&name).cloned();
         if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
@@ -245,7 +242,7 @@ pub(super) struct LoadedArchive {
 /// Renders the chart, and packs the result into envelopes.
 async fn render_and_pack(
     actor: &AddonActor,
-    addon: &ExtendedAddon,
+    addon: &Addon,
     known: &AddonStatus,
     job: &AddonRenderJob<'_>,
     archive: &Archive,
@@ -260,7 +257,7 @@ async fn render_and_pack(
         helm: job.helm,
         addon: &addon.name_any(),
         request: &request,
-        options: &addon.options,
+        options: &addon.spec.options,
         archive: &archive.bytes,
         scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
         fleet: job.fleet,

@@ -15,7 +15,6 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
-use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::member::MemberCluster;
@@ -87,7 +86,7 @@ pub struct AddonCaches {
     /// All Addons on the hub.
     pub addons: Cache<Addon>,
     /// The same Addons with all their fields, for their actor.
-    pub(crate) extended: Cache<ExtendedAddon>,
+    pub(crate) extended: Cache<Addon>,
     /// Metadata of the Secrets in the hub's namespace.
     pub(crate) secrets: Cache<DynamicObjectMeta>,
     /// Metadata of ClusterResourceEnvelopes and ResourceEnvelopes that Addons have created.
@@ -181,13 +180,11 @@ impl AddonCaches {
                 "add-ons with all fields",
                 Api::all(client.clone()),
                 all(),
-                indexed_options(
-                    enqueue_changed(queues),
-                    WITH_RULES,
-                    |addon: &ExtendedAddon| {
-                        Vec::from_iter((!addon.options.values_rules().is_empty()).then(String::new))
-                    },
-                ),
+                indexed_options(enqueue_changed(queues), WITH_RULES, |addon: &Addon| {
+                    Vec::from_iter(
+                        (!addon.spec.options.values_rules().is_empty()).then(String::new),
+                    )
+                }),
             ),
             addons,
             envelopes,
@@ -254,18 +251,18 @@ impl AddonCaches {
     }
 
     /// The Addon that owns a placement, while it waits for the hub to finish its deletion.
-    pub(crate) fn deleted_owner_of(&self, placement: &Placement) -> Option<Arc<ExtendedAddon>> {
+    pub(crate) fn deleted_owner_of(&self, placement: &Placement) -> Option<Arc<Addon>> {
         let mut owners = placement.owner_references().iter();
         let owner = owners.find(|it| it.kind == "Addon")?;
         let addon = self.extended.get(&ObjectKey::cluster(&owner.name))?;
         let is_awaited = addon.metadata.deletion_timestamp.is_some()
-            && windlass_api::finalizers::has(&addon.addon, labels::ADDON_FINALIZER);
+            && windlass_api::finalizers::has(&*addon, labels::ADDON_FINALIZER);
         (is_awaited && addon.metadata.uid.as_ref() == Some(&owner.uid)).then_some(addon)
     }
 
     /// Caches an Addon that was written.
-    pub(crate) fn observe(&self, live: &ExtendedAddon) {
-        self.addons.observe(live.addon.clone());
+    pub(crate) fn observe(&self, live: &Addon) {
+        self.addons.observe(live.clone());
         self.extended.observe(live.clone());
     }
 
@@ -436,10 +433,10 @@ fn needs_reconcile(old: Option<&Addon>, new: Option<&Addon>) -> bool {
 }
 
 /// Wakes the actor of an Addon.
-pub(crate) fn enqueue_changed(queues: &Queues) -> OnChange<ExtendedAddon> {
+pub(crate) fn enqueue_changed(queues: &Queues) -> OnChange<Addon> {
     let queues = queues.clone();
     Arc::new(move |change| {
-        let [old, new] = [&change.old, &change.new].map(|it| it.as_deref().map(|it| &it.addon));
+        let [old, new] = [&change.old, &change.new].map(Option::as_deref);
         if needs_reconcile(old, new)
             && !queues
                 .own

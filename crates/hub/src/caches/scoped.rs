@@ -8,8 +8,8 @@ use kube::runtime::watcher;
 use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
-use windlass_api::extension::{Extended, Extensible};
 use windlass_api::scoped::Scope;
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Unreadable};
 
 /// An object of a kind that exists in both scopes.
@@ -51,7 +51,7 @@ pub(crate) async fn get_live<K: Scoped>(
     name: &str,
 ) -> Result<Option<K>, ApiError> {
     let api: Api<K> = api_in(client.clone(), namespace);
-    api.get_opt(name).await.map_err(ApiError::from_kube)
+    once::get_opt(&api, name).await
 }
 
 fn parse_key(text: String) -> ObjectKey {
@@ -228,34 +228,5 @@ impl<K: Scoped> ScopedCache<K> {
             Scope::Cluster => &self.cluster,
             Scope::Namespaced => &self.namespaced,
         }
-    }
-}
-
-impl<K: Scoped + Extensible> ScopedCache<K> {
-    /// Like [`Self::get`], with the extension.
-    pub(crate) fn get_extended(&self, key: &ObjectKey) -> Option<Extended<Arc<K>>> {
-        self.cache_for_scope(key).get_extended(key)
-    }
-
-    /// Like [`Self::under`], with the extensions.
-    pub(crate) fn extended_under(
-        &self,
-        index: &'static str,
-        key: &ObjectKey,
-    ) -> Vec<Extended<Arc<K>>> {
-        self.cache_for_scope(key)
-            .extended_by_index(index, &key.to_string())
-    }
-
-    /// Calls [`Cache::extension_of`] on the cache of the object's scope.
-    pub(crate) fn extension_of(&self, object: &K) -> K::Extension {
-        self.cache_for_scope(&ObjectKey::of(object))
-            .extension_of(object)
-    }
-
-    /// Calls [`Cache::observe_extended`] on the cache of the object's scope.
-    pub(crate) fn observe_extended(&self, object: Extended<K>) {
-        self.cache_for_scope(&ObjectKey::of(&object))
-            .observe_extended(object);
     }
 }

@@ -195,8 +195,8 @@ impl Delivery {
         let reading = read(&seen.collect::<Vec<_>>(), is_report_diff(desired));
         let about = About::Given(sending.digest, &sending.content);
         let late = self
-            .set_awaiting_agent_status(sending.binding, |terms, it, extension| {
-                terms.status_awaiting_agent(it, extension, about, reading)
+            .set_awaiting_agent_status(sending.binding, |terms, it| {
+                terms.status_awaiting_agent(it, about, reading)
             })
             .await?;
         Ok(Next::Event.sooner(late))

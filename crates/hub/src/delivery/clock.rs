@@ -5,8 +5,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::values::labels_and_values;
 use windlass_cluster::{ApiError, clock};
@@ -31,9 +29,7 @@ impl Delivery {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> Result<Option<Duration>, ApiError> {
-        let (status, again) = self.next_status(binding, |terms, it, extension| {
-            terms.extended_status(it, extension, about, fill)
-        });
+        let (status, again) = self.next_status(binding, |terms, it| terms.status(it, about, fill));
         self.put_status(binding, status, true).await?;
         Ok(again)
     }
@@ -43,15 +39,15 @@ impl Delivery {
     pub(super) async fn set_awaiting_agent_status(
         &self,
         binding: &Binding,
-        build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
+        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
     ) -> Result<Option<Duration>, ApiError> {
         let (status, again) = self.next_status(binding, build);
         let stored = binding.status.as_ref();
-        let is_news = status.released.failed_placements.is_some()
-            || has_timed_out(&status.released)
+        let is_news = status.failed_placements.is_some()
+            || has_timed_out(&status)
             || self.members.is_agent_silent(&binding.spec.target_cluster)
             // The stored status claims to be about this version, so it must be corrected.
-            || stored.is_some_and(|stored| stored.observed_digest == status.released.observed_digest);
+            || stored.is_some_and(|stored| stored.observed_digest == status.observed_digest);
         if is_news {
             self.put_status(binding, status, true).await?;
         } else if self.world.awaited.set(binding, &status) {
@@ -65,18 +61,15 @@ impl Delivery {
     fn next_status(
         &self,
         binding: &Binding,
-        build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
-    ) -> (Extended<BindingStatus>, Option<Duration>) {
+        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
+    ) -> (BindingStatus, Option<Duration>) {
         let awaited = self.world.awaited.with_unwritten_status(binding);
-        let (binding, extension) = match &awaited {
-            Some(awaited) => (&awaited.released, &awaited.extension),
-            None => (binding, &self.world.bindings.extension_of(binding)),
-        };
+        let binding = awaited.as_ref().unwrap_or(binding);
         let terms = self.clock_inputs(binding);
-        let (mut status, wake) = build(&terms, binding, extension);
-        self.set_running_version(binding, &mut status.released);
-        complete_running(binding, extension, &mut status, terms.now);
-        self.set_app_overrides(binding, &mut status.released);
+        let (mut status, wake) = build(&terms, binding);
+        self.set_running_version(binding, &mut status);
+        complete_running(binding, &mut status, terms.now);
+        self.set_app_overrides(binding, &mut status);
         (status, self.schedule_clock_check(binding, wake, terms.now))
     }
 
@@ -107,12 +100,12 @@ impl Delivery {
         error: &ApiError,
     ) -> Result<(), ApiError> {
         let terms = self.clock_inputs(binding);
-        let extension = self.world.bindings.extension_of(binding);
-        match terms.after_transient_error(binding, extension.clone(), digest, error.message()) {
+
+        match terms.after_transient_error(binding, digest, error.message()) {
             Some(mut status) => {
-                status.extension.running = extension.running;
-                self.set_app_overrides(binding, &mut status.released);
-                let is_known = has_timed_out(&status.released);
+                status.running = binding.status.as_ref().and_then(|it| it.running.clone());
+                self.set_app_overrides(binding, &mut status);
+                let is_known = has_timed_out(&status);
                 self.put_status(binding, status, is_known).await
             }
             None => Ok(()),
@@ -169,26 +162,25 @@ impl Delivery {
     pub(super) async fn put_status(
         &self,
         binding: &Binding,
-        status: Extended<BindingStatus>,
+        status: BindingStatus,
         is_known: bool,
     ) -> Result<(), ApiError> {
         let none = BindingStatus::default();
         let previous = binding.status.as_ref().unwrap_or(&none);
-        let extension = self.world.bindings.extension_of(binding);
-        let is_stored =
-            |status: &Extended<BindingStatus>| status.is_stored_as(previous, &extension);
-        let write = |status: Extended<BindingStatus>| {
-            let own = self.world.queues.own.begin_write(binding, &status.released);
-            let changed = status.map(|status| Binding {
+
+        let is_stored = |status: &BindingStatus| status == previous;
+        let write = |status: BindingStatus| {
+            let own = self.world.queues.own.begin_write(binding, &status);
+            let changed = Binding {
                 metadata: binding.metadata.clone(),
                 spec: binding.spec.clone(),
                 status: Some(status),
-            });
+            };
             async move {
                 let live = self.writer.replace_status(&changed).await?;
-                self.world.bindings.observe_extended(live.clone());
+                self.world.bindings.observe(live.clone());
                 drop(own);
-                Ok(live.released)
+                Ok(live)
             }
         };
         let written = match is_stored(&status) {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use windlass_addons::placed::skipped_delete_hooks;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{ExtendedAddon, HookPolicy};
+use windlass_api::addon::Addon;
+use windlass_api::addon::render::HookPolicy;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
@@ -28,7 +29,7 @@ impl Delivery {
         let Some(addon) = placement.and_then(|it| self.world.addons.deleted_owner_of(it)) else {
             return Ok(None);
         };
-        let is_chosen = addon.options.hooks == Some(HookPolicy::RunWithDelete);
+        let is_chosen = addon.spec.options.hooks == Some(HookPolicy::RunWithDelete);
         let skipped = addon.status.as_ref().map(skipped_delete_hooks);
         let skipped = skipped.unwrap_or_default();
         if !is_chosen && skipped.is_empty() {
@@ -72,7 +73,7 @@ impl Delivery {
     fn chosen_hooks(
         &self,
         binding: &Binding,
-        addon: &ExtendedAddon,
+        addon: &Addon,
         running: Option<&[Arc<Manifest>]>,
         is_new_choice: bool,
     ) -> Option<LateHooks> {

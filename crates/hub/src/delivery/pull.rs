@@ -150,8 +150,8 @@ impl Delivery {
                 let late = match is_complete {
                     true => self.write_status(binding, about, fill).await?,
                     false => {
-                        self.set_awaiting_agent_status(binding, |terms, it, extension| {
-                            terms.extended_status(it, extension, about, fill)
+                        self.set_awaiting_agent_status(binding, |terms, it| {
+                            terms.status(it, about, fill)
                         })
                         .await?
                     }

@@ -3,9 +3,8 @@
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
+use windlass_api::binding::RunningVersion;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::RunningVersion;
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
@@ -37,8 +36,12 @@ impl Delivery {
         };
         // After a crash between the two statuses, no change of the binding tells the placement about its images.
         let is_unlisted = || {
-            let running = world.bindings.extension_of(sending.binding).running;
-            let listed = world.placements.extension_of(sending.placement).versions;
+            let running = sending
+                .binding
+                .status
+                .as_ref()
+                .and_then(|it| it.running.as_ref());
+            let listed = sending.placement.versions();
             let mut sets = listed.iter().flat_map(|it| &it.image_sets);
             running.is_some_and(|it| it.version == version)
                 && sets.all(|it| Some(&it.id) != version.image_set.as_ref())
@@ -122,7 +125,7 @@ impl Delivery {
             return Ok(());
         }
         status.observed_resource_snapshot_name = name;
-        let status = Extended::new(status, self.world.bindings.extension_of(binding));
+
         self.put_status(binding, status, false).await
     }
 

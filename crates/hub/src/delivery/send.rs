@@ -3,7 +3,6 @@
 use std::future::Future;
 
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::Extended;
 use windlass_cluster::ApiError;
 use windlass_plan::lists::bare;
 
@@ -14,17 +13,17 @@ use windlass_plan::lists::bare;
 ///
 /// The second attempt failed, too.
 pub async fn send_status_with_fallback<T, F: Future<Output = Result<T, ApiError>>>(
-    status: Extended<BindingStatus>,
-    is_stored: impl Fn(&Extended<BindingStatus>) -> bool,
-    write: impl Fn(Extended<BindingStatus>) -> F,
+    status: BindingStatus,
+    is_stored: impl Fn(&BindingStatus) -> bool,
+    write: impl Fn(BindingStatus) -> F,
 ) -> Result<Option<T>, ApiError> {
     match write(status.clone()).await {
         Ok(live) => Ok(Some(live)),
         Err(error @ ApiError::Rejected(_)) => {
-            let Some(bare) = bare(status.released, error.message()) else {
+            let Some(bare) = bare(status, error.message()) else {
                 return Err(error);
             };
-            let bare = Extended::new(bare, status.extension);
+
             if is_stored(&bare) {
                 return Ok(None);
             }
@@ -86,8 +85,7 @@ mod tests {
             ("there is no list", &none, &full, false, false, None, 1),
         ] {
             let sent = RefCell::new(Vec::new());
-            let write = |status: Extended<BindingStatus>| {
-                let status = status.released;
+            let write = |status: BindingStatus| {
                 let has_lists = status.failed_placements.is_some();
                 let taken = if has_lists { with_lists } else { without };
                 sent.borrow_mut().push(status.clone());
@@ -99,12 +97,7 @@ mod tests {
                     }
                 }
             };
-            let result = send_status_with_fallback(
-                given.clone().into(),
-                |it| it.released == *previous,
-                write,
-            )
-            .await;
+            let result = send_status_with_fallback(given.clone(), |it| it == previous, write).await;
             match expected {
                 Some(expected) => assert_eq!(result.unwrap().as_ref(), expected, "{about}"),
                 None => assert!(matches!(result, Err(ApiError::Rejected(_))), "{about}"),

@@ -185,7 +185,7 @@ impl LogActor {
         let mut facts = Vec::from_iter(placed);
         facts.stable_sort_by_key(|it| it.entry.index);
         facts.extend(self.facts_of_runs(&placement, log, seen));
-        let rollback = self.world.placements.extension_of(&placement).rollback;
+        let rollback = placement.rollback();
         facts.extend(placement::facts(
             &placement,
             rollback.and_then(|it| it.index),

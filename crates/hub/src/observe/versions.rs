@@ -8,7 +8,7 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Registry};
 use windlass_api::ObjectKey;
-use windlass_api::extension::placement::VersionStatus;
+use windlass_api::placement::VersionStatus;
 
 use super::Observer;
 use super::collector::{new_gauge_vec, set_gauge};

@@ -10,7 +10,6 @@ use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
@@ -23,20 +22,19 @@ pub(super) struct CachedStateSource<'a> {
     actor: &'a Actor,
     key: ObjectKey,
     bindings: Vec<Arc<Binding>>,
-    pub(super) extensions: BindingExtensions,
+
     /// When the waits in the observed state end.
     pub(super) timers: Vec<Duration>,
 }
 
 impl<'a> CachedStateSource<'a> {
     pub(super) fn new(actor: &'a Actor, key: ObjectKey) -> Self {
-        let (bindings, extensions) =
-            BindingExtensions::split(actor.world.extended_bindings_of(&key));
+        let bindings = actor.world.bindings_of(&key);
         Self {
             actor,
             key,
             bindings,
-            extensions,
+
             timers: Vec::new(),
         }
     }

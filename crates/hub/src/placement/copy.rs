@@ -10,7 +10,6 @@ use std::time::Duration;
 use kube::ResourceExt;
 use kube::core::ObjectMeta;
 use windlass_api::conditions::{Reason, STATUS_SYNCED, Status};
-use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -62,10 +61,6 @@ fn copy_condition_and_retry(
     (condition, again)
 }
 
-fn extended_content(status: &Extended<PlacementStatus>) -> Extended<PlacementStatus> {
-    Extended::new(content(&status.released), status.extension.clone())
-}
-
 impl Actor {
     /// The namespace that has a copy of the placement's status.
     pub(super) fn status_copy_namespace(&self, placement: &Placement) -> Option<String> {
@@ -93,15 +88,13 @@ impl Actor {
     pub(super) fn is_status_copy_current(
         &self,
         placement: &Placement,
-        status: &Extended<PlacementStatus>,
+        status: &PlacementStatus,
     ) -> bool {
         let Some(key) = self.status_copy_key(placement) else {
             return true;
         };
-        let copy = self.world.copies.get_extended(&key);
-        copy.is_some_and(|copy| {
-            extended_content(status).is_stored_as(&copy.released.source_status, &copy.extension)
-        })
+        let copy = self.world.copies.get(&key);
+        copy.is_some_and(|copy| content(status) == copy.source_status)
     }
 
     /// Updates the copy, and reports the result in the status. A failure does not stop anything else. Returns when to
@@ -109,24 +102,19 @@ impl Actor {
     pub(super) async fn copy_status(
         &self,
         placement: &Placement,
-        status: &mut Extended<PlacementStatus>,
+        status: &mut PlacementStatus,
     ) -> Option<Duration> {
         let key = self.status_copy_key(placement)?;
         let result = if self.is_status_copy_current(placement, status) {
             Ok(())
         } else {
-            self.write_copy(placement, &key, extended_content(status))
-                .await
+            self.write_copy(placement, &key, content(status)).await
         };
         if let Err(error) = &result {
             tracing::warn!(copy = %key, error = error.message(), "a status can't be copied");
         }
         let (new, again) = copy_condition_and_retry(&key, &result, placement.metadata.generation);
-        set(
-            status.released.conditions.get_or_insert_default(),
-            new,
-            clock::now(),
-        );
+        set(status.conditions.get_or_insert_default(), new, clock::now());
         again
     }
 
@@ -134,7 +122,7 @@ impl Actor {
         &self,
         placement: &Placement,
         key: &ObjectKey,
-        content: Extended<PlacementStatus>,
+        content: PlacementStatus,
     ) -> Result<(), ApiError> {
         let now = Time(clock::now());
         let owner = owner_reference(
@@ -155,17 +143,17 @@ impl Actor {
                     source_status: PlacementStatus::default(),
                     last_updated_time: now.clone(),
                 });
-        let _own = self.world.queues.own.begin_write(&copy, &content.released);
-        copy.source_status = content.released;
+        let _own = self.world.queues.own.begin_write(&copy, &content);
+        copy.source_status = content;
         copy.last_updated_time = now;
         copy.metadata.owner_references = Some(vec![owner]);
-        let copy = Extended::new(copy, content.extension);
+
         let live = if known.is_some() {
             self.writer.replace(&copy).await?
         } else {
             self.writer.create(&copy).await?
         };
-        self.world.copies.observe_extended(live);
+        self.world.copies.observe(live);
         Ok(())
     }
 }

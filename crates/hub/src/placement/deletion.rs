@@ -19,7 +19,6 @@ use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
-use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
@@ -268,11 +267,11 @@ impl Actor {
                 .status
                 .as_ref()
                 .map(|status| own.begin_write(placement, status));
-            let changed = Extended::new(changed, self.world.placements.extension_of(placement));
+
             let live = self.writer.replace_status(&changed).await?;
-            let new = live.released.status.as_ref();
+            let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);
-            self.world.placements.observe_extended(live);
+            self.world.placements.observe(live);
             self.record_status_write(&key, size, Duration::ZERO);
         }
         Ok(None)

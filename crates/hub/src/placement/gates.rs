@@ -7,12 +7,11 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::{ImageSet, PlacementExtension};
+use windlass_api::placement::ImageSet;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_gates::{Class, Problem};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::RolloutLag;
@@ -60,18 +59,8 @@ impl GateSource for CachedGates<'_> {
         self.world.bindings_of(placement)
     }
 
-    fn placement_extension(&self) -> PlacementExtension {
-        self.world
-            .placements
-            .extension_of(&self.state.observed.placement)
-    }
-
     fn image_sets(&self) -> Vec<Arc<ImageSet>> {
         self.world.image_sets.of(self.key)
-    }
-
-    fn binding_extensions(&self) -> BindingExtensions {
-        self.state.extensions.clone()
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {

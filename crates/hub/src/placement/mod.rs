@@ -13,8 +13,7 @@ mod decision;
 mod deleted_overrides;
 pub mod deletion;
 pub mod evictions;
-#[cfg(test)]
-mod extensions_test;
+
 mod gates;
 #[cfg(test)]
 mod held_test;

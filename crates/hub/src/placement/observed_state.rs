@@ -6,7 +6,6 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
@@ -194,7 +193,7 @@ impl Actor {
             clusters_of_predecessor: Default::default(),
             class: None,
             gated: Default::default(),
-            extensions: source.extensions,
+
             timers: source.timers,
             failure: None,
             aborted: None,
@@ -471,7 +470,6 @@ impl Actor {
     pub(super) fn refresh_observed_state(&self, state: &mut PlacementReconcileState) {
         let source = CachedStateSource::new(self, state.observed.key());
         reader::refresh_observed_state(&mut state.observed, &source);
-        state.extensions = source.extensions;
     }
 
     /// The resources that the placement selects, if its selectors are usable.
@@ -494,8 +492,8 @@ impl Actor {
             let content = self.contents.get(&master).await?;
             Ok(content.map_or_else(Vec::new, |content| content.identifiers()))
         };
-        let extension = self.world.placements.extension_of(placement);
-        let before = match previously_selected_objects(placement, &extension, stored).await {
+
+        let before = match previously_selected_objects(placement, stored).await {
             Ok(before) => before,
             Err(error) => {
                 return Known {
@@ -542,14 +540,14 @@ impl Actor {
     /// triggers the next reconcile.
     pub(super) async fn was_edited(&self, placement: &Placement) -> Result<bool, ApiError> {
         let key = ObjectKey::of(placement);
-        let live = get_live::<Extended<Placement>>(self.writer.client(), &key.namespace, &key.name);
+        let live = get_live::<Placement>(self.writer.client(), &key.namespace, &key.name);
         let Some(live) = live.await? else {
             return Ok(true);
         };
         let intent = |it: &Placement| (it.uid(), it.metadata.generation, protection::level(it));
-        let differs = intent(&live.released) != intent(placement);
+        let differs = intent(&live) != intent(placement);
         if differs {
-            self.world.placements.observe_extended(live);
+            self.world.placements.observe(live);
         }
         Ok(differs)
     }

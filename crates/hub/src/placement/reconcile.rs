@@ -16,7 +16,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::{Api, ResourceExt};
-use windlass_api::extension::Extended;
 use windlass_api::names::is_name;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
@@ -382,7 +381,7 @@ impl Actor {
         let Some(status) = plan.status.clone() else {
             return Ok(None);
         };
-        let status = Extended::new(status, state.gated.status_extension.clone());
+
         let placement = Arc::clone(&state.observed.placement);
         let written = match state.content_error.take() {
             // A status that reports why nothing is decided is written even without the content.
@@ -397,10 +396,7 @@ impl Actor {
         self.refresh_runs(&mut state.observed);
         self.keep_last_decision(state, permanent_error(why)).await;
         let again = match self.plan(state).await.status {
-            Some(status) => {
-                let status = Extended::new(status, state.gated.status_extension.clone());
-                self.write_status(&placement, status).await?
-            }
+            Some(status) => self.write_status(&placement, status).await?,
             None => None,
         };
         Ok(Some(again.unwrap_or(REFUSED_RETRY)))

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::gates::GatePlan;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::Protected;
@@ -22,8 +21,7 @@ pub(super) type ClassLookup = Result<Arc<Class>, Problem>;
 /// The observed state of a reconcile, and when the next one is due.
 pub(super) struct PlacementReconcileState {
     pub(super) observed: ObservedState,
-    /// Those of the observed state's bindings.
-    pub(super) extensions: BindingExtensions,
+
     pub(super) clusters: ClusterReadScope,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_api::conditions::{Stage, placement_scheduled};
-use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::{ApiError, clock};
@@ -33,22 +32,16 @@ fn is_rolling_out(placement: &Placement) -> bool {
 }
 
 impl Actor {
-    fn has_status(&self, placement: &Placement, status: &Extended<PlacementStatus>) -> bool {
-        let extension = self.world.placements.extension_of(placement);
-        placement
-            .status
-            .iter()
-            .any(|it| status.is_stored_as(it, &extension))
-    }
-
     /// Writes a status that does not have to wait ([`Self::status_write_delay`]), if it differs. Returns when to
     /// continue if the report is incomplete.
     pub(super) async fn write_status(
         &self,
         placement: &Placement,
-        status: Extended<PlacementStatus>,
+        status: PlacementStatus,
     ) -> Result<Option<Duration>, ApiError> {
-        if self.has_status(placement, &status) && self.is_status_copy_current(placement, &status) {
+        if placement.status.as_ref() == Some(&status)
+            && self.is_status_copy_current(placement, &status)
+        {
             skipped(Skipped::Placement(Scope::of(placement)));
             return Ok(None);
         }
@@ -121,21 +114,17 @@ impl Actor {
     pub(super) async fn put_status(
         &self,
         placement: &Placement,
-        mut status: Extended<PlacementStatus>,
+        mut status: PlacementStatus,
     ) -> Result<(usize, Option<Duration>), ApiError> {
         let again = self.copy_status(placement, &mut status).await;
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
-        if !self.has_status(placement, &status) {
-            let _own = self
-                .world
-                .queues
-                .own
-                .begin_write(placement, &status.released);
-            let changed = status.map(|status| Placement {
+        if placement.status.as_ref() != Some(&status) {
+            let _own = self.world.queues.own.begin_write(placement, &status);
+            let changed = Placement {
                 metadata: placement.metadata.clone(),
                 spec: placement.spec.clone(),
                 status: Some(status),
-            });
+            };
             let traces = &self.world.observer.traces;
             let step = traces.start_span(
                 &ObjectKey::of(placement),
@@ -143,10 +132,10 @@ impl Actor {
                 clock::precise_now(),
             );
             let live = step.finish(self.writer.replace_status(&changed).await)?;
-            let new = live.released.status.as_ref();
+            let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);
             self.notifier.notify_placement_status(placement, new);
-            self.world.placements.observe_extended(live);
+            self.world.placements.observe(live);
         }
         Ok((size, again))
     }

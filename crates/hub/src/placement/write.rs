@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::caches::scoped::get_live;
 use futures::{FutureExt, StreamExt, stream};
-use kube::{Api, ResourceExt};
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::owner::placement_of;
@@ -17,7 +17,6 @@ use windlass_render::deletion::Cause;
 
 use super::actor::Actor;
 use super::snapshot_marks;
-use crate::caches::scoped::api_in;
 
 /// Maximum number of parallel binding writes for one placement.
 const PARALLEL: usize = 16;
@@ -207,9 +206,8 @@ impl Actor {
     /// longer counts as available.
     pub(super) async fn observe_binding_deletion(&self, binding: &Binding) {
         let namespace = binding.metadata.namespace.as_deref().unwrap_or_default();
-        let api: Api<Extended<Binding>> = api_in(self.writer.client().clone(), namespace);
-        match api.get_opt(&binding.name_any()).await {
-            Ok(Some(live)) => self.world.bindings.observe_extended(live),
+        match get_live::<Binding>(self.writer.client(), namespace, &binding.name_any()).await {
+            Ok(Some(live)) => self.world.bindings.observe(live),
             Ok(None) => {
                 let mut gone = binding.clone();
                 gone.metadata.finalizers = None;

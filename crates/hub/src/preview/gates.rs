@@ -24,7 +24,6 @@ use windlass_cluster::cache::once;
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::bake::bake_time;
@@ -101,8 +100,7 @@ pub struct GateState {
     pub(super) placements: BTreeMap<ObjectKey, Arc<Placement>>,
     addons: BTreeMap<String, Addon>,
     pub(super) bindings: BTreeMap<ObjectKey, Vec<Arc<Binding>>>,
-    /// Those of the placement's own bindings.
-    extensions: BindingExtensions,
+
     pub(super) runs: Vec<Arc<UpdateRun>>,
     checks: BTreeMap<ObjectKey, Vec<Arc<MetricCheck>>>,
     pub(super) strategies: BTreeMap<ObjectKey, Arc<UpdateStrategy>>,
@@ -132,38 +130,8 @@ pub async fn read(
     live: &mut HubState,
     proposed: Proposed,
 ) -> Result<GateState, ApiError> {
-    read_extended(client, live, BindingExtensions::default(), proposed).await
-}
-
-/// Reads the state of the hub for a proposed placement, and then its gates.
-///
-/// # Errors
-/// As for [`read_divided_workloads`].
-pub async fn read_with_state(
-    client: &Client,
-    proposal: Proposal,
-    proposed: Proposed,
-) -> Result<(HubState, GateState), ApiError> {
-    let mut live = read_live_state(client, proposal, UserReadScope::Fleet).await?;
-    let gates = read_extended(client, &mut live.state, live.extensions, proposed).await?;
-    Ok((live.state, gates))
-}
-
-/// As [`read_divided_workloads`], with [`Visible::extensions`].
-///
-/// # Errors
-/// As for [`read_divided_workloads`].
-pub async fn read_extended(
-    client: &Client,
-    live: &mut HubState,
-    extensions: BindingExtensions,
-    proposed: Proposed,
-) -> Result<GateState, ApiError> {
     assume_namespace(live, &proposed.placements);
-    let mut state = GateState {
-        extensions,
-        ..GateState::default()
-    };
+    let mut state = GateState::default();
     let refused = state.fetch_all(client, live, &proposed).await?;
     state.drop_unreadable_gates(live, &refused);
     state.read_workloads(client, live).await?;
@@ -176,6 +144,20 @@ pub async fn read_extended(
     }
     state.read_lags(client, live, &proposed).await?;
     Ok(state)
+}
+
+/// Reads the state of the hub for a proposed placement, and then its gates.
+///
+/// # Errors
+/// As for [`read_divided_workloads`].
+pub async fn read_with_state(
+    client: &Client,
+    proposal: Proposal,
+    proposed: Proposed,
+) -> Result<(HubState, GateState), ApiError> {
+    let mut live = read_live_state(client, proposal, UserReadScope::Fleet).await?;
+    let gates = read(client, &mut live.state, proposed).await?;
+    Ok((live.state, gates))
 }
 
 /// A ClusterResourcePlacement that is applied together with a ResourcePlacement may bring its namespace.
@@ -210,13 +192,7 @@ pub async fn read_visible_gates(
     // A user who can't read the clusters has only placeholders for them, on which no gate can be judged.
     if visible.refusal.is_none() {
         let placement = Arc::clone(&live.picture.placement);
-        let mut state = read_extended(
-            client,
-            live,
-            visible.extensions.clone(),
-            Proposed::default(),
-        )
-        .await?;
+        let mut state = read(client, live, Proposed::default()).await?;
         state.is_edit_held = visible.is_edit_held;
         let has_class = class_of(&*live.picture.placement) == class_of(&*placement);
         live.picture.placement = placement;

@@ -11,7 +11,6 @@ use windlass_aggregator::StatusForm;
 use windlass_api::conditions::Status;
 use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::Extended;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{
@@ -21,7 +20,6 @@ use windlass_api::{Condition, ObjectKey, Time, labels};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;
@@ -47,7 +45,7 @@ pub(super) struct ListedStateSource {
     pub(super) groups: Groups,
     policies: Vec<Arc<PolicySnapshot>>,
     bindings: Vec<Arc<Binding>>,
-    pub(super) extensions: BindingExtensions,
+
     clusters: Vec<Arc<MemberCluster>>,
     unreadable: BTreeSet<String>,
     pub(super) runs: Vec<Arc<UpdateRun>>,
@@ -65,10 +63,7 @@ impl ListedStateSource {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
         self.groups = Groups::of(&list_snapshots(client, key, &label).await?);
         self.policies = list_strict(&api_in(client.clone(), &key.namespace), &label).await?;
-        let api: Api<Extended<Binding>> = api_in(client.clone(), &key.namespace);
-        let bindings = once::list(&api, Some(&label)).await?.complete()?;
-        (self.bindings, self.extensions) =
-            BindingExtensions::split(bindings.into_iter().map(|it| it.map(Arc::new)));
+        self.bindings = list_strict(&api_in(client.clone(), &key.namespace), &label).await?;
         Ok(())
     }
 

@@ -15,7 +15,6 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::packing::Places;
@@ -74,7 +73,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
 /// A [`HubState`], with what that released type has no field for.
 pub(super) struct LiveState {
     pub(super) state: HubState,
-    pub(super) extensions: BindingExtensions,
+
     pub(super) is_edit_held: bool,
 }
 
@@ -148,7 +147,7 @@ pub(super) async fn read_live_state(
     read_strategies(client, &mut live).await?;
     Ok(LiveState {
         state: live,
-        extensions: source.extensions,
+
         is_edit_held,
     })
 }
@@ -413,8 +412,7 @@ async fn run_selectors(
         let objects = parts.iter().flat_map(|part| &part.spec.selected_resources);
         Ok(objects.map(|object| identifier_in(&object.0)).collect())
     };
-    // A proposal has only the released type, so the number of omissions comes from its reason.
-    let before = previously_selected_objects(placement, &Default::default(), stored).await?;
+    let before = previously_selected_objects(placement, stored).await?;
     let selectors = &placement.spec.resource_selectors;
     let until = clock::monotonic() + LONGEST;
     loop {

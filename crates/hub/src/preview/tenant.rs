@@ -11,7 +11,6 @@ use serde::Serialize;
 use serde_json::Value;
 use windlass_api::placement::{PlacementPolicy, PlacementType, ResourceIdentifier};
 use windlass_cluster::ApiError;
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::DesiredPlacement;
@@ -29,8 +28,7 @@ pub struct Visible {
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
-    /// Those of the observed state's bindings.
-    pub extensions: BindingExtensions,
+
     pub(super) is_edit_held: bool,
 }
 
@@ -63,7 +61,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
         whole => {
             return whole.map(|live| Visible {
                 state: live.state,
-                extensions: live.extensions,
+
                 is_edit_held: live.is_edit_held,
                 refusal: None,
             });
@@ -71,7 +69,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     };
     let LiveState {
         mut state,
-        extensions,
+
         is_edit_held,
     } = read_live_state(client, proposal, UserReadScope::Namespace).await?;
     let policy = PlacementPolicy {
@@ -83,7 +81,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     Ok(Visible {
         state,
         refusal,
-        extensions,
+
         is_edit_held,
     })
 }

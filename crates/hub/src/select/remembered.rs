@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
@@ -15,12 +14,11 @@ use windlass_status::omissions::omitted_entries;
 /// snapshot, and adds those that are missing.
 pub(crate) async fn previously_selected_objects<'a>(
     placement: &'a Placement,
-    extension: &PlacementExtension,
     stored: impl Future<Output = Result<Vec<ResourceIdentifier>, ApiError>>,
 ) -> Result<Cow<'a, [ResourceIdentifier]>, SelectError> {
     let listed = selected_before(placement);
     let status = placement.status.as_ref();
-    if status.is_none_or(|it| omitted_entries(it, extension).resources == 0) {
+    if status.is_none_or(|it| omitted_entries(it).resources == 0) {
         return Ok(Cow::Borrowed(listed));
     }
     let stored = stored.await.map_err(|error| SelectError::Api {

@@ -79,9 +79,8 @@ pub(super) fn placement_if_status_only(change: &Change<Binding>) -> Option<Objec
         ..binding.metadata.clone()
     };
     let is_same = old.spec == new.spec && rest(old) == rest(new);
-    // A change of only the extension shows in nothing but the version.
-    let is_written = old.metadata.resource_version != new.metadata.resource_version;
-    placement_of(new).filter(|_| is_same && (is_written || old.status != new.status))
+
+    placement_of(new).filter(|_| is_same && old.status != new.status)
 }
 
 pub(super) fn delivery_differs(old: Option<&MemberCluster>, new: Option<&MemberCluster>) -> bool {

@@ -168,8 +168,7 @@ async fn read_live_placement(
     placement: &ObjectKey,
 ) -> Result<Option<Placement>, ApiError> {
     let api = api_in::<Placement>(hub.clone(), &placement.namespace);
-    let found = api.get_opt(&placement.name).await;
-    found.map_err(ApiError::from_kube)
+    once::get_opt(&api, &placement.name).await
 }
 
 /// The rollout settings of a placement.

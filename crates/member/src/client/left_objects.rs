@@ -7,9 +7,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
-use windlass_api::work::{
-    AppliedResourceMeta, AppliedWork, AppliedWorkSpec, ExtendedAppliedWork, Origin,
-};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 
@@ -56,7 +54,7 @@ impl LeftObjects<'_> {
             let mut list = AppliedWork::new(&name, spec);
             list.annotations_mut()
                 .insert(keys::LEFT_BY.to_owned(), placement.to_string());
-            self.writer.create(&ExtendedAppliedWork::from(list)).await?
+            self.writer.create(&list).await?
         };
         let ids = Vec::from_iter(entries.iter().map(id_of));
         let mut all = inventory_of(&list)

@@ -8,16 +8,15 @@ use kube::core::{DynamicObject, ObjectMeta};
 use kube::runtime::watcher;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::ObjectKey;
-use windlass_api::extension::work::AppliedVersion;
 use windlass_api::names::{main_work, member_namespace};
 use windlass_api::registry::keys;
-use windlass_api::work::{
-    AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, ExtendedAppliedWork,
-};
+use windlass_api::work::AppliedVersion;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Index};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::parent::{Parent, Rival, whose};
+use windlass_render::revision::version_of;
 use windlass_render::revision::{set_version, text_of};
 
 use crate::client::writer::MemberWriter;
@@ -36,7 +35,7 @@ const LEFT: &str = "left";
 
 pub(crate) struct AppliedWorkStore {
     writer: MemberWriter,
-    cache: Cache<ExtendedAppliedWork>,
+    cache: Cache<AppliedWork>,
     pub first_list: InitialListFilter,
     /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
@@ -56,14 +55,14 @@ impl AppliedWorkStore {
             indexes: vec![
                 Index {
                     name: BY_MAIN_WORK,
-                    values: |work: &ExtendedAppliedWork| {
+                    values: |work: &AppliedWork| {
                         let name = work.name_any();
                         Vec::from_iter(Some(main_work(&name)).filter(|main| *main != name))
                     },
                 },
                 Index {
                     name: LEFT,
-                    values: |work: &ExtendedAppliedWork| {
+                    values: |work: &AppliedWork| {
                         Vec::from_iter(
                             work.annotations()
                                 .contains_key(keys::LEFT_BY)
@@ -72,7 +71,7 @@ impl AppliedWorkStore {
                     },
                 },
             ],
-            on_change: Arc::new(move |change: &Change<ExtendedAppliedWork>| {
+            on_change: Arc::new(move |change: &Change<AppliedWork>| {
                 if listed.can_skip_wakeup(change) {
                     return;
                 }
@@ -122,7 +121,7 @@ impl AppliedWorkStore {
     }
 
     /// All AppliedWorks; none before the first list.
-    pub fn all_cached(&self) -> Option<Vec<Arc<ExtendedAppliedWork>>> {
+    pub fn all_cached(&self) -> Option<Vec<Arc<AppliedWork>>> {
         self.is_synced().then(|| self.cache.list())
     }
 
@@ -183,7 +182,7 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, only from the cache.
-    pub fn cached(&self, name: &str) -> Option<Arc<ExtendedAppliedWork>> {
+    pub fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
         self.record_use_if_unsynced();
         self.cache.get(&ObjectKey::cluster(name))
     }
@@ -206,7 +205,7 @@ impl AppliedWorkStore {
         others.iter().map(|it| it.name_any()).collect()
     }
 
-    pub fn lists_of_left_objects(&self) -> Vec<Arc<ExtendedAppliedWork>> {
+    pub fn lists_of_left_objects(&self) -> Vec<Arc<AppliedWork>> {
         self.cache.by_index(LEFT, LEFT)
     }
 
@@ -217,15 +216,12 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, from the cache if that is reliable.
-    pub async fn find(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    pub async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         Ok(self.find_shared(name).await?.map(Arc::unwrap_or_clone))
     }
 
     /// As [`Self::find`], without a copy.
-    pub async fn find_shared(
-        &self,
-        name: &str,
-    ) -> Result<Option<Arc<ExtendedAppliedWork>>, ApiError> {
+    pub async fn find_shared(&self, name: &str) -> Result<Option<Arc<AppliedWork>>, ApiError> {
         if !self.cache.is_synced() && self.cache.last_error().is_none() {
             // If the list takes too long, the AppliedWork is read from the server.
             drop(tokio::time::timeout(SYNC_TIMEOUT, self.cache.wait_synced()).await);
@@ -237,9 +233,9 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name from the server.
-    pub async fn read(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    pub async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         self.record_use_if_unsynced();
-        let work = self.writer.get::<ExtendedAppliedWork>(None, name).await?;
+        let work = self.writer.get::<AppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
             (Some(work), _) => self.store(work.clone()),
             (None, Some(gone)) => self.cache.observe_deleted(&gone),
@@ -249,7 +245,7 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, or an empty one that is not stored.
-    pub async fn find_or_empty(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
+    pub async fn find_or_empty(&self, name: &str) -> Result<AppliedWork, ApiError> {
         let found = if self.may_exist(name) {
             self.find(name).await?
         } else {
@@ -267,7 +263,7 @@ impl AppliedWorkStore {
             Some(Rival::Wins) => return Ok(hashed),
             Some(Rival::Possible | Rival::Present) => {}
         }
-        let has = |work: Option<ExtendedAppliedWork>| work.and_then(|work| whose(&work));
+        let has = |work: Option<AppliedWork>| work.and_then(|work| whose(&work));
         if has(self.find(&hashed).await?).as_ref() == Some(&parent.placement) {
             return Ok(hashed);
         }
@@ -283,7 +279,7 @@ impl AppliedWorkStore {
         parent: &Parent,
         name: &str,
         namespace: &str,
-    ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    ) -> Result<Option<AppliedWork>, ApiError> {
         if self.may_exist(name) {
             return Ok(None);
         }
@@ -297,11 +293,11 @@ impl AppliedWorkStore {
     /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
     pub async fn label_or_create(
         &self,
-        known: Option<ExtendedAppliedWork>,
+        known: Option<AppliedWork>,
         parent: &Parent,
         name: &str,
         namespace: &str,
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         if let Some(work) = known {
             if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
                 return self.label_with_placement(work, parent).await;
@@ -314,7 +310,7 @@ impl AppliedWorkStore {
         };
         let mut work = AppliedWork::new(name, spec);
         parent.mark(&mut work.metadata);
-        let work = self.writer.create(&ExtendedAppliedWork::from(work)).await?;
+        let work = self.writer.create(&work).await?;
         self.observe(work.clone());
         Ok(work)
     }
@@ -323,9 +319,9 @@ impl AppliedWorkStore {
     /// the AppliedWork.
     pub async fn label_with_placement(
         &self,
-        mut work: ExtendedAppliedWork,
+        mut work: AppliedWork,
         parent: &Parent,
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         if parent.rival.is_some() && whose(&work).as_ref() != Some(&parent.placement) {
             parent.mark(work.meta_mut());
             work = self.writer.replace(&work).await?;
@@ -337,20 +333,18 @@ impl AppliedWorkStore {
     /// Replaces the inventory and the record of an AppliedWork.
     pub async fn put_status(
         &self,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         applied_resources: Option<Vec<AppliedResourceMeta>>,
         version: Option<AppliedVersion>,
-    ) -> Result<ExtendedAppliedWork, ApiError> {
-        let mut changed = ExtendedAppliedWork {
-            work: AppliedWork {
-                metadata: work.metadata.clone(),
-                spec: work.spec.clone(),
-                status: Some(AppliedWorkStatus {
-                    applied_resources,
-                    digest: text_of(work).map(str::to_owned),
-                }),
-            },
-            extension: work.extension.clone(),
+    ) -> Result<AppliedWork, ApiError> {
+        let mut changed = AppliedWork {
+            metadata: work.metadata.clone(),
+            spec: work.spec.clone(),
+            status: Some(AppliedWorkStatus {
+                applied_resources,
+                digest: text_of(work).map(str::to_owned),
+                applied_version: version_of(work),
+            }),
         };
         set_version(&mut changed, version);
         let live = self.writer.replace_status(&changed).await?;
@@ -361,7 +355,7 @@ impl AppliedWorkStore {
     /// Stores the progress of the hooks in an AppliedWork, unless it is there already.
     pub async fn put_hooks(
         &self,
-        work: &mut ExtendedAppliedWork,
+        work: &mut AppliedWork,
         record: &HookRecord,
     ) -> Result<(), ApiError> {
         if HookRecord::of(work).as_ref() != Some(record) {
@@ -378,7 +372,7 @@ impl AppliedWorkStore {
     /// Sets or removes an annotation of an AppliedWork, if that changes it.
     pub async fn put_annotation(
         &self,
-        work: &mut ExtendedAppliedWork,
+        work: &mut AppliedWork,
         key: &str,
         text: Option<String>,
     ) -> Result<(), ApiError> {
@@ -395,12 +389,12 @@ impl AppliedWorkStore {
     }
 
     /// Adds a write response to the cache without waking a Work.
-    pub fn observe(&self, work: ExtendedAppliedWork) {
+    pub fn observe(&self, work: AppliedWork) {
         self.echoes.record_write(&work.name_any(), &work.metadata);
         self.store(work);
     }
 
-    fn store(&self, work: ExtendedAppliedWork) {
+    fn store(&self, work: AppliedWork) {
         let (uid, version) = state_of_meta(&work.metadata);
         self.own.insert(uid.clone(), version);
         self.cache.observe(work);

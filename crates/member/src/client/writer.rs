@@ -6,7 +6,7 @@ use kube::core::{ApiResource, DynamicObject};
 use kube::{Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use windlass_api::names::SERVICE_ACCOUNT;
-use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
+use windlass_api::work::AppliedWork;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_render::cause::stuck::StuckPod;
 use windlass_render::deletion::Permit;
@@ -124,39 +124,36 @@ impl MemberWriter {
 
     pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> ApiResult<Option<K>>
     where
-        K: Resource<DynamicType = ()> + DeserializeOwned,
+        K: Resource<DynamicType = ()> + DeserializeOwned + 'static,
     {
         self.0.get(namespace, name).await
     }
 
-    pub async fn create(&self, work: &ExtendedAppliedWork) -> ApiResult<ExtendedAppliedWork> {
+    pub async fn create(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.create(work).await
     }
 
-    pub async fn replace(&self, work: &ExtendedAppliedWork) -> ApiResult<ExtendedAppliedWork> {
+    pub async fn replace(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace(work).await
     }
 
-    pub async fn replace_status(
-        &self,
-        work: &ExtendedAppliedWork,
-    ) -> ApiResult<ExtendedAppliedWork> {
+    pub async fn replace_status(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace_status(work).await
     }
 
     pub async fn add_finalizer(
         &self,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         name: &str,
-    ) -> ApiResult<Option<ExtendedAppliedWork>> {
+    ) -> ApiResult<Option<AppliedWork>> {
         self.0.add_finalizer(work, name).await
     }
 
     pub async fn remove_finalizers(
         &self,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         names: &[&str],
-    ) -> ApiResult<Option<ExtendedAppliedWork>> {
+    ) -> ApiResult<Option<AppliedWork>> {
         self.0.remove_finalizers(work, names).await
     }
 

@@ -130,7 +130,7 @@ impl OwnershipLockClient {
                 true => self.works.read(NAME).await?.map(Arc::new),
                 false => self.works.find_shared(NAME).await?,
             };
-            let read = read.as_deref().map(|it| &it.work);
+            let read = read.as_deref();
             let ownership_lock = read.and_then(Claim::of);
             let version = read.and_then(version);
             let signed_at = signed.load(Ordering::SeqCst);

@@ -2,7 +2,8 @@
 //! runs only if all of them go.
 
 use kube::ResourceExt;
-use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_api::work::AppliedResourceMeta;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_workload};
 use windlass_render::hooks::Hook;
@@ -32,7 +33,7 @@ pub(crate) enum WorkloadRemovalForecast {
 /// Asks the cluster and the placements about the workloads of an AppliedWork. Without any, its other objects count.
 pub(crate) async fn forecast_workload_removal(
     connection: &MemberApiConnection,
-    work: &ExtendedAppliedWork,
+    work: &AppliedWork,
     wants: &dyn Wants,
 ) -> Result<WorkloadRemovalForecast, ApiError> {
     let (inventory, uid) = (inventory_of(work), work.uid().unwrap_or_default());

@@ -2,7 +2,8 @@
 //! advises them, so that the advice can be followed.
 
 use windlass_api::text;
-use windlass_api::work::{ExtendedAppliedWork, Origin};
+use windlass_api::work::AppliedWork;
+use windlass_api::work::Origin;
 use windlass_render::hooks::HookEvent;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
@@ -14,7 +15,7 @@ use crate::rules::inventory::{Inventory, id_of};
 
 /// What the Addon says about such hooks; none if they can't run on a cluster that has this inventory.
 pub(crate) fn late_hook_choice<'a>(
-    work: &ExtendedAppliedWork,
+    work: &AppliedWork,
     inventory: &Inventory,
     removal: &'a Removal,
 ) -> Option<&'a LateHookChoice> {
@@ -37,7 +38,7 @@ pub(crate) fn late_hook_choice<'a>(
 
 /// Ends what a blocked removal waits for with a sentence about the skipped hooks, if turning them on would run them.
 pub(super) fn advise_skipped_hooks(
-    work: &ExtendedAppliedWork,
+    work: &AppliedWork,
     inventory: &Inventory,
     removal: &Removal,
     waits: &mut Vec<String>,

@@ -13,7 +13,8 @@ use futures::FutureExt;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
-use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_api::work::AppliedResourceMeta;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, whose};
@@ -53,7 +54,7 @@ impl OwnershipTransferrer<'_> {
     /// concurrent change, and the next sync decides again.
     pub async fn run(
         &self,
-        from: &ExtendedAppliedWork,
+        from: &AppliedWork,
         new_owner: &ObjectKey,
         wants: &dyn Wants,
         objects: &[InventoryObject<'_>],
@@ -104,9 +105,9 @@ impl OwnershipTransferrer<'_> {
         &self,
         predecessor: &Parent,
         new_owner: &ObjectKey,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         manifests: &[Arc<Manifest>],
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         let name = self.works.name_for(predecessor).await?;
         let busy = || ApiError::Conflict(format!("the objects of AppliedWork {name} are changing"));
         let lock = self.works.lock(&name);
@@ -152,7 +153,7 @@ impl OwnershipTransferrer<'_> {
 
     async fn read_owned<'e>(
         &self,
-        owner: &ExtendedAppliedWork,
+        owner: &AppliedWork,
         entries: Vec<&'e AppliedResourceMeta>,
     ) -> Result<Vec<InventoryObject<'e>>, ApiError> {
         let reads = entries
@@ -172,11 +173,11 @@ impl OwnershipTransferrer<'_> {
     /// Adds the objects to the receiving placement's inventory; none if its AppliedWork can't take them.
     async fn add_to_new_owner_inventory(
         &self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         new_owner: &ObjectKey,
         namespace: &str,
         objects: &[InventoryObject<'_>],
-    ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    ) -> Result<Option<AppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()
             || other_cluster_conflict(&work, namespace).is_some()
             || whose(&work).is_some_and(|placement| placement != *new_owner)
@@ -202,8 +203,8 @@ impl OwnershipTransferrer<'_> {
     async fn transfer_object(
         &self,
         object: &InventoryObject<'_>,
-        from: &ExtendedAppliedWork,
-        to: &ExtendedAppliedWork,
+        from: &AppliedWork,
+        to: &AppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
         // During a migration, the new owner may already belong to KubeFleet's agent.

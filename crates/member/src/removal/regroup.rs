@@ -12,7 +12,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::ObjectKey;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, ExtendedAppliedWork};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -40,8 +40,8 @@ pub(crate) async fn merge_former_agent_works(
     remover: Remover<'_>,
     lock_client: &OwnershipLockClient,
     placement: &ObjectKey,
-    work: ExtendedAppliedWork,
-) -> Result<ExtendedAppliedWork, ApiError> {
+    work: AppliedWork,
+) -> Result<AppliedWork, ApiError> {
     let others = remover.works.former_agent_works(&work, placement);
     if others.is_empty() {
         return Ok(work);
@@ -105,7 +105,7 @@ impl AppliedWorkRegrouper<'_> {
     async fn set_owner_version(
         &self,
         entry: &AppliedResourceMeta,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         version: OwnerVersion,
     ) -> Result<(), ApiError> {
         let found = match self.connection.read_entry_object(entry).await {
@@ -137,7 +137,7 @@ impl AppliedWorkRegrouper<'_> {
     }
 
     /// The AppliedWork of that name from the server, if it exists and belongs to this cluster.
-    async fn read_own_work(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    async fn read_own_work(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         let work = self.works.read(name).await?;
         match work
             .as_ref()
@@ -149,7 +149,7 @@ impl AppliedWorkRegrouper<'_> {
     }
 
     /// The AppliedWork of that name. It belongs to the placement from now on, regardless of its earlier owner.
-    async fn adopt_or_create_work(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
+    async fn adopt_or_create_work(&self, name: &str) -> Result<AppliedWork, ApiError> {
         match self.read_own_work(name).await? {
             Some(work) => self.works.label_with_placement(work, self.parent).await,
             None => ensure_work(&self.remover, self.parent, name, self.namespace).await,
@@ -159,11 +159,11 @@ impl AppliedWorkRegrouper<'_> {
     /// Moves entries and their objects. Returns the updated source.
     async fn move_entries(
         &self,
-        source: ExtendedAppliedWork,
-        target: ExtendedAppliedWork,
+        source: AppliedWork,
+        target: AppliedWork,
         entries: Vec<AppliedResourceMeta>,
         version: OwnerVersion,
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         let listed = matching_entries(&target, |_| true);
         let all = merge_entries(listed.clone(), &entries);
         let target = if all == listed {
@@ -181,9 +181,9 @@ impl AppliedWorkRegrouper<'_> {
     /// Records an inventory unless it is unchanged. The complete earlier state no longer counts as applied.
     async fn write_inventory(
         &self,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         entries: Vec<AppliedResourceMeta>,
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         let entries = (!entries.is_empty()).then_some(entries);
         let status = work.status.clone().unwrap_or_default();
         if status.applied_resources == entries && status.digest.is_none() {

@@ -12,7 +12,8 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::finalizers;
 use windlass_api::registry::keys;
-use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_api::work::AppliedResourceMeta;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
@@ -31,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// Maximum number of sweeps in a row.
 const MAX_SWEEPS: usize = 4;
 
-pub(super) fn has_orphan_finalizer(work: &ExtendedAppliedWork) -> bool {
+pub(super) fn has_orphan_finalizer(work: &AppliedWork) -> bool {
     finalizers::has(work, keys::RELEASE)
 }
 
@@ -94,9 +95,9 @@ pub(crate) async fn ensure_work(
     parent: &Parent,
     name: &str,
     namespace: &str,
-) -> Result<ExtendedAppliedWork, ApiError> {
+) -> Result<AppliedWork, ApiError> {
     let works = remover.works;
-    let is_being_orphaned = |work: &mut ExtendedAppliedWork| {
+    let is_being_orphaned = |work: &mut AppliedWork| {
         work.metadata.deletion_timestamp.is_some() && has_orphan_finalizer(work)
     };
     if let Some(created) = works.create_if_new(parent, name, namespace).await? {
@@ -114,7 +115,7 @@ pub(crate) async fn ensure_work(
 /// Orphans all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
 pub(super) async fn orphan_all(
     remover: &Remover<'_>,
-    work: ExtendedAppliedWork,
+    work: AppliedWork,
     intent: RemovalIntent<'_>,
 ) -> Result<(Report, Vec<AppliedResourceMeta>), ApiError> {
     let (writer, works) = (&remover.connection.writer, remover.works);
@@ -152,7 +153,7 @@ pub(super) async fn orphan_all(
 async fn delete_with_finalizer(
     writer: &MemberWriter,
     works: &AppliedWorkStore,
-    work: &ExtendedAppliedWork,
+    work: &AppliedWork,
 ) -> Result<(), ApiError> {
     if work.metadata.deletion_timestamp.is_some() {
         return Ok(());

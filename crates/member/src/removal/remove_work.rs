@@ -5,7 +5,8 @@ use std::ops::ControlFlow;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::names::member_namespace;
-use windlass_api::work::{ExtendedAppliedWork, RemovalMode};
+use windlass_api::work::AppliedWork;
+use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::data::DataReport;
@@ -30,13 +31,13 @@ use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
 /// The AppliedWork to go on with, or what the removal waits for.
-pub(crate) type PreRemovalResult = Result<ControlFlow<Report, ExtendedAppliedWork>, ApiError>;
+pub(crate) type PreRemovalResult = Result<ControlFlow<Report, AppliedWork>, ApiError>;
 
 /// What must happen before a removal deletes its first object.
 pub(crate) trait PreRemovalStep: Sync {
     fn prepare<'a>(
         &'a self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         removal: &'a Removal,
         wants: &'a dyn Wants,
     ) -> BoxFuture<'a, PreRemovalResult>;
@@ -138,7 +139,7 @@ impl WorkRemover<'_> {
     /// Deletes the objects of an AppliedWork, then the AppliedWork.
     async fn delete_all(
         &self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         removal: &Removal,
         wants: &dyn Wants,
         findings: &mut Findings,
@@ -185,7 +186,7 @@ impl WorkRemover<'_> {
 
     async fn delete_applied_work(
         &self,
-        work: &ExtendedAppliedWork,
+        work: &AppliedWork,
         left: &Inventory,
     ) -> Result<(), ApiError> {
         let writer = &self.connection.writer;

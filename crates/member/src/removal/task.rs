@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
-use windlass_api::work::ExtendedAppliedWork;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::RetainedObject;
 use windlass_render::deletion::{Hold, Rollout};
@@ -65,7 +65,7 @@ impl<'a> RemovalIntent<'a> {
 /// One step of a removal.
 #[derive(Clone, Copy)]
 pub(crate) struct RemovalTask<'a> {
-    pub work: &'a ExtendedAppliedWork,
+    pub work: &'a AppliedWork,
     pub intent: RemovalIntent<'a>,
     /// The digest under which failures are stored.
     pub about: Digest,
@@ -73,7 +73,7 @@ pub(crate) struct RemovalTask<'a> {
 
 impl<'a> RemovalTask<'a> {
     /// The task for all objects of an AppliedWork.
-    pub fn for_all_objects(work: &'a ExtendedAppliedWork, intent: RemovalIntent<'a>) -> Self {
+    pub fn for_all_objects(work: &'a AppliedWork, intent: RemovalIntent<'a>) -> Self {
         // Hooks that run in the middle of a removal may delete what has blocked it.
         let hooks = HookRecord::of(work).map_or(0, |it| it.serial);
         let about = Digest::of_bytes(format!("removal {hooks}").as_bytes());

@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::SKIP_DELETE_HOOKS;
-use windlass_api::work::ExtendedAppliedWork;
+use windlass_api::work::AppliedWork;
 use windlass_render::deletion::Protection;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
@@ -49,7 +49,7 @@ pub(crate) struct DeleteHooks<'a> {
 impl PreRemovalStep for DeleteHooks<'_> {
     fn prepare<'a>(
         &'a self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         removal: &'a Removal,
         wants: &'a dyn Wants,
     ) -> BoxFuture<'a, PreRemovalResult> {
@@ -60,7 +60,7 @@ impl PreRemovalStep for DeleteHooks<'_> {
 impl DeleteHooks<'_> {
     async fn step(
         &self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         removal: &Removal,
         wants: &dyn Wants,
     ) -> PreRemovalResult {
@@ -93,7 +93,7 @@ impl DeleteHooks<'_> {
     /// Runs the hooks of a record if all workloads go.
     async fn decide(
         &self,
-        mut work: ExtendedAppliedWork,
+        mut work: AppliedWork,
         mut record: HookRecord,
         helpers: &[Value],
         removal: &Removal,
@@ -148,7 +148,7 @@ impl DeleteHooks<'_> {
     /// Creates those of the objects that are missing. They are not part of the record, because some are Secrets.
     async fn create_helpers(
         &self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         helpers: &[Value],
         wants: &dyn Wants,
     ) -> PreRemovalResult {
@@ -180,7 +180,7 @@ impl DeleteHooks<'_> {
 
     async fn run(
         &self,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         last: HookRecord,
         wants: &dyn Wants,
     ) -> PreRemovalResult {
@@ -250,7 +250,7 @@ fn record_with_hooks(stored: Option<HookRecord>, hooks: &[Value]) -> HookRecord 
     record
 }
 
-fn hooks_as_desired(work: &ExtendedAppliedWork, hooks: &[Value], wants: &dyn Wants) -> Desired {
+fn hooks_as_desired(work: &AppliedWork, hooks: &[Value], wants: &dyn Wants) -> Desired {
     let manifest = |object: &Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {
@@ -268,7 +268,7 @@ fn hooks_as_desired(work: &ExtendedAppliedWork, hooks: &[Value], wants: &dyn Wan
 }
 
 /// A removal that runs hooks is not protected, and records no version.
-fn hook_context(desired: &Desired, work: ExtendedAppliedWork) -> SyncContext {
+fn hook_context(desired: &Desired, work: AppliedWork) -> SyncContext {
     let wants = SolePlacement::wants(&desired.parent.placement, Protection::Off);
     SyncContext::new(desired, None, work, wants)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::work::ExtendedAppliedWork;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, DroppedObjects};
 use windlass_render::manifest::Manifest;
@@ -207,9 +207,9 @@ impl WorkSync<'_> {
 
     async fn take_from_predecessors(
         &self,
-        mut work: ExtendedAppliedWork,
+        mut work: AppliedWork,
         manifests: &[Arc<Manifest>],
-    ) -> Result<ExtendedAppliedWork, ApiError> {
+    ) -> Result<AppliedWork, ApiError> {
         let transferrer = OwnershipTransferrer {
             connection: self.connection,
             works: self.works,
@@ -480,7 +480,7 @@ impl WorkSync<'_> {
         }
     }
 
-    fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
+    fn judge_applied_version(&self, work: &AppliedWork) -> Standing {
         let (desired, counts) = (self.desired, self.desired.terms.counts.as_ref());
         assess_version_with_counts(work, desired.digest, &desired.known, counts)
     }
@@ -492,7 +492,7 @@ impl WorkSync<'_> {
     }
 
     /// The AppliedWork for the desired state, or the report if it can't be created.
-    async fn ensure_applied_work(&self) -> Result<Result<ExtendedAppliedWork, Report>, ApiError> {
+    async fn ensure_applied_work(&self) -> Result<Result<AppliedWork, Report>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
         let refused = |message, retry| Ok(Err(unsupported(message, Some(retry))));
@@ -519,13 +519,13 @@ fn unsupported(why: String, retry: Option<Duration>) -> Report {
     Report::new(State::Unsupported(why), retry)
 }
 
-fn keep_applied_version(work: &ExtendedAppliedWork, why: Unknown) -> Report {
+fn keep_applied_version(work: &AppliedWork, why: Unknown) -> Report {
     let record = text_of(work).unwrap_or_default().to_owned();
     State::Kept(Kept { why, record }).into()
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
-fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_>>) -> Report {
+fn wait_for_work_deletion(work: &AppliedWork, mut items: Vec<SyncItem<'_>>) -> Report {
     let message = format!(
         "AppliedWork {} is being deleted on the cluster; waiting for the deletion to finish",
         work.name_any()

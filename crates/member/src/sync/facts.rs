@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use windlass_api::extension::work::AppliedVersion;
 use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_api::work::AppliedResourceMeta;
+use windlass_api::work::AppliedVersion;
+use windlass_api::work::AppliedWork;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Record, Revision, version_of};
@@ -22,7 +23,7 @@ use crate::sync::order::Desired;
 use crate::watch::placed::Watches;
 
 pub(crate) struct SyncContext {
-    pub work: ExtendedAppliedWork,
+    pub work: AppliedWork,
     pub work_uid: String,
     pub inventory: Inventory,
     pub apply: EffectiveApply,
@@ -47,7 +48,7 @@ impl SyncContext {
     pub fn new(
         desired: &Desired,
         revision: Option<Revision>,
-        work: ExtendedAppliedWork,
+        work: AppliedWork,
         wants: Arc<dyn Wants>,
     ) -> Self {
         Self {

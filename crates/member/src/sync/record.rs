@@ -1,8 +1,8 @@
 //! Keeps the AppliedWork up to date before and after the writes of a sync.
 
 use kube::ResourceExt;
-use windlass_api::extension::work::AppliedVersion;
 use windlass_api::registry::keys;
+use windlass_api::work::AppliedVersion;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::hooks::record::HookRecord;

@@ -3,8 +3,6 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_aggregator::Mode;
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
@@ -76,25 +74,12 @@ impl Terms {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> (BindingStatus, Wake) {
-        let (status, wake) =
-            self.extended_status(binding, &BindingExtension::default(), about, fill);
-        (status.released, wake)
-    }
-
-    /// As [`Self::status`], with the further fields. `extension` has those of the binding.
-    pub fn extended_status(
-        &self,
-        binding: &Binding,
-        extension: &BindingExtension,
-        about: About<'_>,
-        fill: impl FnOnce(&mut Report<'_>),
-    ) -> (Extended<BindingStatus>, Wake) {
-        let status = refused::rebuild(binding, extension, about.observed_version(), self.now, fill);
+        let status = refused::filled(binding, about.observed_version(), self.now, fill);
         let cluster = match about {
             About::Given(..) => VersionOnCluster::Delivered,
             _ => VersionOnCluster::Unchanged,
         };
-        self.complete_status(binding, extension, about, cluster, status)
+        self.complete_status(binding, about, cluster, status)
     }
 
     /// As [`Self::status`], while the Windlass agent has not answered. Its last report still holds.
@@ -102,40 +87,28 @@ impl Terms {
     pub fn status_awaiting_agent(
         &self,
         binding: &Binding,
-        extension: &BindingExtension,
+
         about: About<'_>,
         reading: Reading,
-    ) -> (Extended<BindingStatus>, Wake) {
-        let status = refused::rebuild(
-            binding,
-            extension,
-            about.observed_version(),
-            self.now,
-            |report| {
-                report.reading(reading, &[]);
-                report.keep_rules();
-                report.keep_replicas();
-                report.keep_serving();
-            },
-        );
-        self.complete_status(
-            binding,
-            extension,
-            about,
-            VersionOnCluster::Unchanged,
-            status,
-        )
+    ) -> (BindingStatus, Wake) {
+        let status = refused::filled(binding, about.observed_version(), self.now, |report| {
+            report.reading(reading, &[]);
+            report.keep_rules();
+            report.keep_replicas();
+            report.keep_serving();
+        });
+        self.complete_status(binding, about, VersionOnCluster::Unchanged, status)
     }
 
-    /// As [`after_transient_error`], with the further fields.
+    /// The status after a delivery that failed for a temporary reason; none if the status stays as it is.
     #[must_use]
     pub fn after_transient_error(
         &self,
         binding: &Binding,
-        extension: BindingExtension,
+
         digest: Digest,
         why: &str,
-    ) -> Option<Extended<BindingStatus>> {
+    ) -> Option<BindingStatus> {
         let mut status = binding.status.clone().unwrap_or_default();
         let observed = status.observed_digest.as_deref();
         if observed.is_some_and(|observed| digest.is(observed)) && lag(binding) <= 1 {
@@ -144,46 +117,39 @@ impl Terms {
                 return None;
             }
             self.add_processing_clock(binding, Some(digest), &mut status);
-            return Some(Extended::new(status, extension));
+            return Some(status);
         }
         let about = About::NotTaken(digest);
         let cluster = &binding.spec.target_cluster;
         let message = format!("the hub can't work on cluster {cluster}: {why}");
         let fill = |report: &mut Report<'_>| report.sync_failed(message);
-        let mut synced = refused::rebuild(
-            binding,
-            &extension,
-            about.observed_version(),
-            self.now,
-            fill,
-        );
-        health_rules::keep_health_rules_record(binding, &mut synced.released);
-        self.add_processing_clock(binding, about.digest_in_progress(), &mut synced.released);
-        if has_timed_out(&synced.released) {
+        let mut synced = refused::filled(binding, about.observed_version(), self.now, fill);
+        health_rules::keep_health_rules_record(binding, &mut synced);
+        self.add_processing_clock(binding, about.digest_in_progress(), &mut synced);
+        if has_timed_out(&synced) {
             return Some(synced);
         }
-        status.processing_since = synced.released.processing_since;
-        status.processing_digest = synced.released.processing_digest;
-        Some(Extended::new(status, extension))
+        status.processing_since = synced.processing_since;
+        status.processing_digest = synced.processing_digest;
+        Some(status)
     }
 
     /// Adds what still holds of the previous status, and the clock.
     fn complete_status(
         &self,
         binding: &Binding,
-        extension: &BindingExtension,
+
         about: About<'_>,
         cluster: VersionOnCluster,
-        mut next: Extended<BindingStatus>,
-    ) -> (Extended<BindingStatus>, Wake) {
-        let status = &mut next.released;
+        mut status: BindingStatus,
+    ) -> (BindingStatus, Wake) {
         if cluster == VersionOnCluster::Unchanged {
-            kept::carry_over(binding, status);
+            kept::carry_over(binding, &mut status);
         }
-        health_rules::keep_health_rules_record(binding, status);
-        proven::record_past_availability(binding, extension, status, self.now);
-        let wake = self.add_processing_clock(binding, about.digest_in_progress(), status);
-        (next, wake)
+        health_rules::keep_health_rules_record(binding, &mut status);
+        proven::record_past_availability(binding, &mut status, self.now);
+        let wake = self.add_processing_clock(binding, about.digest_in_progress(), &mut status);
+        (status, wake)
     }
 
     /// Adds the processing clock and any timeout to an otherwise complete status.
@@ -205,18 +171,6 @@ impl Terms {
         };
         apply_timeout(status, &facts)
     }
-}
-
-/// The status after a delivery that failed for a temporary reason; none if the status stays as it is.
-#[must_use]
-pub fn after_transient_error(
-    binding: &Binding,
-    digest: Digest,
-    why: &str,
-    terms: &Terms,
-) -> Option<BindingStatus> {
-    let status = terms.after_transient_error(binding, BindingExtension::default(), digest, why);
-    status.map(|it| it.released)
 }
 
 /// How long a placement's clusters may take to become ready; `None` means no limit.
@@ -262,8 +216,6 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
-            previous_extension: &Default::default(),
-            extension: Default::default(),
         };
         report.set_work_synchronized();
         let applied = BindingReason::AllWorkHaveBeenApplied;
@@ -286,22 +238,30 @@ mod tests {
         let (old, new) = (Digest::of_bytes(b"old"), Digest::of_bytes(b"new"));
         let mut binding = binding(old, Status::True);
         let before = binding.status.clone().unwrap();
-        let first = after_transient_error(&binding, new, "503", &terms(10, 10)).unwrap();
+        let first = terms(10, 10)
+            .after_transient_error(&binding, new, "503")
+            .unwrap();
         assert_eq!(first.conditions, before.conditions, "nothing was learnt");
         assert_eq!(first.observed_digest, before.observed_digest);
         assert!(running_since(&first, new).is_some(), "the clock runs");
         binding.status = Some(first.clone());
         for (now, heard) in [(50, 50), (200, 60)] {
             // No timeout: it is too early, or the cluster has not been heard from since the deadline.
-            let again = after_transient_error(&binding, new, "503", &terms(now, heard)).unwrap();
+            let again = terms(now, heard)
+                .after_transient_error(&binding, new, "503")
+                .unwrap();
             assert_eq!(again, first, "no write");
         }
-        let late = after_transient_error(&binding, new, "503", &terms(110, 110)).unwrap();
+        let late = terms(110, 110)
+            .after_transient_error(&binding, new, "503")
+            .unwrap();
         let (reason, message) = said(&late, Stage::WorkSynchronized);
         assert_eq!(reason, "Timeout");
         assert!(message.contains("503"), "{message}");
         binding.status = Some(late.clone());
-        let again = after_transient_error(&binding, new, "503", &terms(300, 300)).unwrap();
+        let again = terms(300, 300)
+            .after_transient_error(&binding, new, "503")
+            .unwrap();
         assert_eq!(again, late, "no write");
     }
 
@@ -310,22 +270,24 @@ mod tests {
         let digest = Digest::of_bytes(b"same");
         let ready = binding(digest, Status::True);
         assert_eq!(
-            after_transient_error(&ready, digest, "503", &terms(500, 500)),
+            terms(500, 500).after_transient_error(&ready, digest, "503"),
             None
         );
         let mut waits = binding(digest, Status::False);
         let mut synced = waits.status.clone().unwrap();
         terms(10, 10).add_processing_clock(&waits, Some(digest), &mut synced);
         waits.status = Some(synced);
-        let soon = after_transient_error(&waits, digest, "503", &terms(50, 50));
+        let soon = terms(50, 50).after_transient_error(&waits, digest, "503");
         assert_eq!(soon, waits.status, "no write");
-        let late = after_transient_error(&waits, digest, "503", &terms(110, 110)).unwrap();
+        let late = terms(110, 110)
+            .after_transient_error(&waits, digest, "503")
+            .unwrap();
         let (reason, message) = said(&late, Stage::Available);
         assert_eq!(reason, "Timeout");
         assert!(message.ends_with(": soon"), "{message}");
         waits.status = Some(late);
         assert_eq!(
-            after_transient_error(&waits, digest, "503", &terms(300, 300)),
+            terms(300, 300).after_transient_error(&waits, digest, "503"),
             None
         );
     }

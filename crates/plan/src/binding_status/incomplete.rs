@@ -6,7 +6,7 @@ use windlass_render::differences::ObjectDiff;
 use windlass_status::conditions::is_true;
 
 use super::report::Report;
-use crate::legacy;
+
 use crate::omission::{DiffOmissionReason, add_omission_condition, diff_reported_if_true};
 use crate::works::meta::WorkMeta;
 
@@ -16,7 +16,7 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
     let conditions = status.conditions.as_deref().unwrap_or_default();
     // A leftover exists on the cluster but not on the hub, yet no list of differences contains it.
     let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
-    diff_reported_if_true(status).is_some_and(|reported| !legacy::omits_differences(reported))
+    diff_reported_if_true(status).is_some()
         && !is_true(conditions, condition_types::DIFF_INCOMPLETE)
         && !has_leftovers
 }
@@ -90,8 +90,6 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
-            previous_extension: &Default::default(),
-            extension: Default::default(),
         };
         fill(&mut report);
         report.status
@@ -176,30 +174,6 @@ mod tests {
                 condition.message.clear();
             }
             assert_eq!(lists_all_differences(&status), expected, "{about}");
-        }
-    }
-
-    #[test]
-    fn incomplete_diff_lists_are_detected_from_legacy_messages() {
-        for (message, expected) in [
-            ("Nothing differs", true),
-            (
-                "101 object(s) differ; 1 object(s) omitted from the lists to limit the size of the status",
-                false,
-            ),
-            (
-                "1 object(s) differ; the lists of objects are omitted because the API server rejected the status \
-                 with them: too large",
-                false,
-            ),
-            (
-                "Nothing differs; the result is an estimate for 1 object(s), because the cluster rejects",
-                false,
-            ),
-        ] {
-            let status = json!({"conditions": [condition("DiffReported", message)]});
-            let status = serde_json::from_value(status).unwrap();
-            assert_eq!(lists_all_differences(&status), expected, "{message}");
         }
     }
 }

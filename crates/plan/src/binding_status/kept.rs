@@ -12,7 +12,7 @@ use windlass_status::ready::Readiness;
 
 use super::refused::UNCHANGED;
 use super::report::Report;
-use crate::legacy;
+
 use crate::record::REPLACE_VERSION;
 
 /// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
@@ -22,11 +22,8 @@ pub const VERSION_KEPT: &str = condition_types::VERSION_KEPT;
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
-    let (status, kept) = (binding.status.as_ref()?, version_kept_condition(binding)?);
-    status
-        .kept_version
-        .as_deref()
-        .or_else(|| legacy::kept_version_record(kept))
+    version_kept_condition(binding)?;
+    binding.status.as_ref()?.kept_version.as_deref()
 }
 
 fn version_kept_condition(binding: &Binding) -> Option<&Condition> {
@@ -137,22 +134,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kept_version_is_read_from_its_field_or_legacy_message() {
-        for (message, field) in [
-            ("other words", Some("d/u/5/h")),
-            ("The cluster keeps what it records as d/u/5/h", None),
-        ] {
-            let status = json!({"keptVersion": field, "conditions": [{"type": VERSION_KEPT, "status": "True",
-                "reason": "UnknownVersion", "message": message, "lastTransitionTime": Timestamp::UNIX_EPOCH}]});
-            let binding = Binding {
-                status: serde_json::from_value(status).unwrap(),
-                ..Binding::default()
-            };
-            assert_eq!(kept_record(&binding), Some("d/u/5/h"), "{message}");
-            let mut next = BindingStatus::default();
-            carry_over(&binding, &mut next);
-            assert_eq!(next.kept_version.as_deref(), Some("d/u/5/h"), "{message}");
-        }
+    fn kept_version_is_carried_over() {
+        let status = json!({"keptVersion": "d/u/5/h", "conditions": [{"type": VERSION_KEPT, "status": "True",
+                "reason": "UnknownVersion", "message": "", "lastTransitionTime": Timestamp::UNIX_EPOCH}]});
+        let binding = Binding {
+            status: serde_json::from_value(status).unwrap(),
+            ..Binding::default()
+        };
+        assert_eq!(kept_record(&binding), Some("d/u/5/h"));
+        let mut next = BindingStatus::default();
+        carry_over(&binding, &mut next);
+        assert_eq!(next.kept_version.as_deref(), Some("d/u/5/h"));
     }
 
     #[test]
@@ -178,8 +170,6 @@ mod tests {
                 previous: &[],
                 now: jiff::Timestamp::UNIX_EPOCH,
                 status: BindingStatus::default(),
-                previous_extension: &Default::default(),
-                extension: Default::default(),
             };
             report.version_kept(&kept, message);
             binding.status = Some(report.status);

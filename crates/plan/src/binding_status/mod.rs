@@ -4,7 +4,7 @@ pub mod app_overrides;
 mod cause;
 pub mod clock;
 mod differences;
-pub mod extensions;
+
 pub mod first_status;
 pub mod found;
 pub mod health_rules;

@@ -5,7 +5,6 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
@@ -43,7 +42,7 @@ pub fn last_available_snapshot(binding: &Binding) -> Option<String> {
 /// opposite.
 pub(super) fn record_past_availability(
     binding: &Binding,
-    extension: &BindingExtension,
+
     next: &mut BindingStatus,
     now: Timestamp,
 ) {
@@ -55,7 +54,7 @@ pub(super) fn record_past_availability(
     else {
         return;
     };
-    let is_idle = || Reported::of(binding, extension).is_some_and(|it| it.has_idle_workload());
+    let is_idle = || Reported::of(binding).is_some_and(|it| it.has_idle_workload());
     let proof =
         find(conditions(before), available).filter(|it| status(it) == Status::True && !is_idle());
     let has_digest =

@@ -4,8 +4,6 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
@@ -81,17 +79,6 @@ pub fn filled(
     now: Timestamp,
     fill: impl FnOnce(&mut Report<'_>),
 ) -> BindingStatus {
-    rebuild(binding, &BindingExtension::default(), about, now, fill).released
-}
-
-/// As [`filled`], with the further fields.
-pub(super) fn rebuild(
-    binding: &Binding,
-    previous_extension: &BindingExtension,
-    about: Option<(Digest, &str)>,
-    now: Timestamp,
-    fill: impl FnOnce(&mut Report<'_>),
-) -> Extended<BindingStatus> {
     let previous = binding.status.clone().unwrap_or_default();
     let mut conditions = previous.conditions.unwrap_or_default();
     let observed = previous.observed_digest.as_deref();
@@ -111,10 +98,9 @@ pub(super) fn rebuild(
     let mut report = Report {
         binding,
         previous: &conditions,
-        previous_extension,
+
         now,
         status: BindingStatus::default(),
-        extension: BindingExtension::default(),
     };
     fill(&mut report);
     let mut status = report.status;
@@ -124,7 +110,7 @@ pub(super) fn rebuild(
     status.observed_resource_snapshot_name = reached
         .map(|(_, snapshot)| snapshot.to_owned())
         .or(previous.observed_resource_snapshot_name);
-    Extended::new(status, report.extension)
+    status
 }
 
 impl Report<'_> {
@@ -192,8 +178,6 @@ mod tests {
             previous: previous.as_deref().unwrap_or_default(),
             now: Timestamp::from_second(second).unwrap(),
             status: BindingStatus::default(),
-            previous_extension: &Default::default(),
-            extension: Default::default(),
         };
         report.refused(refusal);
         binding.status = Some(report.status);
@@ -208,8 +192,6 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
-            previous_extension: &Default::default(),
-            extension: Default::default(),
         };
         if let Some(status) = available {
             report.add_stage_condition(

@@ -4,13 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload};
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::extension::binding::{
-    BindingExtension, MAX_WORKLOADS, ObservedReplicas, ObservedWorkload,
-};
-use windlass_api::registry::{condition_types, keys};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
@@ -20,7 +18,7 @@ use windlass_status::conditions::{find, status};
 use windlass_status::health::is_custom;
 
 use super::report::Report;
-use crate::legacy::replicas as legacy;
+
 use crate::shares::key_of;
 
 /// Maximum number of workloads that the message names.
@@ -81,7 +79,7 @@ impl WorkloadReplicaStatus {
 /// The last report of a binding's cluster. It may be about earlier counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
-    /// By key, or by its hash if the report is from a reason.
+    /// By key.
     divided: BTreeMap<String, WorkloadReplicaStatus>,
     others_serve: Option<bool>,
     /// Since when some replicas have not been available.
@@ -95,12 +93,9 @@ fn find_condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition
 impl Reported {
     /// None if the status has no report.
     #[must_use]
-    pub fn of(binding: &Binding, extension: &BindingExtension) -> Option<Self> {
+    pub fn of(binding: &Binding) -> Option<Self> {
         let condition = find_condition(binding, condition_types::REPLICAS_AVAILABLE)?;
-        let observed = match &extension.observed_replicas {
-            Some(field) if legacy::format_reason(field) == condition.reason => field,
-            _ => &legacy::parse(&condition.reason),
-        };
+        let observed = binding.status.as_ref()?.observed_replicas.as_ref()?;
         let divided = observed.divided.iter();
         Some(Self {
             divided: divided
@@ -115,8 +110,7 @@ impl Reported {
     /// The workload with this key.
     #[must_use]
     pub fn get(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
-        let by_hash = || self.divided.get(&legacy::workload_key_hash(workload));
-        self.divided.get(workload).or_else(by_hash).copied()
+        self.divided.get(workload).copied()
     }
 
     /// Whether any Pod is available; none if the report does not say.
@@ -218,7 +212,7 @@ impl Report<'_> {
         diagnoses: &Diagnoses,
     ) {
         let all = workload_replica_statuses(
-            Reported::of(self.binding, self.previous_extension).as_ref(),
+            Reported::of(self.binding).as_ref(),
             manifests,
             report,
             diagnoses,
@@ -233,7 +227,7 @@ impl Report<'_> {
                 .collect(),
             undivided_serving: report.others_serve,
         };
-        let reason = legacy::format_reason(&stored);
+
         let counts = all.iter().map(|(key, it)| {
             let available = it
                 .running
@@ -258,19 +252,18 @@ impl Report<'_> {
         self.add_condition(
             condition_types::REPLICAS_AVAILABLE,
             status,
-            &reason,
+            reasons::REPORTED,
             message,
         );
-        self.extension.observed_replicas = Some(stored);
+        self.status.observed_replicas = Some(stored);
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
     pub(super) fn keep_replicas(&mut self) {
         let last = find_condition(self.binding, condition_types::REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
-        self.extension
-            .observed_replicas
-            .clone_from(&self.previous_extension.observed_replicas);
+        let last = self.binding.status.as_ref();
+        self.status.observed_replicas = last.and_then(|it| it.observed_replicas.clone());
     }
 }
 

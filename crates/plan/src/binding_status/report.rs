@@ -4,7 +4,6 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{
     BindingReason, REMOVAL_IN_PROGRESS, STATUS_REPORTED_BACK, Stage, Status,
 };
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
@@ -50,10 +49,9 @@ pub enum RemovalWait {
 pub struct Report<'a> {
     pub(crate) binding: &'a Binding,
     pub(crate) previous: &'a [Condition],
-    pub(crate) previous_extension: &'a BindingExtension,
+
     pub(crate) now: jiff::Timestamp,
     pub(crate) status: BindingStatus,
-    pub(crate) extension: BindingExtension,
 }
 
 impl Report<'_> {

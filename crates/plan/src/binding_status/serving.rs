@@ -54,7 +54,7 @@ impl Report<'_> {
         let before = serving_condition(binding.status.as_ref()?.conditions.as_deref()?)?;
         let is_scaled = before.observed_generation == binding.metadata.generation
             && REPLICAS.raw_value(binding).is_some()
-            && !Reported::of(binding, self.previous_extension)?.has_idle_workload();
+            && !Reported::of(binding)?.has_idle_workload();
         is_scaled.then_some(before)
     }
 }

@@ -19,12 +19,9 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{EarlierVersion, RunningStatus, RunningVersion};
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::Stage;
-use windlass_api::extension::Extended;
-use windlass_api::extension::binding::{
-    BindingExtension, EarlierVersion, RunningStatus, RunningVersion,
-};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, labels, names};
@@ -43,7 +40,7 @@ const MOST_EARLIER: usize = 8;
 impl Report<'_> {
     /// Names what was sent. [`complete_running`] decides whether the cluster has it.
     pub fn set_sent(&mut self, version: RunningVersion) {
-        self.extension.running = Some(RunningStatus {
+        self.status.running = Some(RunningStatus {
             version,
             ..RunningStatus::default()
         });
@@ -93,18 +90,15 @@ const fn without_images(index: u64) -> RunningVersion {
     }
 }
 
-/// What a binding's cluster runs. For a status that lacks the field, as KubeFleet's do, the images and the time
-/// are unknown.
+/// What a binding's cluster runs. If the status names a snapshot that `running` doesn't, the images and the
+/// time are unknown.
 #[must_use]
-pub fn running_of<'a>(
-    binding: &Binding,
-    extension: &'a BindingExtension,
-) -> Option<Cow<'a, RunningStatus>> {
+pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
     let status = binding
         .status
         .as_ref()
         .filter(|_| !is_only_retaining_data(binding))?;
-    let stored = extension.running.as_ref().map(Cow::Borrowed);
+    let stored = status.running.as_ref().map(Cow::Borrowed);
     let was_compared = find(conditions(status), Stage::DiffReported.as_str()).is_some();
     if was_compared || only_compares(binding) {
         return stored;
@@ -133,29 +127,24 @@ pub fn running_of<'a>(
 /// Whether a cluster may run something that [`running_of`] doesn't name: an unknown version, one whose delivery has no
 /// result yet, or Pods from before the workload was taken over.
 #[must_use]
-pub fn may_run_more(binding: &Binding, extension: &BindingExtension) -> bool {
+pub fn may_run_more(binding: &Binding) -> bool {
     binding.status.as_ref().is_some_and(|status| {
         let is_sent = is_true(conditions(status), Stage::WorkSynchronized.as_str());
         let is_arriving =
             is_sent && !only_compares(binding) && apply_or_diff_condition(status).is_none();
-        let mut earlier = extension.running.iter().flat_map(|it| &it.earlier);
+        let mut earlier = status.running.iter().flat_map(|it| &it.earlier);
         let has_foreign_pods = has_outdated_pods(status) && !earlier.any(|it| it.started);
         status.kept_version.is_some() || is_arriving || has_foreign_pods
     })
 }
 
-/// Sets `running` in the next status by the module's table. `extension` belongs to the binding's present status.
-pub fn complete_running(
-    binding: &Binding,
-    extension: &BindingExtension,
-    next: &mut Extended<BindingStatus>,
-    now: Timestamp,
-) {
-    let sent = next.extension.running.take().map(|it| it.version);
-    let previous = running_of(binding, extension).map(Cow::into_owned);
-    next.extension.running = match only_compares(binding) {
+/// Sets `running` in the next status by the module's table.
+pub fn complete_running(binding: &Binding, next: &mut BindingStatus, now: Timestamp) {
+    let sent = next.running.take().map(|it| it.version);
+    let previous = running_of(binding).map(Cow::into_owned);
+    next.running = match only_compares(binding) {
         true => previous,
-        false => next_running(binding, previous, sent, &next.released, now),
+        false => next_running(binding, previous, sent, next, now),
     };
 }
 
@@ -176,7 +165,7 @@ fn next_running(
     let mut running = match (previous, applied) {
         (Some(previous), None) if previous.version.index == index => previous,
         (Some(previous), Some(version)) if previous.version == version => previous,
-        // It ran before the status had the field, so its time stays unknown.
+        // The cluster had this version before its images were known.
         (Some(previous), Some(version))
             if previous.version == without_images(index)
                 && digest_before == status.observed_digest.as_ref()

@@ -113,14 +113,7 @@ impl<'a> PlanContext<'a> {
         policy_snapshot: &'a str,
     ) -> Self {
         let versions = VersionResolver::new(active, latest, &input.gates.earlier_overrides);
-        let read = |binding: &'a Arc<Binding>| {
-            StoredBinding::of(
-                active,
-                &versions,
-                binding,
-                input.gates.extensions.of(binding),
-            )
-        };
+        let read = |binding: &'a Arc<Binding>| StoredBinding::of(active, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
         for binding in &input.whole.bindings {

@@ -52,9 +52,7 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
         Some(others) => others.shortage.clone(),
         None => ClusterShortage::of(&input.observed, &placement.schedule),
     };
-    report
-        .previous_extension
-        .clone_from(&input.gates.previous_extension);
+
     report.retained = retention::message(&input.whole.bindings);
     let after = observed_after_writes(input.observed, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
@@ -62,17 +60,12 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
         return plan;
     }
     // The entries of the clusters get the room that the versions leave.
-    report.previous_extension.versions = versions_after(&after, input.gates, placement);
+    report.versions = versions_after(&after, input.gates, placement);
     if let Some(mut draft) = status_after_writes(&after, placement, report) {
-        draft
-            .status
-            .extension
-            .versions
-            .clone_from(&report.previous_extension.versions);
+        draft.status.versions.clone_from(&report.versions);
         let missing = draft.missing.map(Missing::Content);
         placement.missing = placement.missing.take().or(missing);
-        placement.status = Some(draft.status.released);
-        plan.gates.status_extension = draft.status.extension;
+        placement.status = Some(draft.status);
     }
     plan
 }

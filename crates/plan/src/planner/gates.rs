@@ -19,8 +19,8 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
 use windlass_api::class::{AutoRun, class_of};
-use windlass_api::extension::placement::{ImageSet, PlacementExtension};
 use windlass_api::moves::MoveCondition;
+use windlass_api::placement::ImageSet;
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 pub use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_gates::{Class, Problem};
@@ -36,7 +36,6 @@ pub use self::source::{GateSource, PreviousPlan};
 pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;
 use super::scheduled_copies;
-use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
@@ -51,10 +50,7 @@ pub struct Gates {
     /// The last valid form of the class, while it is invalid.
     pub(super) last_valid: Option<Arc<Class>>,
     pub(super) decided: Decided,
-    /// Those of the observed state's bindings. That released type has no field for them.
-    pub extensions: BindingExtensions,
-    /// The further fields of the placement's stored status.
-    pub(super) previous_extension: PlacementExtension,
+
     /// [`GateSource::image_sets`].
     pub(super) image_sets: Vec<Arc<ImageSet>>,
     /// Whether the placement has a class, and strategy External.
@@ -147,8 +143,7 @@ pub struct GatePlan {
     pub wake_at: Option<Timestamp>,
     /// Failovers and other moves.
     pub moves: MovePlan,
-    /// The further fields of the planned status.
-    pub status_extension: PlacementExtension,
+
     pub(super) report: Report,
 }
 

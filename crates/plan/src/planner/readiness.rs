@@ -36,8 +36,6 @@ use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE, Summary};
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
@@ -54,7 +52,7 @@ use super::output::{PlacementPlan, RunsPlan};
 use super::removals::removals_by_runs_message;
 use super::shortage::ClusterShortage;
 use super::summary;
-use crate::legacy;
+
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
@@ -337,40 +335,29 @@ fn report_failed_index(
     observed: &ObservedState,
     latest: &LatestSnapshot,
     gates: &Report,
-    status: &mut Extended<PlacementStatus>,
+    status: &mut PlacementStatus,
 ) {
     let failed = condition_types::VERSION_NOT_ROLLED_OUT;
-    status.extension.failed_resource_index = None;
-    let list = status.released.conditions.get_or_insert_default();
+
+    let list = status.conditions.get_or_insert_default();
     if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
         conditions::remove(list, failed);
+        status.failed_resource_index = None;
     } else if gates.auto_run.is_some() {
         let new = conditions::NewCondition {
             type_: failed,
             status: Status::True,
-            reason: &legacy::index_reason(latest.index),
+            reason: GateReason::VersionNotRolledOut.as_str(),
             message: format!("The condition AutoRun is about version {}", latest.index),
             observed_generation: observed.placement.metadata.generation,
         };
         conditions::set(list, new, observed.now);
         windlass_aggregator::order(Scope::of(&*observed.placement), list);
-        status.extension.failed_resource_index = Some(latest.index);
-    } else if find(list, failed).is_some() {
-        status.extension.failed_resource_index =
-            failed_index(&status.released, &gates.previous_extension);
+        status.failed_resource_index = Some(latest.index);
+    } else {
+        let stored = observed.placement.status.as_ref();
+        status.failed_resource_index = stored.and_then(|it| it.failed_resource_index);
     }
-}
-
-/// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
-#[must_use]
-pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) -> Option<u64> {
-    let list = status.conditions.as_deref()?;
-    let Some(failed) = find(list, condition_types::VERSION_NOT_ROLLED_OUT) else {
-        return legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?);
-    };
-    let is_current = |index: &u64| legacy::index_reason(*index) == failed.reason;
-    let field = extension.failed_resource_index.filter(is_current);
-    field.or_else(|| legacy::index_in_reason(&failed.reason))
 }
 
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
@@ -378,12 +365,12 @@ pub(super) fn add_gate_and_ready_conditions(
     observed: &ObservedState,
     plan: &PlacementPlan,
     gates: &Report,
-    status: &mut Extended<PlacementStatus>,
+    status: &mut PlacementStatus,
 ) {
-    gates.write_to(observed, &mut status.released);
+    gates.write_to(observed, status);
     report_failed_index(observed, &plan.latest, gates, status);
     rollback::report_rollback(observed, &plan.latest, gates, status);
-    let status = &mut status.released;
+
     gates.division.write_to(observed, status);
     super::health_rules::report_ignored_health_rules(observed, status);
     match observed.status_form {

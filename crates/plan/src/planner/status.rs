@@ -12,8 +12,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_aggregator::{Aggregate, Scheduling, StatusForm};
 use windlass_api::conditions::SCHEDULED;
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
@@ -41,7 +39,7 @@ const LONGEST: Duration = Duration::from_secs(10);
 
 /// A status, which may be incomplete.
 pub(super) struct StatusDraft {
-    pub(super) status: Extended<PlacementStatus>,
+    pub(super) status: PlacementStatus,
     /// Name of a snapshot whose content the status shows, and that is missing in the observed state.
     pub(super) missing: Option<String>,
 }
@@ -123,10 +121,10 @@ pub(super) fn status_after_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome, &gates.previous_extension).map(|it| it.status);
-    set_from_bindings(observed, &mut status.released);
-    set_deletion_held(observed, &mut status.released);
-    set_retained(observed, gates, &mut status.released);
+    let mut status = aggregate(observed, &outcome, &gates.versions).status;
+    set_from_bindings(observed, &mut status);
+    set_deletion_held(observed, &mut status);
+    set_retained(observed, gates, &mut status);
     readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
     StatusDraft {
         status,
@@ -153,14 +151,8 @@ pub(super) fn status_without_decision(
     let (placement, latest) = (&observed.placement, &plan.latest);
     let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
-        let mut status = status_with_scheduling(
-            placement,
-            &gates.previous_extension,
-            scheduling,
-            observed.status_form,
-            observed.now,
-        );
-        set_retained(observed, gates, &mut status.released);
+        let mut status = standing(placement, scheduling, observed.status_form, observed.now);
+        set_retained(observed, gates, &mut status);
         readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
         return StatusDraft {
             status,
@@ -190,13 +182,13 @@ pub(super) fn status_without_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome, &gates.previous_extension).map(|it| it.status);
-    set_from_bindings(observed, &mut status.released);
+    let mut status = aggregate(observed, &outcome, &gates.versions).status;
+    set_from_bindings(observed, &mut status);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if observed.kept.is_some() {
-        set_deletion_held(observed, &mut status.released);
+        set_deletion_held(observed, &mut status);
     }
-    set_retained(observed, gates, &mut status.released);
+    set_retained(observed, gates, &mut status);
     readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
     StatusDraft {
         status,
@@ -268,7 +260,7 @@ pub struct Outcome<'a> {
 /// Aggregates the bindings into the placement's status.
 #[must_use]
 pub fn roll_up(observed: &ObservedState, outcome: &Outcome<'_>) -> Aggregate {
-    aggregate(observed, outcome, &PlacementExtension::default()).released
+    aggregate(observed, outcome, observed.placement.versions())
 }
 
 /// How long to wait before the next write after a status of that size.
@@ -285,17 +277,6 @@ pub fn standing(
     status_form: StatusForm,
     now: Timestamp,
 ) -> PlacementStatus {
-    let previous = PlacementExtension::default();
-    status_with_scheduling(placement, &previous, scheduling, status_form, now).released
-}
-
-fn status_with_scheduling(
-    placement: &Arc<Placement>,
-    previous: &PlacementExtension,
-    scheduling: Scheduling<'_>,
-    status_form: StatusForm,
-    now: Timestamp,
-) -> Extended<PlacementStatus> {
     let outcome = Outcome {
         scheduling,
         in_force: None,
@@ -309,7 +290,7 @@ fn status_with_scheduling(
         run: None,
     };
     let observed = ObservedState::of(Arc::clone(placement), now);
-    aggregate(&observed, &outcome, previous).map(|it| it.status)
+    aggregate(&observed, &outcome, placement.versions()).status
 }
 
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is

@@ -41,18 +41,19 @@ fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
 }
 
 #[test]
-fn status_that_is_carried_over_keeps_a_field_that_no_reason_has() {
-    let placement = Arc::new(Placement::new("web", Default::default()));
-    let previous = PlacementExtension {
-        failed_resource_index: Some(7),
-        ..PlacementExtension::default()
-    };
+fn status_that_is_carried_over_keeps_its_fields() {
+    let mut placement = Placement::new("web", Default::default());
+    placement
+        .status
+        .get_or_insert_default()
+        .failed_resource_index = Some(7);
+    let placement = Arc::new(placement);
     for scheduling in [
         Scheduling::Undecided("x"),
         Scheduling::InvalidSelectors("x"),
     ] {
         let (form, now) = (StatusForm::KubeFleet, Timestamp::UNIX_EPOCH);
-        let status = status_with_scheduling(&placement, &previous, scheduling, form, now);
-        assert_eq!(status.extension, previous);
+        let status = standing(&placement, scheduling, form, now);
+        assert_eq!(status.failed_resource_index, Some(7));
     }
 }

@@ -6,7 +6,6 @@ use jiff::SignedDuration;
 use windlass_api::Condition;
 use windlass_api::conditions::Stage;
 use windlass_api::division::Share;
-use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_render::found::FoundCopy;
 use windlass_render::revision::{Record, ReplicaCountsRevision};
@@ -71,7 +70,6 @@ impl<'a> StoredBinding<'a> {
         observed: &ObservedState,
         versions: &VersionResolver<'_>,
         binding: &'a Arc<Binding>,
-        extension: &BindingExtension,
     ) -> Self {
         let found = waiting_copy(binding);
         let (record, version) = (
@@ -96,7 +94,7 @@ impl<'a> StoredBinding<'a> {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
                 readiness: observed.binding_readiness(binding, digest),
             },
-            reported: Reported::of(binding, extension),
+            reported: Reported::of(binding),
             last_available: None,
         };
         let earlier = stored.record.last_available.as_ref();

@@ -1,7 +1,7 @@
 //! Tests of the pure planners of a placement.
 
 mod bindings;
-mod extensions;
+
 mod moves;
 mod overrides;
 mod pending;

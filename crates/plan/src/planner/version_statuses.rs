@@ -8,10 +8,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
+use windlass_api::binding::RunningVersion;
 use windlass_api::collections::StableSort;
-use windlass_api::extension::binding::RunningVersion;
-use windlass_api::extension::placement::{ImageSet, VersionStatus};
 use windlass_api::names::{master_snapshot, master_snapshot_index};
+use windlass_api::placement::{ImageSet, VersionStatus};
 use windlass_api::raw::stored_size;
 use windlass_api::version::VersionName;
 
@@ -46,9 +46,9 @@ impl VersionTally {
             .or_default() += 1;
     }
 
-    fn count_clusters(&mut self, observed: &ObservedState, gates: &Gates) {
+    fn count_clusters(&mut self, observed: &ObservedState) {
         for binding in &observed.bindings {
-            let Some(running) = running_of(binding, gates.extensions.of(binding)) else {
+            let Some(running) = running_of(binding) else {
                 continue;
             };
             let own = self.version(running.version.index);
@@ -72,10 +72,10 @@ impl VersionTally {
     }
 
     /// Lists the sets that most clusters have first, as far as there is room.
-    fn add_image_sets(&mut self, gates: &Gates) {
-        let stored = gates
-            .previous_extension
-            .versions
+    fn add_image_sets(&mut self, observed: &ObservedState, gates: &Gates) {
+        let stored = observed
+            .placement
+            .versions()
             .iter()
             .flat_map(|it| &it.image_sets);
         let delivered = gates.image_sets.iter().map(|it| &**it);
@@ -104,8 +104,8 @@ pub(super) fn versions_after(
     plan: &PlacementPlan,
 ) -> Vec<VersionStatus> {
     let mut tally = VersionTally::default();
-    tally.count_clusters(observed, gates);
-    tally.add_image_sets(gates);
+    tally.count_clusters(observed);
+    tally.add_image_sets(observed, gates);
     let assigned = observed
         .bindings
         .iter()
@@ -119,7 +119,7 @@ pub(super) fn versions_after(
         tally.version(index);
     }
     let complete = |mut version: VersionStatus| {
-        version.name = name_of(observed, gates, plan, version.index);
+        version.name = name_of(observed, plan, version.index);
         version.image_sets.stable_sort_by(|a, b| a.id.cmp(&b.id));
         version
     };
@@ -127,12 +127,7 @@ pub(super) fn versions_after(
 }
 
 /// A version keeps its name in the status when its snapshot expires.
-fn name_of(
-    observed: &ObservedState,
-    gates: &Gates,
-    plan: &PlacementPlan,
-    index: u64,
-) -> VersionName {
+fn name_of(observed: &ObservedState, plan: &PlacementPlan, index: u64) -> VersionName {
     let name = master_snapshot(&observed.placement.name_any(), index);
     let mut created = plan.snapshots.iter().flat_map(|it| &it.create);
     let created = created.find(|it| it.metadata.name.as_ref() == Some(&name));
@@ -147,9 +142,7 @@ fn name_of(
     };
     match created.map(ResourceExt::annotations).or_else(stored) {
         Some(annotations) => VersionName::from_annotations(annotations),
-        None => gates
-            .previous_extension
-            .version(index)
+        None => VersionStatus::find(observed.placement.versions(), index)
             .map(|it| it.name.clone())
             .unwrap_or_default(),
     }

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::Condition;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
@@ -27,7 +27,7 @@ const ADDON_DEAD_ENDS: [&str; 3] = [
     reasons::PLACEMENT_NOT_FOUND,
 ];
 
-pub(crate) fn addon_conditions(addon: &ExtendedAddon) -> &[Condition] {
+pub(crate) fn addon_conditions(addon: &Addon) -> &[Condition] {
     let status = addon.status.as_ref();
     status
         .and_then(|it| it.conditions.as_deref())
@@ -35,14 +35,14 @@ pub(crate) fn addon_conditions(addon: &ExtendedAddon) -> &[Condition] {
 }
 
 /// The condition Ready, if it is about the current spec.
-fn ready(addon: &ExtendedAddon) -> Option<&Condition> {
+fn ready(addon: &Addon) -> Option<&Condition> {
     find(addon_conditions(addon), condition_types::READY)
         .filter(|it| it.observed_generation >= addon.metadata.generation)
 }
 
 /// The state of an Addon as a whole.
 #[must_use]
-pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
+pub fn addon_badge(addon: &Addon) -> Badge {
     if addon.metadata.deletion_timestamp.is_some() {
         return Badge(Tone::Busy, "Deleting");
     }
@@ -65,12 +65,12 @@ pub fn addon_badge(addon: &ExtendedAddon) -> Badge {
     }
 }
 
-fn since(addon: &ExtendedAddon) -> Since {
+fn since(addon: &Addon) -> Since {
     Since::of(&addon.metadata, addon_badge(addon), ready(addon))
 }
 
 /// Why an Addon's chart doesn't get to a placement. What the clusters already run may be healthy.
-pub(crate) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
+pub(crate) fn addon_fault(addon: &Addon) -> Option<&Condition> {
     let conditions = addon_conditions(addon);
     let unrendered = find(conditions, condition_types::RENDERED).filter(|it| it.status == "False");
     let ready = find(conditions, condition_types::READY);
@@ -78,7 +78,7 @@ pub(crate) fn addon_fault(addon: &ExtendedAddon) -> Option<&Condition> {
 }
 
 impl AppState {
-    pub fn of_addon(addon: &ExtendedAddon, now: Timestamp) -> Self {
+    pub fn of_addon(addon: &Addon, now: Timestamp) -> Self {
         Self {
             badge: addon_badge(addon),
             since: since(addon),
@@ -88,7 +88,7 @@ impl AppState {
 
     /// Combines a placement's state with that of its Addon. The placement knows more about the rollout, but nothing
     /// about a newer chart or the Addon's timeout.
-    pub fn with_addon(self, addon: &ExtendedAddon, now: Timestamp) -> Self {
+    pub fn with_addon(self, addon: &Addon, now: Timestamp) -> Self {
         let mut own = Self::of_addon(addon, now);
         let is_worse = match self.badge.0 {
             Tone::Bad => false,
@@ -106,13 +106,13 @@ impl AppState {
 }
 
 /// The chart, with the versions of it that clusters run.
-fn chart(addon: &ExtendedAddon) -> String {
+fn chart(addon: &Addon) -> String {
     let versions = running_version(addon).unwrap_or_default();
     line(format!("{} {versions}", addon.spec.chart.name).trim_end())
 }
 
 /// Why the Addon is not ready, and when that times out; empty if it is ready.
-fn message(addon: &ExtendedAddon, now: Timestamp) -> String {
+fn message(addon: &Addon, now: Timestamp) -> String {
     let why = ready(addon).filter(|it| it.status != "True");
     let why = plain_message(addon, why.map_or("", |it| &it.message));
     // The reader of a status needs no advice to read it.
@@ -128,7 +128,7 @@ fn message(addon: &ExtendedAddon, now: Timestamp) -> String {
 /// The default text of `windlass status` for one Addon. It includes the clusters of its placement, if there is one.
 #[must_use]
 pub fn of_addon(
-    addon: &ExtendedAddon,
+    addon: &Addon,
     placement: Option<&Placement>,
     evidence: &ClusterEvidence,
     now: Timestamp,
@@ -166,7 +166,7 @@ pub fn addon_heading() -> Vec<String> {
 }
 
 #[must_use]
-pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
+pub fn addon_row(addon: &Addon, now: Timestamp) -> Vec<String> {
     cells([
         &addon.name_any(),
         &chart(addon),
@@ -178,7 +178,7 @@ pub fn addon_row(addon: &ExtendedAddon, now: Timestamp) -> Vec<String> {
 
 /// A table with a row for each Addon. Problems come first.
 #[must_use]
-pub fn addon_list(addons: &[ExtendedAddon], now: Timestamp) -> String {
+pub fn addon_list(addons: &[Addon], now: Timestamp) -> String {
     if addons.is_empty() {
         return "there are no Addons\n".to_owned();
     }

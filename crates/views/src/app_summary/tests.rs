@@ -1,5 +1,5 @@
 use serde_json::{Value, json};
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 
 use super::*;
 use crate::running::example::now;
@@ -171,7 +171,7 @@ fn an_addon_has_the_words_of_a_placement() {
         ),
     ] {
         let running = (status == "True").then_some("1.0");
-        let addon: ExtendedAddon = serde_json::from_value(json!({
+        let addon: Addon = serde_json::from_value(json!({
             "apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon", "metadata": {"name": "web"},
             "spec": {"chart": {"repository": "stable", "name": "web"}, "namespace": "web", "placement": {}},
             "status": {"version": "1.0", "runningVersion": running, "conditions": [condition("Ready", status, reason, "why")]},

@@ -5,8 +5,6 @@ use std::sync::Arc;
 use kube_core::Resource;
 use serde::Serialize;
 use windlass_api::addon::Addon;
-use windlass_api::addon::extended::ExtendedAddon;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, addon};
 
@@ -69,27 +67,22 @@ impl AppIdentity {
 }
 
 pub(super) fn join(
-    placement: &Extended<Placement>,
+    placement: &Placement,
     bindings: &[Arc<Binding>],
     objects: &FleetObjects,
 ) -> PlacementWithEntries {
-    let own = &placement.released;
     let runs = objects.runs.iter().filter(|run| {
-        is_external(own)
-            && run.metadata.namespace == own.metadata.namespace
-            && Some(&run.spec.placement_name) == own.metadata.name.as_ref()
+        is_external(placement)
+            && run.metadata.namespace == placement.metadata.namespace
+            && Some(&run.spec.placement_name) == placement.metadata.name.as_ref()
     });
     let runs = Vec::from_iter(runs.cloned());
-    PlacementWithEntries::new(Arc::new(own.clone()), bindings, &runs)
-        .with_names(placement.extension.clone())
+    PlacementWithEntries::new(Arc::new(placement.clone()), bindings, &runs)
 }
 
 /// The Addons that a placement delivers.
-pub(super) fn addons_of<'a>(
-    placement: &ObjectKey,
-    objects: &'a FleetObjects,
-) -> Vec<&'a ExtendedAddon> {
-    let is_placed = |addon: &&ExtendedAddon| {
+pub(super) fn addons_of<'a>(placement: &ObjectKey, objects: &'a FleetObjects) -> Vec<&'a Addon> {
+    let is_placed = |addon: &&Addon| {
         let name = addon.status.as_ref().and_then(|it| it.placement.as_ref());
         placement.namespace.is_empty() && name == Some(&placement.name)
     };

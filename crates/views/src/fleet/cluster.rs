@@ -179,7 +179,7 @@ fn cause(cluster: &MemberCluster, state: ClusterHealth) -> String {
 /// Whether an eviction of a drain waits, or its app is still being removed.
 fn is_draining(cluster: &str, objects: &FleetObjects) -> bool {
     let is_being_removed = |uid: &String| {
-        let mut bindings = objects.bindings.iter().map(|it| &it.released);
+        let mut bindings = objects.bindings.iter();
         bindings.any(|it| it.metadata.uid.as_ref() == Some(uid) && !is_only_retaining_data(it))
     };
     let here = objects.evictions.iter();

@@ -10,7 +10,7 @@ use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
-use windlass_api::extension::Extended;
+use windlass_api::placement::VersionStatus;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
@@ -113,20 +113,20 @@ pub(super) fn on_cluster(
         context,
         names,
     };
-    let mut bindings: BTreeMap<ObjectKey, Vec<Extended<Binding>>> = BTreeMap::new();
+    let mut bindings: BTreeMap<ObjectKey, Vec<Binding>> = BTreeMap::new();
     let all = objects.bindings.iter().map(Arc::as_ref);
-    for binding in all.filter(|it| it.released.spec.target_cluster == name) {
-        if let Some(key) = placement_of(&binding.released) {
+    for binding in all.filter(|it| it.spec.target_cluster == name) {
+        if let Some(key) = placement_of(binding) {
             bindings.entry(key).or_default().push(binding.clone());
         }
     }
     let mut all = Vec::from_iter(objects.placements.iter().filter_map(|placement| {
-        let own = bindings.remove(&ObjectKey::of(&placement.released));
+        let own = bindings.remove(&ObjectKey::of(&**placement));
         cluster.copy_of(placement, &own.unwrap_or_default())
     }));
     all.extend(bindings.iter().filter_map(|(key, bindings)| {
         let why = "Its placement doesn't exist, or can't be read";
-        let binding = &bindings.first()?.released;
+        let binding = &bindings.first()?;
         Some(AppCopy::unlisted(AppIdentity::of_key(key), binding, why))
     }));
     all.stable_sort_by_key(|it| {
@@ -140,24 +140,20 @@ pub(super) fn on_cluster(
 }
 
 impl ViewedCluster<'_> {
-    fn copy_of(
-        &self,
-        placement: &Extended<Placement>,
-        bindings: &[Extended<Binding>],
-    ) -> Option<AppCopy> {
-        let mut listed = entries(&placement.released).iter();
+    fn copy_of(&self, placement: &Placement, bindings: &[Binding]) -> Option<AppCopy> {
+        let mut listed = entries(&placement).iter();
         if bindings.is_empty() && !listed.any(|it| it.cluster_name.as_deref() == Some(self.name)) {
             return None;
         }
-        let app = AppIdentity::of(&placement.released);
-        let released = Vec::from_iter(bindings.iter().map(|it| Arc::new(it.released.clone())));
-        let placed = apps::join(placement, &released, self.objects);
+        let app = AppIdentity::of(&placement);
+        let shared = Vec::from_iter(bindings.iter().map(|it| Arc::new(it.clone())));
+        let placed = apps::join(placement, &shared, self.objects);
         let overview = placed.overview(self.context);
         let Some(here) = overview.clusters.iter().find(|it| it.name == self.name) else {
             let why = "The hub has not reported its state yet";
-            return Some(AppCopy::unlisted(app, released.first()?, why));
+            return Some(AppCopy::unlisted(app, shared.first()?, why));
         };
-        let running = running::by_cluster(&placement.extension, bindings).remove(self.name);
+        let running = running::by_cluster(placement.versions(), bindings).remove(self.name);
         let version = match &running {
             Some(running) => Some(running.version.index),
             None => here
@@ -170,11 +166,11 @@ impl ViewedCluster<'_> {
             let name = self.names.of_addon(&addon.name_any());
             format!("The Addon gets no new version; to see why: windlass status {name}")
         });
-        let own = self.cause(&overview, here, &released);
+        let own = self.cause(&overview, here, &shared);
         let messages = Vec::from_iter(own.into_iter().chain(faults));
         let mut addons = Vec::from_iter(addons.iter().map(|it| it.name_any()));
         addons.retain(|it| AppIdentity::of_addon(it.clone()) != app);
-        let named = version.and_then(|it| placement.extension.version(it));
+        let named = version.and_then(|it| VersionStatus::find(placement.versions(), it));
         Some(AppCopy {
             app,
             addons,
@@ -194,7 +190,7 @@ impl ViewedCluster<'_> {
         here: &ClusterCopyView<'_>,
         bindings: &[Arc<Binding>],
     ) -> Option<String> {
-        let latest = overview.names.versions.last().map(|it| it.index);
+        let latest = overview.names.last().map(|it| it.index);
         let why = || match self.is_paused {
             true => Some("the cluster is paused".to_owned()),
             false => brief_hold(overview),

@@ -12,7 +12,7 @@
 use kube_core::ResourceExt;
 use serde::{Serialize, Serializer};
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::registry::{condition_types, reasons};
@@ -64,7 +64,7 @@ pub(super) fn find_unhealthy(
     };
     let (mut all, mut covered) = (Vec::new(), Vec::new());
     for placement in &objects.placements {
-        let key = ObjectKey::of(&placement.released);
+        let key = ObjectKey::of(&**placement);
         let addons = apps::addons_of(&key, objects);
         let is_wanted = match subject {
             FleetSubject::Everything => true,
@@ -97,7 +97,7 @@ pub(super) fn find_unhealthy(
 }
 
 /// An Addon has one row, even if its placement is unhealthy for another reason.
-fn add_addon(all: &mut Vec<UnhealthyApp>, addon: &ExtendedAddon, why: &str) {
+fn add_addon(all: &mut Vec<UnhealthyApp>, addon: &Addon, why: &str) {
     let app = AppIdentity::of_addon(addon.name_any());
     match all.iter_mut().find(|it| it.app == app) {
         Some(known) => known.message = format!("{}. {why}", known.message.trim_end_matches('.')),
@@ -173,7 +173,7 @@ fn trouble(overview: &Overview<'_>) -> Option<String> {
 fn failed_run(overview: &Overview<'_>) -> Option<String> {
     let run = view::of(newest_first(overview.runs).first()?);
     let version = run.index.as_deref().and_then(|it| it.parse::<u64>().ok());
-    let latest = overview.names.versions.last().map(|it| it.index);
+    let latest = overview.names.last().map(|it| it.index);
     let is_current = !run.ended || version.is_none() || version >= latest;
     (run.state.tone() == Tone::Bad && is_current)
         .then(|| format!("Run {}: {}: {}", run.run, run.state.text(), run.message))

@@ -28,7 +28,7 @@ fn member(words: &str, mut metadata: Value, taints: &Value) -> Arc<MemberCluster
 }
 
 /// A placement with version 2, of which the cluster east has `version`.
-fn app(name: &str, own: &str, version: &str, on_east: &str) -> Arc<Extended<Placement>> {
+fn app(name: &str, own: &str, version: &str, on_east: &str) -> Arc<Placement> {
     let entry = json!({ "clusterName": "east", "observedResourceIndex": version, "conditions": conditions(on_east) });
     let status = json!({ "observedResourceIndex": "2", "conditions": conditions(own), "placementStatuses": [entry] });
     Arc::new(placement(name, &status).into())
@@ -114,7 +114,7 @@ fn an_app_is_unhealthy_only_if_waiting_does_not_help() {
         let found = json!(report(FleetSubject::Everything, true, &objects));
         assert_eq!(found["apps"][0]["state"].as_str(), expected, "{own}");
         if let Some(state) = expected.filter(|_| health == "Healthy") {
-            let row = placement_list::row(&objects.placements[0].released, false, now());
+            let row = placement_list::row(&objects.placements[0], false, now());
             assert_eq!(row[3], state, "the list of all apps, {own}");
         }
     }
@@ -214,9 +214,9 @@ api   2         -          Ready
 #[test]
 fn an_addon_appears_on_a_cluster_under_its_own_name() {
     let mut placed = Arc::unwrap_or_clone(app("addon-dns", "Ready", "2", "Available"));
-    placed.released.metadata.labels = Some([(labels::ADDON.to_owned(), "dns".to_owned())].into());
+    placed.metadata.labels = Some([(labels::ADDON.to_owned(), "dns".to_owned())].into());
     let versions = json!([{ "index": 2, "chartVersion": "1.1.0", "clusters": 1, "started": 1 }]);
-    placed.extension.versions = serde_json::from_value(versions).unwrap();
+    placed.status.get_or_insert_default().versions = serde_json::from_value(versions).unwrap();
     let objects = FleetObjects {
         placements: vec![Arc::new(placed)],
         ..FleetObjects::default()

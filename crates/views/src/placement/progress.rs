@@ -125,10 +125,12 @@ mod tests {
 
     #[test]
     fn a_complete_rollout_includes_omitted_clusters() {
-        let mut scheduled = observed("Scheduled", "True", 1);
-        scheduled["message"] = json!("found 4; 4 clusters omitted to limit the size of the status");
-        let conditions = [scheduled, observed("Available", "True", 1)];
-        let status = json!({ "observedResourceIndex": "3", "conditions": conditions });
+        let conditions = [
+            observed("Scheduled", "True", 1),
+            observed("Available", "True", 1),
+        ];
+        let status = json!({ "observedResourceIndex": "3", "conditions": conditions,
+            "omitted": { "clusters": 4, "resources": 0 } });
         assert_eq!(
             progress(&at(1, &status)),
             "web 4/4 clusters on version 3; available 4/4; complete"

@@ -8,7 +8,6 @@ use windlass_api::binding::BindingState;
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::replicas::Reported;
 use windlass_plan::record::{self, shares_of};
 use windlass_status::conditions::find;
@@ -43,7 +42,7 @@ impl Replicas {
     /// an unreadable record reports that in its status.
     #[must_use]
     pub fn of<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
-        Self::read(bindings, &BindingExtensions::default(), &BTreeSet::new())
+        Self::read(bindings, &BTreeSet::new())
     }
 
     /// As [`Self::of`], without the outdated numbers of the clusters that the placement reports as unreachable.
@@ -51,7 +50,6 @@ impl Replicas {
     pub fn of_placement<'a>(
         placement: &Placement,
         bindings: impl IntoIterator<Item = &'a Binding>,
-        extensions: &BindingExtensions,
     ) -> Self {
         let entries = placement
             .status
@@ -60,14 +58,10 @@ impl Replicas {
         let silent = entries
             .filter(|it| mark_of(it).is_some())
             .filter_map(|it| it.cluster_name.as_deref());
-        Self::read(bindings, extensions, &silent.collect())
+        Self::read(bindings, &silent.collect())
     }
 
-    fn read<'a>(
-        bindings: impl IntoIterator<Item = &'a Binding>,
-        extensions: &BindingExtensions,
-        silent: &BTreeSet<&str>,
-    ) -> Self {
+    fn read<'a>(bindings: impl IntoIterator<Item = &'a Binding>, silent: &BTreeSet<&str>) -> Self {
         let mut all: BTreeMap<String, WorkloadReplicaCounts> = BTreeMap::new();
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
@@ -75,8 +69,8 @@ impl Replicas {
             let Some(shares) = shares_of(binding).filter(|_| runs) else {
                 continue;
             };
-            let reported = Reported::of(binding, extensions.of(binding))
-                .filter(|_| !silent.contains(&*binding.spec.target_cluster));
+            let reported =
+                Reported::of(binding).filter(|_| !silent.contains(&*binding.spec.target_cluster));
             for (key, share) in shares.workloads {
                 let available = reported
                     .as_ref()

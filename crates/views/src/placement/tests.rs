@@ -25,11 +25,11 @@ web         3         1/2         RolloutStarted=False   RolloutNotStartedYet   
 
 #[test]
 fn clusters_that_the_status_omits_are_counted() {
-    let omits = "found 5; 4 clusters omitted to limit the size of the status";
     for (available, expected) in [("True", (5, 5)), ("False", (1, 5))] {
         let status = json!({
+            "omitted": { "clusters": 4, "resources": 0 },
             "conditions": [
-                condition("ClusterResourcePlacementScheduled", "True", "", omits),
+                condition("ClusterResourcePlacementScheduled", "True", "", ""),
                 condition("ClusterResourcePlacementAvailable", available, "", ""),
             ],
             "placementStatuses": [{ "clusterName": "west", "conditions": [condition("Available", "True", "", "")] }],

@@ -3,8 +3,8 @@
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::conditions::{Stage, placement_scheduled};
-use windlass_api::extension::placement::VersionStatus;
 use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, Time};
 

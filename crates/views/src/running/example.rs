@@ -2,17 +2,16 @@
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::labels;
 use windlass_api::scoped::Binding;
+use windlass_api::scoped::Placement;
 
 pub fn now() -> Timestamp {
     "2026-01-01T00:05:00Z".parse().unwrap()
 }
 
-pub fn extension() -> PlacementExtension {
-    serde_json::from_value(json!({"versions": [
+pub fn placement() -> Placement {
+    let status = serde_json::from_value(json!({"versions": [
         {"index": 0, "revision": "v1.0", "clusters": 3, "started": 3, "remaining": 1, "imageSets": [
             {"id": "a", "images": ["db:1", "web:1"]},
             {"id": "b", "images": ["${MEMBER-CLUSTER-NAME}.example/web:1"]},
@@ -20,11 +19,14 @@ pub fn extension() -> PlacementExtension {
         {"index": 1, "revision": "3f2a9c1".to_owned() + &"0".repeat(33), "author": "Author", "message": "Fix the cart",
             "link": "https://git.example/1", "clusters": 2, "started": 0, "unknownImages": 1,
             "imageSets": [{"id": "c", "images": ["db:1", "web:2"]}]},
-    ]}))
-    .unwrap()
+    ]}));
+    Placement {
+        status: status.unwrap(),
+        ..Placement::new("web", Default::default())
+    }
 }
 
-fn binding(cluster: &str, index: u64, running: &Value) -> Extended<Binding> {
+fn binding(cluster: &str, index: u64, running: &Value) -> Binding {
     let mut binding = Binding::new(cluster, Default::default());
     binding.metadata.labels =
         Some([(labels::PARENT_PLACEMENT.to_owned(), "web".to_owned())].into());
@@ -33,13 +35,12 @@ fn binding(cluster: &str, index: u64, running: &Value) -> Extended<Binding> {
         .status
         .get_or_insert_default()
         .observed_resource_snapshot_name = Some(format!("web-{index}-snapshot"));
-    Extended::new(
-        binding,
-        serde_json::from_value(json!({"running": running})).unwrap(),
-    )
+    binding.status.get_or_insert_default().running =
+        serde_json::from_value(running.clone()).unwrap();
+    binding
 }
 
-pub fn bindings() -> Vec<Extended<Binding>> {
+pub fn bindings() -> Vec<Binding> {
     let since = "2026-01-01T00:00:00Z";
     let started = |set| json!({"index": 0, "imageSet": set, "since": since, "started": true});
     let failing = json!({"index": 1, "imageSet": "c", "since": since, "earlier": [{"index": 0, "imageSet": "a", "started": true}]});

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::collections::StableSort;
-use windlass_api::extension::placement::VersionStatus;
+use windlass_api::placement::VersionStatus;
 use windlass_api::{Time, text};
 
 use super::{PodState, RunningByCluster, VersionOnCluster};

@@ -1,10 +1,10 @@
 use serde_json::json;
 
 use super::*;
-use crate::running::example::{bindings, extension, now};
+use crate::running::example::{bindings, now, placement};
 
 fn running() -> RunningByCluster {
-    by_cluster(&extension(), &bindings())
+    by_cluster(placement().versions(), &bindings())
 }
 
 #[test]
@@ -21,10 +21,10 @@ version 0: v1.0
 version 1: 3f2a9c1 by Author: Fix the cart (https://git.example/1)
 ";
     assert_eq!(
-        groups::text(&extension().versions, &running(), false, now()),
+        groups::text(placement().versions(), &running(), false, now()),
         expected
     );
-    let wide = groups::text(&extension().versions, &running(), true, now());
+    let wide = groups::text(placement().versions(), &running(), true, now());
     assert_eq!(
         wide.lines().filter(|it| it.starts_with("0 ")).count(),
         4,
@@ -34,7 +34,7 @@ version 1: 3f2a9c1 by Author: Fix the cart (https://git.example/1)
 
 #[test]
 fn an_app_without_names_and_images_adds_nothing_to_its_status() {
-    let unnamed = PlacementExtension::default();
+    let unnamed = Vec::new();
     assert_eq!(
         groups::text(&[], &by_cluster(&unnamed, &bindings()), false, now()),
         ""

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use windlass_addons::manifests::hooks::translate;
-use windlass_api::addon::extended::HookPolicy;
+use windlass_api::addon::render::HookPolicy;
 use windlass_api::gitops::objects::ARGO_CD_HOOK;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;

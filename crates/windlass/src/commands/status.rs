@@ -16,9 +16,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use kube::api::ApiResource;
 use kube::{Api, Client, ResourceExt};
+
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{connect, scoped_apis};
@@ -221,27 +220,21 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
     let summaries = found
         .objects
         .iter()
-        .map(|addon| addon::extended_summary(addon, now()));
+        .map(|addon| addon::summary(addon, now()));
     let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
     let views: Vec<_> = summaries.iter().map(Summary::view).collect();
     let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
     let entry = |addon| UnreadableEntry::of(ApiResource::erase::<Addon>(&()), "name", addon);
     let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
     let table = match args.output.is_wide() {
-        true => addon::extended_texts(&found.objects, now())?,
+        true => addon::texts(&found.objects, now())?,
         false => app_summary::addon_list(&found.objects, now()),
     };
     print_list(args.output, &table, "", &views, names, &unreadable)
 }
 
 async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
-    let extended = list_placements::<Extended<Placement>>(client, &args.namespace).await?;
-    let (mut found, mut extensions) = (Found::default(), Vec::new());
-    found.unreadable = extended.unreadable;
-    for placement in extended.objects {
-        found.objects.push(placement.released);
-        extensions.push(placement.extension);
-    }
+    let mut found = list_placements::<Placement>(client, &args.namespace).await?;
     silence::mark_unreachable_clusters(client, found.objects.iter_mut().collect()).await;
     let list = &found.objects;
     let (mut notes, mut stopped) = (String::new(), String::new());
@@ -274,15 +267,10 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     }
     // Without a hub, every row may be outdated.
     let stopped = stopped.trim_start();
-    let views: Vec<_> = list
-        .iter()
-        .zip(&extensions)
-        .map(|(placement, extension)| view_with_versions(placement, extension))
-        .collect();
+    let views: Vec<_> = list.iter().map(view_with_versions).collect();
     print_list(
         args.output,
-        &(stopped.to_owned()
-            + &placement_list::text(list, &extensions, &addons, args.output.is_wide(), now())),
+        &(stopped.to_owned() + &placement_list::text(list, &addons, args.output.is_wide(), now())),
         &notes,
         &views,
         list.iter().map(placement::name),
@@ -290,11 +278,8 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     )
 }
 
-fn view_with_versions<'a>(
-    placement: &'a Placement,
-    extension: &PlacementExtension,
-) -> view::View<'a> {
-    view::of(placement, None).with_running(extension.versions.clone(), RunningByCluster::new())
+fn view_with_versions(placement: &Placement) -> view::View<'_> {
+    view::of(placement, None).with_running(placement.versions().to_vec(), RunningByCluster::new())
 }
 
 async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
@@ -305,14 +290,11 @@ async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Fail
         heading: placement_list::heading(args.output.is_wide()),
         name_field: "placement",
         describe: &|object, now| {
-            let Extended::<Placement> {
-                released: placement,
-                extension,
-            } = list_watch::decode_object(object)?;
+            let placement: Placement = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
                 cells: placement_list::row(&placement, args.output.is_wide(), now),
-                view: serde_json::to_value(view_with_versions(&placement, &extension))?,
+                view: serde_json::to_value(view_with_versions(&placement))?,
             }))
         },
         output: args.output,
@@ -336,7 +318,7 @@ async fn watch_addons(
         name_field: "name",
         describe: &|object, now| {
             let addon = list_watch::decode_object(object)?;
-            let mut row = row(&addon::extended_summary(&addon, now)?, ADDON_GROUP, now)?;
+            let mut row = row(&addon::summary(&addon, now)?, ADDON_GROUP, now)?;
             if let Some(row) = row.as_mut().filter(|_| args.output == Output::Table) {
                 row.cells = app_summary::addon_row(&addon, now);
             }
@@ -379,7 +361,7 @@ async fn show_placement(
     key: &ObjectKey,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let Some(extended) = read::placement(client, key).await? else {
+    let Some(found) = read::placement(client, key).await? else {
         let word = args.what.as_deref().unwrap_or_default();
         return Err(missing_app(client, key, word, "status").await.into());
     };
@@ -387,7 +369,7 @@ async fn show_placement(
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }
-    app::show_placement(client, extended, args).await
+    app::show_placement(client, found, args).await
 }
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has

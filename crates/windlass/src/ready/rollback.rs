@@ -11,7 +11,7 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::ObjectKey;
 use windlass_api::class::AUTO_RUN_RECORD;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::extension::placement::{RollbackStatus, UndoneVersion};
+use windlass_api::placement::{RollbackStatus, UndoneVersion};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, api_failure, decisions, lease, objects, suggest};
@@ -149,14 +149,10 @@ impl RollbackFollower {
             return Ok((self == Self::Following)
                 .then(|| Readiness::new(State::Stalled, reasons::ROLLBACK_FAILED, message)));
         };
-        let Some(live) = objects::extended_placement(hub, &ObjectKey::of(placement)).await? else {
+        let Some(live) = objects::placement(hub, &ObjectKey::of(placement)).await? else {
             return Ok(None);
         };
-        let reported = live
-            .extension
-            .rollback
-            .as_ref()
-            .filter(|it| it.id == requested.id);
+        let reported = live.rollback().filter(|it| it.id == requested.id);
         let Some(reported) = reported else {
             return Ok(match requested.ended {
                 Some(_) if !is_own && self == Self::Undecided => None,
@@ -176,12 +172,12 @@ impl RollbackFollower {
                 )),
             });
         };
-        let found = reported_state(&live.released, reported, criteria.tolerance);
+        let found = reported_state(&live, reported, criteria.tolerance);
         let is_accepted = match (&reported.undoes, criteria.filter) {
             _ if is_own => true,
             (None, _) => false,
             (Some(undone), Some(filter)) if found.state != State::Reconciling => {
-                is_on_hub(hub, &live.released, filter, undone).await?
+                is_on_hub(hub, &live, filter, undone).await?
             }
             (Some(_), _) => true,
         };
@@ -221,8 +217,8 @@ async fn read_request(
     };
     // Only the bindings prove that a run from a manifest goes back, and the hub has read them.
     let is_reported = async || {
-        let live = objects::extended_placement(hub, &key).await?;
-        Ok::<_, ApiError>(live.and_then(|it| it.extension.rollback).map(|it| it.id) == run.uid())
+        let live = objects::placement(hub, &key).await?;
+        Ok::<_, ApiError>(live.and_then(|it| Some(it.rollback()?.id.clone())) == run.uid())
     };
     let goes_back = is_users_rollback(run, &[])
         || rollback_condition(placement).is_some() && is_reported().await?;
@@ -315,15 +311,15 @@ pub async fn refuse_undone_version(
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let is_undone = async {
-        let Some(live) = objects::extended_placement(hub, key).await? else {
+        let Some(live) = objects::placement(hub, key).await? else {
             return Ok(false);
         };
-        let requested = live.extension.rollback.filter(|it| it.index.is_some());
+        let requested = live.rollback().filter(|it| it.index.is_some());
         match requested
-            .and_then(|it| it.undoes)
-            .filter(|_| decisions::is_paused(&live.released))
+            .and_then(|it| it.undoes.as_ref())
+            .filter(|_| decisions::is_paused(&live))
         {
-            Some(undone) => is_on_hub(hub, &live.released, filter, &undone).await,
+            Some(undone) => is_on_hub(hub, &live, filter, undone).await,
             None => Ok(false),
         }
     };

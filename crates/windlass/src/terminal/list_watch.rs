@@ -122,7 +122,7 @@ impl WatchedList<'_> {
 }
 
 /// Decodes an object through JSON text, as the caches do, so that no second decoder is compiled for the type.
-pub fn decode_object<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
+pub fn decode_object<K: DeserializeOwned + 'static>(object: &Value) -> Result<K, String> {
     once::decode(&object.to_string())
 }
 

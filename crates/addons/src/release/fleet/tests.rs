@@ -1,4 +1,4 @@
-use windlass_api::addon::extended::VariantStatus;
+use windlass_api::addon::render::VariantStatus;
 
 use super::*;
 
@@ -65,9 +65,9 @@ fn only_a_variant_that_can_be_rendered_now_is_missing() {
             state,
             error: None,
         };
-        let last = AddonStatusExtension {
+        let last = RenderDetails {
             variants: Some(vec![variant]),
-            ..AddonStatusExtension::default()
+            ..RenderDetails::default()
         };
         assert_eq!(
             fleet(rules(), &[cluster])

@@ -42,7 +42,7 @@ fn runs_show_which_fields_are_kept_copied_or_derived() {
     let (first, blind) = (render("password-1", 1), render("password-2", 3));
     let (looked_up, rotations) = (
         [RenderedObjectKey::of(&first[0])].into(),
-        Rotations::of(&AddonSpecExtension::default(), &[]),
+        Rotations::of(&RenderOptions::default(), &[]),
     );
     let evidence = VariantRuns {
         blind: Some(&blind),
@@ -78,9 +78,9 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
         (true, 0, "password-0"),
         (true, 1, "password-2"),
     ] {
-        let options = AddonSpecExtension {
+        let options = RenderOptions {
             rotations: Some([("db".to_owned(), rotation)].into()),
-            ..AddonSpecExtension::default()
+            ..RenderOptions::default()
         };
         let rotations = Rotations::of(&options, &previous);
         let evidence = VariantRuns {
@@ -101,9 +101,9 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
 
 /// Marks the second of two runs of a chart whose `lookup` gets no answer.
 fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<Vec<Value>, String> {
-    let options = AddonSpecExtension {
+    let options = RenderOptions {
         rotations: Some([("db".to_owned(), rotation)].into()),
-        ..AddonSpecExtension::default()
+        ..RenderOptions::default()
     };
     let ([first, mut objects], none) = (runs, BTreeSet::new());
     let rotations = Rotations::of(&options, previous);
@@ -119,7 +119,7 @@ fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<V
 fn values_of_a_render_without_lookup_survive_one_with_it() {
     let runs = [render("password-1", 1), render("password-2", 2)];
     let previous = blindly(&[], 0, runs).unwrap();
-    let rotations = Rotations::of(&AddonSpecExtension::default(), &previous);
+    let rotations = Rotations::of(&RenderOptions::default(), &previous);
     let blind = render("password-5", 5);
     let secret = BTreeSet::from([RenderedObjectKey::of(&previous[0])]);
     let hash =
@@ -188,7 +188,7 @@ fn new_variant_starts_with_the_highest_rotation_of_the_others() {
         generated.write_to(&mut object);
         object
     });
-    let rotations = Rotations::of(&AddonSpecExtension::default(), &previous);
+    let rotations = Rotations::of(&RenderOptions::default(), &previous);
     assert_eq!(
         rotations.effective_count(&RenderedObjectKey::of(&previous[0])),
         2
@@ -208,10 +208,7 @@ fn time_in_a_secret_is_no_setting() {
 fn hash_that_stays_is_refused_only_if_a_given_password_changes() {
     let (first, none) = (render("password-1", 1), BTreeSet::new());
     let marked = |previous: &[Value], values: Value| {
-        let (rotations, values) = (
-            Rotations::of(&AddonSpecExtension::default(), previous),
-            [values],
-        );
+        let (rotations, values) = (Rotations::of(&RenderOptions::default(), previous), [values]);
         let evidence = VariantRuns {
             values: &values,
             previous,

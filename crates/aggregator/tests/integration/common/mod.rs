@@ -12,12 +12,10 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use windlass_aggregator::{
     Aggregate, AggregateView, BindingView, Budget, ExternalUnset, Mode, Scheduling, SnapshotView,
-    StatusForm, aggregate_extended, bindings_by_cluster,
+    StatusForm, aggregate_with, bindings_by_cluster,
 };
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement, NamespacedName,
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
@@ -186,10 +184,6 @@ impl World {
     }
 
     pub fn run(&self, now: i64) -> Aggregate {
-        self.run_extended(now).released
-    }
-
-    pub fn run_extended(&self, now: i64) -> Extended<Aggregate> {
         let views = self.bindings.iter().map(Bound::view);
         let bindings = bindings_by_cluster(views);
         let resources: BTreeMap<String, Vec<ResourceIdentifier>> = ["-1", "0", "1", "2", "3", "4"]
@@ -232,12 +226,7 @@ impl World {
             run: None,
             budget: self.budget,
         };
-        aggregate_extended(
-            &view,
-            &PlacementExtension::default(),
-            &BTreeMap::new(),
-            at(now),
-        )
+        aggregate_with(&view, &BTreeMap::new(), at(now))
     }
 }
 

@@ -178,8 +178,13 @@ fn among_thousands_of_values_a_failing_one_gets_a_column_and_all_are_counted() {
 fn clusters_that_the_status_omits_have_a_column_of_their_own() {
     let words = "ClusterResourcePlacementScheduled ClusterResourcePlacementAvailable";
     let mut large = Arc::unwrap_or_clone(placement("web", "2", words, &entries()[..1]));
-    let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-    scheduled.message += "; 70 clusters omitted to limit the size of the status";
+    large
+        .status
+        .as_mut()
+        .unwrap()
+        .omitted
+        .get_or_insert_default()
+        .clusters = 70;
     let placed = [PlacementWithEntries::new(Arc::new(large), &[], &[])];
     assert_eq!(
         drawn(&placed, Some(&fleet()), "/grid?by=env"),
@@ -202,8 +207,13 @@ fn report_diff_is_only_compared_also_on_clusters_that_the_status_omits() {
     ));
     large.spec.strategy =
         serde_json::from_value(json!({ "applyStrategy": { "type": "ReportDiff" } })).unwrap();
-    let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-    scheduled.message += "; 70 clusters omitted to limit the size of the status";
+    large
+        .status
+        .as_mut()
+        .unwrap()
+        .omitted
+        .get_or_insert_default()
+        .clusters = 70;
     let placed = [PlacementWithEntries::new(Arc::new(large), &[], &[])];
     assert_eq!(
         drawn(&placed, Some(&fleet()), "/grid"),

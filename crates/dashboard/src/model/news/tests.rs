@@ -7,7 +7,7 @@ use crate::model::testing::{app, cluster, conditions, entry, object, run};
 fn line(
     placed: &[PlacementWithEntries],
     health: &str,
-    addons: &[Arc<ExtendedAddon>],
+    addons: &[Arc<Addon>],
     knowledge: Knowledge,
 ) -> String {
     let clusters = ClusterContext::of_clusters(&[cluster("idle", &json!({}), health)]);

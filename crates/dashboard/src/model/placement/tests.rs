@@ -195,8 +195,13 @@ fn state_counts_include_omitted_clusters() {
             &words,
             &[entry("a", "3", "Available")],
         ));
-        let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-        scheduled.message += "; 2 clusters omitted to limit the size of the status";
+        large
+            .status
+            .as_mut()
+            .unwrap()
+            .omitted
+            .get_or_insert_default()
+            .clusters = 2;
         let (placed, context) = (
             PlacementWithEntries::new(Arc::new(large), bindings, &[]),
             ClusterContext::default(),
@@ -210,8 +215,12 @@ fn cluster_with_outdated_overrides_is_shown_as_behind() {
     let held = entry("a", "2", "RolloutStarted ChangePending Available");
     let entries = [held, entry("b", "2", "RolloutStarted Available")];
     let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
-    let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-    scheduled.message += "; 1 cluster omitted to limit the size of the status";
+    web.status
+        .as_mut()
+        .unwrap()
+        .omitted
+        .get_or_insert_default()
+        .clusters = 1;
     let placed = PlacementWithEntries::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
     let context = ClusterContext::default();
     let clusters = placed.overview(&context).clusters;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use windlass_addons::placed::{Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_api::addon::Addon;
-use windlass_api::addon::extended::{AddonStatusExtension, RunningChart};
+use windlass_api::addon::placed::RunningChart;
+use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::conditions::RunCondition;
-use windlass_api::extension::placement::{PlacementExtension, VersionStatus};
+use windlass_api::placement::VersionStatus;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
@@ -21,13 +21,10 @@ use crate::world::World;
 pub(in crate::addons) fn update_running_charts(
     world: &World,
     addon: &Addon,
-    details: &mut AddonStatusExtension,
+    status: &mut AddonStatus,
 ) {
     let key = ObjectKey::cluster(addon_placement_name(addon));
-    let versions = world
-        .placements
-        .get_extended(&key)
-        .map(|it| it.extension.versions);
+    let placement = world.placements.get(&key);
     let groups = world.groups_of(&key);
     let renders = groups.iter().filter_map(|(index, group)| {
         let renders = group
@@ -39,13 +36,13 @@ pub(in crate::addons) fn update_running_charts(
     });
     let mut by_index = BTreeMap::new();
     by_index.extend(renders);
-    details.running = running_charts(
+    status.running = running_charts(
         &addon.name_any(),
-        &versions.unwrap_or_default(),
+        placement.as_ref().map_or(&[], |it| it.versions()),
         &by_index,
-        &details.running,
+        &status.running,
     );
-    details.running_version = describe(&details.running);
+    status.running_version = describe(&status.running);
 }
 
 /// `renders` has the annotation of each snapshot that lists the renders in it.
@@ -100,15 +97,8 @@ fn describe(running: &[RunningChart]) -> Option<String> {
 }
 
 /// The state while a user's rollback takes the snapshot with this index from the clusters, and afterwards.
-pub(super) fn rollback_state(
-    placement: &Placement,
-    extension: &PlacementExtension,
-    index: u64,
-) -> Option<Placed> {
-    let rollback = extension
-        .rollback
-        .as_ref()
-        .filter(|it| it.index.is_some())?;
+pub(super) fn rollback_state(placement: &Placement, index: u64) -> Option<Placed> {
+    let rollback = placement.rollback().filter(|it| it.index.is_some())?;
     rollback.undoes.as_ref().filter(|it| it.index == index)?;
     let (condition, ready) = (
         rollback_condition(placement)?,

@@ -27,7 +27,6 @@ use windlass_status::omissions::omitted_entries;
 use super::{DropTrigger, HubWants, find_manifest, is_manifest_of};
 use crate::caches::addons::addon_placement_name;
 use crate::decisions::ReconcileDecision;
-use crate::world::World;
 
 /// How long a delivery waits for decisions. After that, it reports which placements it waits for, and retries.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -49,7 +48,7 @@ impl HubWants {
         let has_charts = world
             .placements
             .get(&self.placement)
-            .is_some_and(|own| may_have_envelopes(world, &own));
+            .is_some_and(|own| may_have_envelopes(&own));
         for placement in world.placements.list() {
             if !self.may_reference(&placement, ids, has_charts) {
                 continue;
@@ -100,11 +99,8 @@ impl HubWants {
                 == self.placement.namespace;
         let reaches = || ids.iter().any(|id| reach(placement, id) != Reach::No);
         // The chart of an Addon in a selected Namespace may contain objects of any namespace.
-        let may_have_charts = || {
-            has_charts
-                && (placement.status.is_none()
-                    || may_have_envelopes(&self.delivery.world, placement))
-        };
+        let may_have_charts =
+            || has_charts && (placement.status.is_none() || may_have_envelopes(placement));
         let apply = placement
             .spec
             .strategy
@@ -341,12 +337,13 @@ impl HubWants {
 }
 
 /// Whether a placement may select envelopes. Also true if its status lists only some resources.
-fn may_have_envelopes(world: &World, placement: &Placement) -> bool {
+fn may_have_envelopes(placement: &Placement) -> bool {
     let mut selected = selected_before(placement).iter();
     selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))
-        || placement.status.as_ref().is_some_and(|status| {
-            omitted_entries(status, &world.placements.extension_of(placement)).resources > 0
-        })
+        || placement
+            .status
+            .as_ref()
+            .is_some_and(|status| omitted_entries(status).resources > 0)
 }
 
 fn add_to_all(all: &mut [HubFacts], want: &Want) {

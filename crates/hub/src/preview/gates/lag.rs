@@ -86,7 +86,7 @@ async fn lag_of(
     }
     let mut state = GateState {
         is_dependency: true,
-        extensions: visible.extensions,
+
         ..GateState::default()
     };
     let refused = state.fetch_all(client, &live, proposed).await?;

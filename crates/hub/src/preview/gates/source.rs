@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::{ImageSet, PlacementExtension};
+use windlass_api::placement::ImageSet;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::RolloutLag;
@@ -55,17 +54,8 @@ impl GateSource for GateState {
         self.bindings.get(placement).cloned().unwrap_or_default()
     }
 
-    fn placement_extension(&self) -> PlacementExtension {
-        // A preview has only the released placement, and writes no status.
-        PlacementExtension::default()
-    }
-
     fn image_sets(&self) -> Vec<Arc<ImageSet>> {
         Vec::new()
-    }
-
-    fn binding_extensions(&self) -> BindingExtensions {
-        self.extensions.clone()
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {

@@ -5,9 +5,8 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::selection::error::SelectError;
-use windlass_status::omissions::omitted_note;
 
-use super::hub::{NOW, placement};
+use super::hub::placement;
 use crate::select::previously_selected_objects;
 
 fn accounts(names: &[&str]) -> Vec<ResourceIdentifier> {
@@ -15,11 +14,9 @@ fn accounts(names: &[&str]) -> Vec<ResourceIdentifier> {
     serde_json::from_value(names.iter().map(account).collect()).unwrap()
 }
 
-/// A placement whose status lists the account `a`, and has this note.
-fn with_note(note: &str) -> Placement {
-    let status = json!({"selectedResources": accounts(&["a"]), "conditions": [{
-        "type": "ClusterResourcePlacementScheduled", "status": "True", "reason": "R",
-        "message": format!("found 1 cluster; {note}"), "lastTransitionTime": NOW}]});
+/// A placement whose status lists the account `a`, and omits entries.
+fn omitting(clusters: usize, resources: usize) -> Placement {
+    let status = json!({"selectedResources": accounts(&["a"]), "omitted": {"clusters": clusters, "resources": resources}});
     let mut placement = placement(&Value::Null, &Value::Null, "External");
     placement.status = serde_json::from_value(status).unwrap();
     placement
@@ -27,28 +24,26 @@ fn with_note(note: &str) -> Placement {
 
 #[tokio::test]
 async fn snapshot_completes_a_truncated_status_without_duplicates() {
-    let placement = with_note(&omitted_note(2, "resource"));
-    let all = previously_selected_objects(&placement, &Default::default(), async {
-        Ok(accounts(&["a", "b", "c"]))
-    })
-    .await;
+    let placement = omitting(0, 2);
+    let all =
+        previously_selected_objects(&placement, async { Ok(accounts(&["a", "b", "c"])) }).await;
     assert_eq!(all.unwrap().into_owned(), accounts(&["a", "b", "c"]));
 }
 
 #[tokio::test]
 async fn unreadable_snapshot_fails_only_a_truncated_status() {
     let outage = || async { Err(ApiError::transient("no answer")) };
-    let whole = with_note(&omitted_note(2, "cluster"));
-    let listed = previously_selected_objects(&whole, &Default::default(), outage()).await;
+    let whole = omitting(2, 0);
+    let listed = previously_selected_objects(&whole, outage()).await;
     assert_eq!(listed.unwrap().into_owned(), accounts(&["a"]));
 
-    let truncated = with_note(&omitted_note(2, "resource"));
+    let truncated = omitting(0, 2);
     let expected = SelectError::Api {
         message: "can't read the latest version: no answer".to_owned(),
         retry: true,
     };
     assert_eq!(
-        previously_selected_objects(&truncated, &Default::default(), outage()).await,
+        previously_selected_objects(&truncated, outage()).await,
         Err(expected)
     );
 }

@@ -3,7 +3,7 @@ use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
 use super::*;
-use crate::binding_status::refused::rebuild;
+use crate::binding_status::refused::filled;
 use crate::render::Refusal;
 
 type Fill = fn(&mut Report<'_>);
@@ -56,7 +56,7 @@ fn available_with(report: &mut Report<'_>, type_: &str) {
 #[derive(Default)]
 struct Cluster {
     binding: Binding,
-    extension: BindingExtension,
+
     second: i64,
 }
 
@@ -71,13 +71,13 @@ impl Cluster {
             .labels_mut()
             .insert(labels::PARENT_PLACEMENT.to_owned(), "web".to_owned());
         let about = Some((Digest::of_bytes(version.as_bytes()), &*snapshot));
-        let mut next = rebuild(binding, &self.extension, about, now, |report| {
+        let mut next = filled(binding, about, now, |report| {
             fill(report);
             let image_set = Some(version[1..].to_owned());
             report.set_sent(RunningVersion { index, image_set });
         });
-        complete_running(binding, &self.extension, &mut next, now);
-        (binding.status, self.extension) = (Some(next.released), next.extension);
+        complete_running(binding, &mut next, now);
+        binding.status = Some(next);
         self.text()
     }
 
@@ -85,7 +85,7 @@ impl Cluster {
     fn text(&self) -> String {
         let name =
             |it: &RunningVersion| format!("{}{}", it.index, it.image_set.as_deref().unwrap_or("?"));
-        let Some(running) = running_of(&self.binding, &self.extension) else {
+        let Some(running) = running_of(&self.binding) else {
             return "nothing".to_owned();
         };
         let since = running
@@ -166,11 +166,7 @@ fn a_cluster_runs_the_images_that_it_has_applied_and_those_that_they_have_not_re
         assert_eq!(cluster.send(version, fill), expected, "{what}");
         let is_open =
             what.contains("answered") || what.contains("is sent") || what.contains("unknown");
-        assert_eq!(
-            may_run_more(&cluster.binding, &cluster.extension),
-            is_open,
-            "{what}"
-        );
+        assert_eq!(may_run_more(&cluster.binding), is_open, "{what}");
     }
 }
 
@@ -179,7 +175,7 @@ fn a_status_of_an_earlier_release_gains_its_images_but_no_invented_time() {
     for (version, expected) in [("0a", "0a started"), ("0b", "0b since 2 started")] {
         let mut cluster = Cluster::default();
         cluster.send("0a", AVAILABLE);
-        cluster.extension = BindingExtension::default();
+        cluster.binding.status.as_mut().unwrap().running = None;
         assert_eq!(cluster.text(), "0? started");
         assert_eq!(cluster.send(version, AVAILABLE), expected);
     }
@@ -194,11 +190,7 @@ fn outdated_pods_of_a_workload_that_was_taken_over_have_unknown_images() {
         ("1b", AVAILABLE, false),
     ] {
         cluster.send(version, fill);
-        assert_eq!(
-            may_run_more(&cluster.binding, &cluster.extension),
-            expected,
-            "{version}"
-        );
+        assert_eq!(may_run_more(&cluster.binding), expected, "{version}");
     }
 }
 
@@ -220,6 +212,6 @@ fn many_failed_versions_do_not_displace_the_last_one_that_started() {
     for attempt in 0..3 * MOST_EARLIER {
         cluster.send(&format!("1-{attempt}"), UNAVAILABLE);
     }
-    let earlier = cluster.extension.running.unwrap().earlier;
+    let earlier = cluster.binding.status.unwrap().running.unwrap().earlier;
     assert_eq!((earlier.len(), earlier[0].version.index), (MOST_EARLIER, 0));
 }

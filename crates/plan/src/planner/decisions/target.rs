@@ -13,8 +13,9 @@ use std::collections::{HashMap, HashSet};
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
-use windlass_api::extension::placement::UndoneVersion;
 use windlass_api::names::master_snapshot_index;
+use windlass_api::placement::UndoneVersion;
+use windlass_api::placement::VersionStatus;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{has_nothing_to_go_back_to, is_initialized, is_over};
@@ -256,9 +257,9 @@ impl<'a> TargetFinder<'a, '_> {
     /// The version on the hub, if it was there when the rollback began, and had reached a cluster. No binding says so
     /// once all are back, so the status keeps the answer.
     fn undone_version(&self, id: &str, run: Option<&UpdateRun>) -> Option<UndoneVersion> {
-        let (context, before) = (self.context, &self.context.gates.previous_extension);
+        let context = self.context;
         let latest = undone_version(context.observed, context.latest);
-        match &before.rollback {
+        match context.observed.placement.rollback() {
             Some(known) if known.undoes.as_ref() == Some(&latest) => return Some(latest),
             // While the hub can't tell what its version is, it can't tell that it has another.
             Some(known) if known.id == id => {
@@ -277,8 +278,7 @@ impl<'a> TargetFinder<'a, '_> {
         let has_reached = context.stored.iter().any(|it| {
             it.version.as_ref().map(|it| &*it.snapshot) == name || it.served.snapshot == name
         }) || previous.any(|it| it.resource_snapshot_name.as_deref() == name)
-            || before
-                .version(latest.index)
+            || VersionStatus::find(context.observed.placement.versions(), latest.index)
                 .is_some_and(|it| it.clusters > 0);
         has_reached.then_some(latest)
     }

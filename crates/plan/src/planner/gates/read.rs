@@ -57,7 +57,7 @@ impl Gates {
             && (has_dependents
                 || was_paused
                 || goes_back
-                || has_rolled_back(observed, source)
+                || has_rolled_back(observed)
                 || auto_run.is_some()
                 || has_failover
                 || is_moving(observed));
@@ -97,8 +97,7 @@ impl Gates {
             checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
             strategy: auto_run.and_then(|it| find_update_strategy(it, &key, source)),
             dependents: dependents_by_cluster(observed, source),
-            extensions: source.binding_extensions(),
-            previous_extension: source.placement_extension(),
+
             image_sets: source.image_sets(),
             is_edit_held: source.is_edit_held(),
             orphans: clusters_with_orphan(observed, source),
@@ -128,12 +127,12 @@ impl Gates {
 }
 
 /// Whether the last run that has ended may have taken clusters back.
-fn has_rolled_back(observed: &ObservedState, source: &dyn GateSource) -> bool {
+fn has_rolled_back(observed: &ObservedState) -> bool {
     observed
         .bindings
         .iter()
         .any(|it| crate::record::ROLLED_BACK.is_set(it))
-        || source.placement_extension().rollback.is_some()
+        || observed.placement.rollback().is_some()
 }
 
 fn clusters_with_orphan(observed: &ObservedState, source: &dyn GateSource) -> BTreeSet<String> {

@@ -7,9 +7,9 @@ use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::{by_user_suffix, resume_cluster_advice};
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::placement::VersionStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, text};
@@ -117,8 +117,8 @@ pub struct Report {
     dependencies: Option<GateNote>,
     /// Conditions that stay as they are, because the plan could not decide them.
     pub kept: Vec<GateCondition>,
-    /// The further fields of the placement's stored status.
-    pub previous_extension: PlacementExtension,
+    /// The versions that the next status lists.
+    pub versions: Vec<VersionStatus>,
     /// What the run waits for while its checks measure.
     pub measuring: Option<GateNote>,
     pub held: BlockingGates,

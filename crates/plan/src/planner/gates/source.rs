@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::placement::{ImageSet, PlacementExtension};
+use windlass_api::placement::ImageSet;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
 use super::Due;
 use super::lag::RolloutLag;
-use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
 use crate::planner::observed_state::ObservedState;
@@ -27,10 +26,7 @@ pub trait GateSource: Placements {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem>;
     /// The bindings of a placement.
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>>;
-    /// The further fields of the observed state's bindings. They must have been read together with those.
-    fn binding_extensions(&self) -> BindingExtensions;
-    /// The further fields of the placement's stored status.
-    fn placement_extension(&self) -> PlacementExtension;
+
     /// The images that the hub has lately sent to the placement's clusters.
     fn image_sets(&self) -> Vec<Arc<ImageSet>>;
     /// All update runs of a placement, including those that have ended.

@@ -21,9 +21,8 @@ use windlass_aggregator::reachable;
 use windlass_aggregator::summary::{READY_WHERE_REACHABLE, Summary};
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::decisions::{Pause, resume_cluster_advice};
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::RollbackStatus;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::placement::RollbackStatus;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::text;
@@ -46,9 +45,9 @@ pub(super) fn report_rollback(
     observed: &ObservedState,
     latest: &LatestSnapshot,
     gates: &Report,
-    status: &mut Extended<PlacementStatus>,
+    status: &mut PlacementStatus,
 ) {
-    let list = status.released.conditions.get_or_insert_default();
+    let list = status.conditions.get_or_insert_default();
     let Some(
         target @ CurrentTarget {
             kind: TargetKind::Rollback(rollback),
@@ -57,7 +56,7 @@ pub(super) fn report_rollback(
     ) = &gates.target
     else {
         remove(list, condition_types::ROLLBACK_COMPLETE);
-        status.extension.rollback = None;
+        status.rollback = None;
         return;
     };
     let summary = summarize_towards(observed, latest, target);
@@ -86,7 +85,7 @@ pub(super) fn report_rollback(
     set(list, new, observed.now);
     windlass_aggregator::order(Scope::of(&*observed.placement), list);
     let (counts, number) = (summary.counts(), |it| u32::try_from(it).unwrap_or(u32::MAX));
-    status.extension.rollback = Some(RollbackStatus {
+    status.rollback = Some(RollbackStatus {
         id: rollback.id.clone(),
         index: rollback.index,
         selected: number(counts.total),

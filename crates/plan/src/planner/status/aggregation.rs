@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::{
-    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm,
-    aggregate_extended, bindings_by_cluster, reachable,
+    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm, aggregate_with,
+    bindings_by_cluster, reachable,
 };
-use windlass_api::extension::Extended;
-use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::placement::VersionStatus;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_status::defaults::rollout_type;
@@ -25,8 +24,8 @@ use crate::planner::observed_state::ObservedState;
 pub(super) fn aggregate(
     observed: &ObservedState,
     outcome: &Outcome<'_>,
-    previous: &PlacementExtension,
-) -> Extended<Aggregate> {
+    versions: &[VersionStatus],
+) -> Aggregate {
     let spec = &observed.placement.spec;
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
@@ -84,14 +83,14 @@ pub(super) fn aggregate(
         run: outcome.run,
         budget: Budget::for_clusters(
             bindings.keys().copied(),
-            size_without_status(&observed.placement) + stored_size(&previous.versions),
+            size_without_status(&observed.placement) + stored_size(&versions),
         ),
     };
     let unreachable = match outcome.status_form {
         StatusForm::Observed(_) => reachable::unreachable(&observed.clusters),
         StatusForm::KubeFleet => BTreeMap::new(),
     };
-    aggregate_extended(&view, previous, &unreachable, observed.now)
+    aggregate_with(&view, &unreachable, observed.now)
 }
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,

@@ -2,12 +2,10 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use windlass_api::extension::Extended;
 use windlass_api::labels;
 use windlass_api::scoped::{Binding, Placement};
 
 use super::*;
-use crate::binding_status::extensions::BindingExtensions;
 use crate::images::image_set;
 
 fn set(image: &str) -> ImageSet {
@@ -34,22 +32,21 @@ fn tally(
             .status
             .get_or_insert_default()
             .observed_resource_snapshot_name = Some(snapshot);
-        Extended::new(
-            Arc::new(binding),
-            serde_json::from_value(json!({"running": running})).unwrap(),
-        )
+        binding.status.get_or_insert_default().running = serde_json::from_value(running).unwrap();
+        Arc::new(binding)
     });
-    let placement = Arc::new(Placement::new("web", Default::default()));
+    let mut placement = Placement::new("web", Default::default());
+    placement.status.get_or_insert_default().versions = previous.to_vec();
     let (mut observed, mut gates) = (
-        ObservedState::of(placement, Timestamp::UNIX_EPOCH),
+        ObservedState::of(Arc::new(placement), Timestamp::UNIX_EPOCH),
         Gates::default(),
     );
-    (observed.bindings, gates.extensions) = BindingExtensions::split(bindings);
+    observed.bindings = bindings.collect();
     gates.image_sets = delivered.iter().map(|it| Arc::new(set(it))).collect();
-    gates.previous_extension.versions = previous.to_vec();
+
     let mut tally = VersionTally::default();
-    tally.count_clusters(&observed, &gates);
-    tally.add_image_sets(&gates);
+    tally.count_clusters(&observed);
+    tally.add_image_sets(&observed, &gates);
     tally.versions.into_values().collect()
 }
 

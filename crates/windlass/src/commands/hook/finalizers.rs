@@ -5,7 +5,6 @@ use kube::api::{ApiResource, DynamicObject};
 use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness;
 use windlass_api::addon::Addon;
-use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
@@ -114,12 +113,11 @@ async fn remove_finalizers(
 
 /// Removes the readiness conditions, which another hub would keep without updating them.
 async fn clear_readiness(hub: &Writer, scope: Scope) -> Result<(), ApiError> {
-    let api: Api<Extended<Placement>> = Api::all_with(hub.client().clone(), &scope);
+    let api: Api<Placement> = Api::all_with(hub.client().clone(), &scope);
     let found = once::list(&api, None).await?;
     objects::warn_unreadable(&found.unreadable);
     for mut placement in found.objects {
         let Some(status) = placement
-            .released
             .status
             .as_mut()
             .filter(|status| status.observed_generation > Some(0))

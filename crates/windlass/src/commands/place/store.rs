@@ -21,6 +21,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::version::SIGNATURE_KEYS;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::cache::once;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
@@ -222,10 +223,7 @@ pub async fn update_placement(
         retry.retry_if_conflict(error.clone()).await?;
         let api: Api<Placement> =
             api_in(hub.client().clone(), &read.namespace().unwrap_or_default());
-        let live = api
-            .get_opt(&read.name_any())
-            .await
-            .map_err(ApiError::from_kube)?;
+        let live = once::get_opt(&api, &read.name_any()).await?;
         let Some(live) = live.filter(|it| it.uid() == read.uid() && it.spec == read.spec) else {
             return Err(error);
         };

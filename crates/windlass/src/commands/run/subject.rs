@@ -5,6 +5,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, objects, retry, rollback, runs};
 use windlass_cluster::Writer;
+use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::placement::is_external;
@@ -69,7 +70,7 @@ impl RunRefArgs {
     /// The run's placement. Users who can't read it still see the run's own status.
     pub async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
         let api: Api<Placement> = api_in(hub.client().clone(), &self.at.namespace);
-        api.get_opt(&run.spec.placement_name).await.ok()?
+        once::get_opt(&api, &run.spec.placement_name).await.ok()?
     }
 
     /// Connects to the hub, and reads the run.

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use kube::Client;
 use windlass_api::ObjectKey;
+use windlass_api::addon::Addon;
 use windlass_api::addon::GROUP as ADDON_GROUP;
-use windlass_api::addon::extended::ExtendedAddon;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_client::plan::left_out;
 use windlass_client::{Failure, fleeting_marks, lease};
@@ -24,12 +23,12 @@ use crate::terminal::output::Output;
 
 pub async fn show_placement(
     client: &Client,
-    mut extended: Extended<Placement>,
+    mut found: Placement,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    silence::mark_unreachable_clusters(client, vec![&mut extended.released]).await;
-    let details = read::details(client, &extended, args.output).await;
-    let (placement, evidence) = (&extended.released, &details.evidence);
+    silence::mark_unreachable_clusters(client, vec![&mut found]).await;
+    let details = read::details(client, &found, args.output).await;
+    let (placement, evidence) = (&found, &details.evidence);
     let clocks = evidence.clocks.as_ref();
     let fleeting = fleeting_marks::of_placement(client, placement, BTreeSet::new()).await;
     let mut warnings = warning_text(fleeting, args.output);
@@ -38,7 +37,7 @@ pub async fn show_placement(
         warnings = lease::warning(client, now()).await + &warnings;
         warnings += &idle::report_unused_overrides(client, only, PlacementCoverage::Some).await?;
     }
-    let tables = tables(&extended, &details, args.output);
+    let tables = tables(&found, &details, args.output);
     let text = match args.output.is_wide() {
         true => {
             of_clusters_with(placement, now(), None, clocks, &evidence.replicas)
@@ -54,16 +53,12 @@ pub async fn show_placement(
     let view = view::of(placement, clocks)
         .with_replicas(evidence.replicas.clone())
         .with_retained(details.retained.clone())
-        .with_running(extended.extension.versions.clone(), details.running.clone());
+        .with_running(placement.versions().to_vec(), details.running.clone());
     args.output
         .print(&text, &view, [placement::name(placement)])
 }
 
-pub async fn show_addon(
-    client: &Client,
-    addon: &ExtendedAddon,
-    output: Output,
-) -> Result<(), Failure> {
+pub async fn show_addon(client: &Client, addon: &Addon, output: Output) -> Result<(), Failure> {
     let placed = placement_of(client, addon).await;
     let (details, mut tables) = match &placed {
         Some(placed) => {
@@ -76,11 +71,11 @@ pub async fn show_addon(
     let clusters = read::clusters_of_variants(client, addon).await;
     tables += &addon::format_render_details(addon, &clusters);
     let warnings = warning_text(fleeting_marks::of_addon(client, addon).await, output);
-    let object = addon::extended_summary(addon, now())?;
+    let object = addon::summary(addon, now())?;
     let text = match output.is_wide() {
         true => addon::text_of_summary(addon, &object, now()) + &tables + &warnings,
         false => {
-            let placement = placed.as_ref().map(|it| &it.released);
+            let placement = placed.as_ref();
             let summary = app_summary::of_addon(addon, placement, &details.evidence, now());
             let stopped = lease::warning(client, now()).await;
             default_text(&(stopped + &warnings), &summary, &tables)
@@ -90,16 +85,16 @@ pub async fn show_addon(
 }
 
 /// Without the right to read its placement, an Addon still has its own status.
-async fn placement_of(client: &Client, addon: &ExtendedAddon) -> Option<Extended<Placement>> {
+async fn placement_of(client: &Client, addon: &Addon) -> Option<Placement> {
     let key = ObjectKey::cluster(addon.status.as_ref()?.placement.as_ref()?);
     let mut placed = read::placement(client, &key).await.ok()??;
-    silence::mark_unreachable_clusters(client, vec![&mut placed.released]).await;
+    silence::mark_unreachable_clusters(client, vec![&mut placed]).await;
     Some(placed)
 }
 
 /// The retained objects, and what runs where.
-fn tables(placed: &Extended<Placement>, details: &BindingDetails, output: Output) -> String {
-    let (versions, wide) = (&placed.extension.versions, output.is_wide());
+fn tables(placed: &Placement, details: &BindingDetails, output: Output) -> String {
+    let (versions, wide) = (placed.versions(), output.is_wide());
     placement::retained::text(&details.retained, wide)
         + &running::groups::text(versions, &details.running, wide, now())
         + &details.unknown

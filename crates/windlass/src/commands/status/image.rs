@@ -2,7 +2,6 @@
 
 use kube::{Client, Resource};
 use windlass_api::ObjectKey;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::{Failure, lease};
@@ -16,17 +15,13 @@ use super::{StatusArgs, list_placements, missing, read, silence};
 
 /// An object that can't be read is an error, because the answer would lack its clusters.
 pub async fn show(client: &Client, query: &ImageQuery, args: &StatusArgs) -> Result<(), Failure> {
-    let found = list_placements::<Extended<Placement>>(client, &args.namespace).await?;
+    let found = list_placements::<Placement>(client, &args.namespace).await?;
     let gone = missing::find_missing_placements(client, &args.namespace, &found).await?;
     let mut placements = found.complete().context("reading the placements")?;
-    silence::mark_unreachable_clusters(
-        client,
-        placements.iter_mut().map(|it| &mut it.released).collect(),
-    )
-    .await;
-    let mut search = ImageSearch::new(AppNames::among(placements.iter().map(|it| &it.released)));
+    silence::mark_unreachable_clusters(client, placements.iter_mut().collect()).await;
+    let mut search = ImageSearch::new(AppNames::among(placements.iter()));
     for placement in placements.iter().filter(|it| may_run(it, query)) {
-        let bindings = read::bindings::<Extended<Binding>>(client, &placement.released).await;
+        let bindings = read::bindings::<Binding>(client, &placement).await;
         let bindings = bindings
             .and_then(Found::complete)
             .context("reading the bindings")?;

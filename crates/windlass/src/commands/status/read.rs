@@ -6,9 +6,8 @@ use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
@@ -18,7 +17,6 @@ use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_views::app_summary::ClusterEvidence;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::placement::{is_external, retained};
@@ -34,8 +32,8 @@ const NO_CLOCKS: &str = "can't determine when clusters time out";
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addons(client: &Client) -> Result<Found<ExtendedAddon>, Failure> {
-    let found = once::list::<ExtendedAddon>(&Api::all(client.clone()), None).await;
+pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
+    let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
     let mut found = found.context("reading the Addons")?;
     found
         .objects
@@ -47,8 +45,8 @@ pub async fn addons(client: &Client) -> Result<Found<ExtendedAddon>, Failure> {
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addon(client: &Client, name: &str) -> Result<ExtendedAddon, Failure> {
-    let api: Api<ExtendedAddon> = Api::all(client.clone());
+pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
+    let api: Api<Addon> = Api::all(client.clone());
     let found = objects::get(&api, name)
         .await
         .context("reading the Addon")?;
@@ -58,8 +56,12 @@ pub async fn addon(client: &Client, name: &str) -> Result<ExtendedAddon, Failure
 }
 
 /// Reads the clusters if an Addon has variants. Without the right to, the status only has their number.
-pub async fn clusters_of_variants(client: &Client, addon: &ExtendedAddon) -> Vec<MemberCluster> {
-    if addon.details.variants.is_none() {
+pub async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<MemberCluster> {
+    if addon
+        .status
+        .as_ref()
+        .is_none_or(|it| it.details.variants.is_none())
+    {
         return Vec::new();
     }
     let found = once::list(&Api::all(client.clone()), None).await;
@@ -67,11 +69,8 @@ pub async fn clusters_of_variants(client: &Client, addon: &ExtendedAddon) -> Vec
 }
 
 /// Reads a placement with the further fields of its status.
-pub async fn placement(
-    client: &Client,
-    key: &ObjectKey,
-) -> Result<Option<Extended<Placement>>, Failure> {
-    objects::extended_placement(client, key)
+pub async fn placement(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
+    objects::placement(client, key)
         .await
         .context("reading the placement")
 }
@@ -86,13 +85,9 @@ pub struct BindingDetails {
     pub unknown: String,
 }
 
-pub async fn details(
-    client: &Client,
-    extended: &Extended<Placement>,
-    output: Output,
-) -> BindingDetails {
-    let (placement, mut details) = (&extended.released, BindingDetails::default());
-    let found = match bindings::<Extended<Binding>>(client, placement).await {
+pub async fn details(client: &Client, placement: &Placement, output: Output) -> BindingDetails {
+    let mut details = BindingDetails::default();
+    let found = match bindings::<Binding>(client, placement).await {
         Ok(found) => found,
         Err(error) => {
             let parts = [
@@ -106,7 +101,7 @@ pub async fn details(
                     "can't list the retained objects",
                 ),
                 (
-                    !extended.extension.versions.is_empty(),
+                    !placement.versions().is_empty(),
                     "can't read the images of each cluster",
                 ),
             ];
@@ -118,22 +113,20 @@ pub async fn details(
         }
     };
     objects::warn_unreadable(&found.unreadable);
-    details.running = running::by_cluster(&extended.extension, &found.objects);
-    let released = Vec::from_iter(found.objects.iter().map(|it| it.released.clone()));
+    details.running = running::by_cluster(placement.versions(), &found.objects);
+
     if retained::condition(placement).is_some() {
-        details.retained = retained::rows(&released);
+        details.retained = retained::rows(&found.objects);
     }
-    let (bindings, extensions) =
-        BindingExtensions::split(found.objects.into_iter().map(|it| it.map(Arc::new)));
+
     if is_divided(placement) {
-        details.evidence.replicas =
-            Replicas::of_placement(placement, bindings.iter().map(Arc::as_ref), &extensions);
+        details.evidence.replicas = Replicas::of_placement(placement, &found.objects);
     }
-    details.evidence.bindings = bindings;
+    details.evidence.bindings = found.objects.iter().cloned().map(Arc::new).collect();
     if output == Output::Table && is_external(placement) {
         details.evidence.runs = runs(client, placement).await;
     }
-    match clocks(client, placement, released).await {
+    match clocks(client, placement, found.objects).await {
         Ok(clocks) => details.evidence.clocks = Some(clocks),
         Err(error) => details.unknown = format!("{NO_CLOCKS}: {}\n", error.message()),
     }

@@ -6,7 +6,6 @@ use jiff::Timestamp;
 use kube::Api;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
-use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
@@ -27,7 +26,7 @@ use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 const SETTLE: Duration = Duration::from_secs(1);
 
 pub async fn follow(
-    api: Api<Extended<Placement>>,
+    api: Api<Placement>,
     key: &ObjectKey,
     output: Output,
     limit: Option<Duration>,
@@ -42,7 +41,7 @@ pub async fn follow(
     );
     let followed = follow_until_complete(&cache, key, changes, Screen::for_stdout(output));
     let result = follow::with_timeout(limit, followed, |seconds| {
-        let last = cache.get(key).map(|it| progress(&it.released));
+        let last = cache.get(key).map(|it| progress(&it));
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
         format!("the rollout did not complete within {seconds} s: {last}")
     });
@@ -52,7 +51,7 @@ pub async fn follow(
 }
 
 async fn follow_until_complete(
-    cache: &Cache<Extended<Placement>>,
+    cache: &Cache<Placement>,
     key: &ObjectKey,
     changes: watch::Receiver<()>,
     screen: Screen,
@@ -70,7 +69,7 @@ async fn follow_until_complete(
         if screen.show(&*placement, clock::now())? == PipeState::Gone {
             return Ok(FollowProgress::Over);
         }
-        Ok(if is_complete(&placement.released) {
+        Ok(if is_complete(&placement) {
             FollowProgress::Settles(SETTLE)
         } else {
             FollowProgress::Open
@@ -79,32 +78,26 @@ async fn follow_until_complete(
     follow::redraw_until_done(changes, screen, draw).await
 }
 
-impl ScreenContent for Extended<Placement> {
+impl ScreenContent for Placement {
     fn whole(&self, output: Output, now: Timestamp) -> String {
-        let placement = &self.released;
+        let placement = self;
         let clusters = match output.is_wide() {
             true => progress(placement) + "\n\n" + &of_clusters(placement, now, Some(ROWS), None),
             false => app_summary::of_placement(placement, &ClusterEvidence::default(), now).text,
         };
-        clusters
-            + &groups::text(
-                &self.extension.versions,
-                &RunningByCluster::new(),
-                false,
-                now,
-            )
+        clusters + &groups::text(self.versions(), &RunningByCluster::new(), false, now)
     }
 
     fn line(&self) -> String {
-        progress(&self.released)
+        progress(&self)
     }
 
     fn name(&self) -> String {
-        placement::name(&self.released)
+        placement::name(&self)
     }
 
     fn json(&self) -> Result<String, Failure> {
-        let view = super::view_with_versions(&self.released, &self.extension);
+        let view = super::view_with_versions(self);
         Ok(serde_json::to_string(&view)?)
     }
 }
@@ -116,10 +109,12 @@ mod tests {
     use super::*;
     use crate::testing::placements;
 
-    fn rolling() -> Extended<Placement> {
+    fn rolling() -> Placement {
         let version = json!({ "index": 2, "revision": "3f2a9c1", "author": "Ann", "clusters": 1, "started": 1 });
-        let extension = serde_json::from_value(json!({ "versions": [version] }));
-        Extended::new(placements::rolling(), extension.unwrap())
+        let mut placement = placements::rolling();
+        placement.status.get_or_insert_default().versions =
+            serde_json::from_value(json!([version])).unwrap();
+        placement
     }
 
     #[test]
@@ -150,10 +145,7 @@ mod tests {
         assert!(first.starts_with("\x1b[?7l\x1b[Jweb: "), "{first:?}");
         let drawn = first.matches('\n').count();
         let empty = placements::placement("web", &json!({}));
-        let second = terminal
-            .next_output(&Extended::new(empty, Default::default()), later)
-            .unwrap()
-            .unwrap();
+        let second = terminal.next_output(&empty, later).unwrap().unwrap();
         assert!(
             second.starts_with(&format!("\x1b[?7l\x1b[{drawn}A\x1b[J")),
             "{second:?}"

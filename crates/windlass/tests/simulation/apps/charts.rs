@@ -1,7 +1,7 @@
 //! What a chart adds to an app: hooks, and variants as the hub renders them. Helm can't run in a simulation.
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::VariantState;
+use windlass_api::addon::render::VariantState;
 use windlass_api::registry::keys;
 use windlass_render::variables::ClusterVariable;
 use windlass_render::variants::{Variant, VariantRule, VariantTable, placeholder};

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use windlass_api::extension::placement::UndoneVersion;
+use windlass_api::placement::UndoneVersion;
 
 #[derive(Debug)]
 pub(crate) struct CurrentTarget {

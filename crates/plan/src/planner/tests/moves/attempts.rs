@@ -23,7 +23,10 @@ impl World {
         for (type_, status) in [("Serving", "False"), ("FailoverAllowed", "True")] {
             list.push(parse(json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": now})));
         }
-        self.report_unavailable(name, &[("ReplicasAvailable", "Reported,Others:0")]);
+        self.report_unavailable(
+            name,
+            &[("ReplicasAvailable", r#"{"undividedServing": false}"#)],
+        );
     }
 }
 

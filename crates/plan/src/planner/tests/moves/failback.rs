@@ -75,7 +75,10 @@ fn recovery_before_the_replacement_is_available_cancels_the_move() {
 
 #[test]
 fn cancelled_replacement_with_some_pods_stays_until_the_cluster_has_been_healthy_for_long_enough() {
-    for (pods, meanwhile) in [("Reported,Others:0", "e0"), ("Reported,Others:1", "d0 e0")] {
+    for (pods, meanwhile) in [
+        (r#"{"undividedServing": false}"#, "e0"),
+        (r#"{"undividedServing": true}"#, "d0 e0"),
+    ] {
         let mut world = World::running(1, json!({}));
         world.lose("e");
         world.report_unavailable("d", &[("ReplicasAvailable", pods)]);

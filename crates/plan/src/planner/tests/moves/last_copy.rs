@@ -10,8 +10,8 @@ use windlass_rollout::Outcome;
 
 use super::world::{World, all_among, claim, frozen, parse, pick, pick_among};
 
-const NO_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:0")];
-const SOME_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:1")];
+const NO_PODS: &[(&str, &str)] = &[("ReplicasAvailable", r#"{"undividedServing": false}"#)];
+const SOME_PODS: &[(&str, &str)] = &[("ReplicasAvailable", r#"{"undividedServing": true}"#)];
 
 fn fixed(names: &[&str]) -> Value {
     json!({"placementType": "PickFixed", "clusterNames": names})

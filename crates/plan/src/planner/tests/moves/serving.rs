@@ -3,22 +3,26 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_status::digest::Digest;
 
 use super::replicas::{counts, divided};
 use super::world::{World, pick, pick_among, selector};
 
 impl World {
-    /// Reports the replicas of the Deployment, in the form of the condition: `6:2:Unschedulable`.
+    /// Reports the replicas of the Deployment, such as `6:2:Unschedulable` for 2 of 6.
     fn runs(&mut self, cluster: &str, replicas: &str) {
-        let hash = Digest::of_bytes(b"Deployment.apps/web/web").to_string();
-        self.report_unavailable(
-            cluster,
-            &[(
-                "ReplicasAvailable",
-                &format!("Reported,W{}:{replicas}", &hash[..8]),
-            )],
-        );
+        let mut words = replicas.split(':');
+        let [replicas, available] = [(); 2].map(|()| words.next().unwrap().parse::<u32>().ok());
+        let mut workload =
+            json!({"key": "Deployment.apps/web/web", "replicas": replicas, "available": available});
+        for word in words {
+            match (word, word.strip_prefix("Steady")) {
+                (_, Some(steady)) => workload["steady"] = json!(steady.parse::<u32>().unwrap()),
+                ("Unschedulable", _) => workload["unschedulable"] = json!(true),
+                _ => workload["conflict"] = json!(word),
+            }
+        }
+        let observed = json!({"divided": [workload]}).to_string();
+        self.report_unavailable(cluster, &[("ReplicasAvailable", &observed)]);
     }
 
     fn scale(&mut self, total: u32) {

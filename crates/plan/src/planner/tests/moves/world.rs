@@ -339,6 +339,7 @@ impl World {
     }
 
     /// Reports that a cluster's copy is applied and not available, with these further conditions as type and reason.
+    /// `more` has types and reasons. `ReplicasAvailable` has `observedReplicas` in place of its reason.
     pub fn report_unavailable(&mut self, cluster: &str, more: &[(&str, &str)]) {
         self.report(cluster);
         let (now, mut bindings) = (self.observed.now, self.observed.bindings.iter_mut());
@@ -347,20 +348,22 @@ impl World {
                 .find(|it| it.spec.target_cluster == cluster)
                 .unwrap(),
         );
-        let list = binding
-            .status
-            .as_mut()
-            .unwrap()
-            .conditions
-            .as_mut()
-            .unwrap();
+        let status = binding.status.as_mut().unwrap();
+        let list = status.conditions.as_mut().unwrap();
         list.pop();
-        for (type_, reason) in [("Available", "NotAllWorkAreAvailable")].iter().chain(more) {
+        for (type_, detail) in [("Available", "NotAllWorkAreAvailable")].iter().chain(more) {
             let mut condition = condition(
                 type_,
                 !["Available", "ReplicasAvailable"].contains(type_),
                 now,
             );
+            let reason = match *type_ {
+                "ReplicasAvailable" => {
+                    status.observed_replicas = serde_json::from_str(detail).unwrap();
+                    "Reported"
+                }
+                _ => detail,
+            };
             (condition["reason"], condition["observedGeneration"]) =
                 (json!(reason), json!(binding.metadata.generation));
             list.push(parse(condition));

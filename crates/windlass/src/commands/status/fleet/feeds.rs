@@ -10,9 +10,8 @@ use kube::runtime::watcher::Config;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
-use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::Addon;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
-use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::text;
@@ -87,10 +86,10 @@ where
 
 pub struct FleetFeeds {
     clusters: KindFeed<MemberCluster>,
-    placements: KindFeed<Extended<Placement>>,
-    bindings: KindFeed<Extended<Binding>>,
+    placements: KindFeed<Placement>,
+    bindings: KindFeed<Binding>,
     runs: KindFeed<UpdateRun>,
-    addons: KindFeed<ExtendedAddon>,
+    addons: KindFeed<Addon>,
     evictions: KindFeed<Eviction>,
     /// Which apps the user may not list.
     hidden: Vec<String>,
@@ -172,7 +171,7 @@ impl FleetFeeds {
         };
         // Rights for these two matter only if there can be such objects.
         let mut placements = objects.placements.iter();
-        if placements.any(|it| windlass_views::placement::is_external(&it.released)) {
+        if placements.any(|it| windlass_views::placement::is_external(&it)) {
             objects.runs = self.runs.read(follows, &mut warnings);
         }
         let is_cordoned = |it: &Arc<MemberCluster>| windlass_plan::cluster::is_cordoned(it);

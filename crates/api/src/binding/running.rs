@@ -1,4 +1,4 @@
-//! The further fields of a binding's status.
+//! What a binding's cluster runs: its version and its replicas.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,17 +8,6 @@ use crate::{Time, schema};
 /// Maximum number of divided workloads in a status. Their keys also fit into an annotation of the binding, so the list
 /// stays below 400 KiB.
 pub const MAX_WORKLOADS: usize = 1000;
-
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct BindingExtension {
-    /// Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub observed_replicas: Option<ObservedReplicas>,
-    /// Extension: what the cluster runs. Unset if it has applied no version that the hub knows.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub running: Option<RunningStatus>,
-}
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -1,33 +1,9 @@
-//! The further fields of a placement's status.
+//! The versions in a placement's status, and the rollback between them.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::version::VersionName;
-
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct PlacementExtension {
-    /// Extension: what this status has no entries for, while the condition StatusTruncated is True.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub omitted: Option<OmittedEntries>,
-    /// Extension: number of the version that the condition AutoRun reports as not rolled out.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub failed_resource_index: Option<u64>,
-    /// Extension: the latest version, and those that clusters run or are about to get. Oldest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub versions: Vec<VersionStatus>,
-    /// Extension: the rollback that the condition RollbackComplete is about.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub rollback: Option<RollbackStatus>,
-}
-
-impl PlacementExtension {
-    #[must_use]
-    pub fn version(&self, index: u64) -> Option<&VersionStatus> {
-        self.versions.iter().find(|it| it.index == index)
-    }
-}
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -51,6 +27,14 @@ pub struct VersionStatus {
     pub unknown_images: u32,
 }
 
+impl VersionStatus {
+    /// The version with this number in a placement's list.
+    #[must_use]
+    pub fn find(versions: &[Self], index: u64) -> Option<&Self> {
+        versions.iter().find(|it| it.index == index)
+    }
+}
+
 #[expect(
     clippy::trivially_copy_pass_by_ref,
     reason = "serde passes a reference"
@@ -66,21 +50,6 @@ pub struct ImageSet {
     pub id: String,
     /// The images, sorted. `${MEMBER-CLUSTER-NAME}` stands for the name of each cluster.
     pub images: Vec<String>,
-}
-
-#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct OmittedEntries {
-    /// Number of selected clusters without an entry.
-    #[schemars(with = "u64")]
-    pub clusters: usize,
-    /// How many of those clusters are available. Unset if the placement is complete or only reports differences.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<u64>")]
-    pub available: Option<usize>,
-    /// Number of selected resources without an entry.
-    #[schemars(with = "u64")]
-    pub resources: usize,
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]

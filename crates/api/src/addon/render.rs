@@ -1,33 +1,18 @@
-//! The fields of an Addon that were added after its Rust types were released. Those types can't gain a field.
+//! How an Addon's chart is rendered, and what the last render has found.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::ops::Deref;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
-use kube_core::Resource;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use schemars::JsonSchema;
-use schemars::generate::SchemaSettings;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::Addon;
 use crate::raw::any_object_schema;
 use crate::schema;
 
-/// An Addon with all its fields. Whoever replaces an Addon must use this type, or the write would erase some.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct ExtendedAddon {
-    pub addon: Addon,
-    /// The rest of the spec.
-    pub options: AddonSpecExtension,
-    /// The rest of the status.
-    pub details: AddonStatusExtension,
-}
-
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct AddonSpecExtension {
+pub struct RenderOptions {
     /// Whether the chart's hooks run on the clusters. `Run` runs those of installs, upgrades and rollbacks.
     /// `RunWithDelete` also runs `pre-delete` hooks, which may delete data. Defaults to Skip.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -97,7 +82,7 @@ pub struct ValuesRule {
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct AddonStatusExtension {
+pub struct RenderDetails {
     /// The combinations of `spec.clusterValues` that the hub has rendered, or has tried to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variants: Option<Vec<VariantStatus>>,
@@ -107,23 +92,6 @@ pub struct AddonStatusExtension {
     /// What the hub could not check of the chart's `values.schema.json`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unchecked_schema: Option<String>,
-    /// The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub running_version: Option<String>,
-    /// The same for each version that clusters run. Oldest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub running: Vec<RunningChart>,
-}
-
-/// A version of the Addon that clusters run.
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct RunningChart {
-    /// Number of the placement's version.
-    pub index: u64,
-    /// The chart's version. Unset if the app's version doesn't record it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub version: Option<String>,
 }
 
 /// The clusters that match the same rules of `spec.clusterValues`.
@@ -148,7 +116,7 @@ pub enum VariantState {
     WaitingForValues,
 }
 
-impl AddonSpecExtension {
+impl RenderOptions {
     #[must_use]
     pub fn values_rules(&self) -> &[ValuesRule] {
         self.cluster_values.as_deref().unwrap_or_default()
@@ -161,101 +129,5 @@ pub fn variant_name(rules: &[String]) -> String {
     match rules.is_empty() {
         true => "(no rule)".to_owned(),
         false => rules.join("+"),
-    }
-}
-
-impl Deref for ExtendedAddon {
-    type Target = Addon;
-
-    fn deref(&self) -> &Addon {
-        &self.addon
-    }
-}
-
-fn add_fields(to: Option<&mut Value>, from: Value) {
-    if let (Some(Value::Object(to)), Value::Object(from)) = (to, from) {
-        to.extend(from);
-    }
-}
-
-impl Serialize for ExtendedAddon {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let whole = || {
-            let mut all = serde_json::to_value(&self.addon)?;
-            add_fields(all.get_mut("spec"), serde_json::to_value(&self.options)?);
-            add_fields(all.get_mut("status"), serde_json::to_value(&self.details)?);
-            Ok::<_, serde_json::Error>(all)
-        };
-        whole().map_err(ser::Error::custom)?.serialize(serializer)
-    }
-}
-
-impl ExtendedAddon {
-    fn of(all: Value) -> serde_json::Result<Self> {
-        Ok(Self {
-            options: Option::deserialize(&all["spec"])?.unwrap_or_default(),
-            details: Option::deserialize(&all["status"])?.unwrap_or_default(),
-            addon: serde_json::from_value(all)?,
-        })
-    }
-}
-
-impl<'de> Deserialize<'de> for ExtendedAddon {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Self::of(Value::deserialize(deserializer)?).map_err(de::Error::custom)
-    }
-}
-
-impl Resource for ExtendedAddon {
-    type DynamicType = ();
-    type Scope = <Addon as Resource>::Scope;
-
-    fn kind((): &()) -> Cow<'_, str> {
-        Addon::kind(&())
-    }
-
-    fn group((): &()) -> Cow<'_, str> {
-        Addon::group(&())
-    }
-
-    fn version((): &()) -> Cow<'_, str> {
-        Addon::version(&())
-    }
-
-    fn plural((): &()) -> Cow<'_, str> {
-        Addon::plural(&())
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.addon.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.addon.metadata
-    }
-}
-
-/// Adds the fields of this module to the CRD of [`Addon`].
-pub(crate) fn add_to_crd(crd: &mut Value) {
-    let generator = || {
-        let settings = SchemaSettings::openapi3().with(|it| it.inline_subschemas = true);
-        let settings = settings.with_transform(kube_core::schema::OptionalEnum);
-        settings.into_generator()
-    };
-    for (part, schema) in [
-        (
-            "spec",
-            generator().into_root_schema_for::<AddonSpecExtension>(),
-        ),
-        (
-            "status",
-            generator().into_root_schema_for::<AddonStatusExtension>(),
-        ),
-    ] {
-        let path = format!("/spec/versions/0/schema/openAPIV3Schema/properties/{part}/properties");
-        add_fields(
-            crd.pointer_mut(&path),
-            schema.to_value()["properties"].take(),
-        );
     }
 }
