@@ -92,9 +92,7 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     conditions["NamespaceCollectionSucceeded"][1] = json!("NamespacesWatched");
     let valid = json!(["True", "CredentialsValid", true]);
     conditions.insert("CredentialsValid".to_owned(), valid);
-    // The hub tells the two agents apart by this reason.
     expected["agents"][0][2]["Healthy"][1] = json!("WindlassAgentHealthy");
-    // These conditions tell the hub what it may send.
     for ability in ["RunsHooks", "ReadsPacks", "RestartsWorkloads"] {
         expected["agents"][0][2][ability] = json!(["True", ability, true]);
     }

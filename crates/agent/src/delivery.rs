@@ -10,7 +10,7 @@
 //! | has paused a desired state that the agent has declined | only reports whether the copy that runs is available |
 //! | has no Work, or has paused its desired state | forgets the placement, and leaves its objects unchanged |
 //! | has a desired state, and all Works that it lists | carries it out, and reports |
-//! | is still writing the Works, or they have no desired state | repairs the last version |
+//! | is still writing the Works, or they have no desired state in the agent's protocol | repairs the last version |
 //!
 //! Syncs and reports have separate queues, so a hub that hangs does not delay a repair.
 

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::labels::CLUSTER_UID;
-use windlass_api::member::AgentStatus;
+use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time};
@@ -13,12 +13,12 @@ use windlass_member::properties::{
     COLLECTED, Custom, HostingState, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
-use windlass_plan::works::agent::{AgentKind, SIGNATURE};
+use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, set};
 
 use crate::connection::CredentialValidity;
 
-/// The conditions that tell the hub what it may send, with their messages.
+/// The documented conditions that say what the agent can do, with their messages.
 const ABILITIES: [(&str, &str); 3] = [
     (
         condition_types::RUNS_HOOKS,
@@ -228,7 +228,7 @@ pub(crate) fn left_status(
 }
 
 fn with_agent_signature(what: &str) -> String {
-    format!("{SIGNATURE} {} {what}", env!("CARGO_PKG_VERSION"))
+    format!("Windlass agent {} {what}", env!("CARGO_PKG_VERSION"))
 }
 
 fn condition_setter(
@@ -247,7 +247,7 @@ fn condition_setter(
     }
 }
 
-/// The member agent's entry. Other agents, such as those for networking, have their own.
+/// The member agent's entry, with this agent's protocol. Other agents, such as those for networking, have their own.
 fn member_agent_entry(status: &mut InternalMemberClusterStatus) -> &mut AgentStatus {
     let agents = status.agent_status.get_or_insert_default();
     let found = agents.iter().position(|agent| agent.type_ == MEMBER_AGENT);
@@ -258,6 +258,7 @@ fn member_agent_entry(status: &mut InternalMemberClusterStatus) -> &mut AgentSta
         });
         agents.len() - 1
     });
+    agents[position].protocol = Some(AGENT_PROTOCOL);
     &mut agents[position]
 }
 
@@ -365,6 +366,19 @@ mod tests {
                 "ReadsPacks True ReadsPacks Some(3)",
                 "RestartsWorkloads True RestartsWorkloads Some(3)"
             ]
+        );
+    }
+
+    #[test]
+    fn protocol_is_known_even_if_the_hubs_crd_drops_the_field() {
+        let mut status = joined_status(&object(&json!({})), &facts(2, 0), &Ok(String::new()), NOW);
+        let sent = status.agent_status.as_mut().unwrap()[0].protocol.take();
+        let mut stored = object(&json!(status));
+        windlass_migrate::upgrade(&mut stored);
+        assert_eq!(sent, Some(AGENT_PROTOCOL));
+        assert_eq!(
+            stored.status.unwrap().agent_status.unwrap()[0].protocol,
+            sent
         );
     }
 

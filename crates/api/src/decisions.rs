@@ -8,6 +8,7 @@ use std::fmt;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
+use crate::member::{AGENT_PROTOCOL, MemberCluster};
 use crate::registry::keys;
 
 /// The stage that the request [`rollback_now_request_name`] names.
@@ -33,12 +34,36 @@ pub struct Pause {
     pub by: Option<String>,
     /// One line of limited length.
     pub reason: Option<String>,
+    /// The protocol of the cluster's agent, if that is not the hub's. Only an upgrade ends this pause.
+    pub agent_protocol: Option<i32>,
 }
 
 impl Pause {
+    /// None unless a user has paused the cluster, or its agent has another protocol.
+    #[must_use]
+    pub fn of(cluster: &MemberCluster) -> Option<Self> {
+        let by_user = Self::by_user(cluster);
+        match cluster.other_agent_protocol() {
+            None => by_user,
+            agent_protocol => Some(Self {
+                agent_protocol,
+                ..by_user.unwrap_or_default()
+            }),
+        }
+    }
+
+    /// The pause of a cluster whose agent has this protocol.
+    #[must_use]
+    pub fn for_protocol(protocol: i32) -> Self {
+        Self {
+            agent_protocol: Some(protocol),
+            ..Self::default()
+        }
+    }
+
     /// None unless the annotations of the object pause it.
     #[must_use]
-    pub fn of(object: &impl ResourceExt) -> Option<Self> {
+    pub fn by_user(object: &impl ResourceExt) -> Option<Self> {
         let get = |key| object.annotations().get(key).map(String::as_str);
         get(keys::PAUSE)
             .is_some_and(is_pausing_value)
@@ -54,18 +79,44 @@ impl Pause {
         Self {
             by: line(by),
             reason: line(reason).map(|it| crate::text::cut_chars(&it, LONGEST_REASON)),
+            agent_protocol: None,
         }
     }
-}
 
-/// The advice that ends a message about a paused cluster.
-#[must_use]
-pub fn resume_cluster_advice(cluster: &str) -> String {
-    format!("to continue: windlass resume cluster/{cluster}")
+    /// The command that ends the pause of a cluster.
+    #[must_use]
+    pub fn command(&self, cluster: &str) -> String {
+        match self.agent_protocol {
+            Some(_) => format!("windlass join {cluster} --pull --image IMAGE"),
+            None => format!("windlass resume cluster/{cluster}"),
+        }
+    }
+
+    /// The advice that ends a message about a paused cluster.
+    #[must_use]
+    pub fn advice(&self, cluster: &str) -> String {
+        let goal = match self.agent_protocol {
+            Some(_) => "to give the agent the hub's release",
+            None => "to continue",
+        };
+        format!("{goal}: {}", self.command(cluster))
+    }
+
+    /// The pause of a cluster and the advice, as a sentence that starts in lower case.
+    #[must_use]
+    pub fn explain(&self, cluster: &str) -> String {
+        format!("cluster {cluster} is {self}; {}", self.advice(cluster))
+    }
 }
 
 impl fmt::Display for Pause {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(protocol) = self.agent_protocol {
+            return write!(
+                out,
+                "paused (its agent has protocol {protocol}, but the hub has {AGENT_PROTOCOL})"
+            );
+        }
         write!(out, "paused{}", by_user_suffix(self.by.as_deref()))?;
         self.reason.iter().try_for_each(|it| write!(out, " ({it})"))
     }

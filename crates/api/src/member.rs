@@ -226,6 +226,10 @@ pub struct ResourceUsage {
     pub observation_time: Option<Time>,
 }
 
+/// The protocol in which the hub and our agent talk. Raise it only when one could misread the other: a cluster whose
+/// agent has another number is paused until it is upgraded.
+pub const AGENT_PROTOCOL: i32 = 1;
+
 /// Status that one agent reported.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -242,9 +246,28 @@ pub struct AgentStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
     pub last_received_heartbeat: Option<Time>,
+    /// The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protocol: Option<i32>,
+}
+
+impl AgentStatus {
+    /// The protocol that our agent has reported in a list of entries, if it is not [`AGENT_PROTOCOL`].
+    #[must_use]
+    pub fn other_protocol(agents: &[Self]) -> Option<i32> {
+        let protocol = agents.iter().find_map(|it| it.protocol);
+        protocol.filter(|it| *it != AGENT_PROTOCOL)
+    }
 }
 
 impl MemberCluster {
+    /// The protocol of the cluster's agent, if it is not the hub's.
+    #[must_use]
+    pub fn other_agent_protocol(&self) -> Option<i32> {
+        let agents = self.status.as_ref()?.agent_status.as_deref()?;
+        AgentStatus::other_protocol(agents).filter(|_| !self.is_push())
+    }
+
     /// Whether the hub delivers to the cluster itself.
     #[must_use]
     pub fn is_push(&self) -> bool {

@@ -13,10 +13,8 @@ mod data;
 mod dependents;
 mod found;
 mod health_rules;
-mod hooks;
 pub mod kept;
 mod late_hooks;
-mod layout;
 mod migrate;
 mod prepare;
 mod pull;
@@ -31,6 +29,7 @@ mod running;
 mod send;
 mod services;
 mod sizes;
+mod withheld;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -219,6 +218,10 @@ impl Delivery {
         let Some(placement) = self.world.placements.get(&placement_key_of(&binding)) else {
             return Ok(Next::Event);
         };
+        if let Some(pause) = self.members.protocol_pause(&binding.spec.target_cluster) {
+            Box::pin(self.wait_for_agent_upgrade(&binding, &pause)).await?;
+            return Ok(Next::Event);
+        }
         let sending = match self.prepare(&binding, &placement, kind).await? {
             ControlFlow::Continue(sending) => sending,
             ControlFlow::Break(next) => return Ok(next),
@@ -257,10 +260,8 @@ impl Delivery {
                 };
                 all.filter(|it| !is_there(it)).map(size).sum()
             }
-            DeliveryKind::WindlassAgent if self.members.can_read_packs(cluster) => {
-                all.map(size).sum::<usize>() / COMPRESSION
-            }
-            DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => all.map(size).sum(),
+            DeliveryKind::WindlassAgent => all.map(size).sum::<usize>() / COMPRESSION,
+            DeliveryKind::KubeFleetAgent => all.map(size).sum(),
         }
     }
 

@@ -74,8 +74,8 @@ impl StorageMetricSource {
             let name = cluster.name_any();
             let divisor = match self.members.delivery_kind(cluster) {
                 DeliveryKind::Push => return None,
-                DeliveryKind::WindlassAgent if self.members.can_read_packs(&name) => COMPRESSION,
-                DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => 1,
+                DeliveryKind::WindlassAgent => COMPRESSION,
+                DeliveryKind::KubeFleetAgent => 1,
             };
             Some((name, divisor))
         });

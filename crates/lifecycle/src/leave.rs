@@ -6,6 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
+use windlass_api::decisions::Pause;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::registry::condition_types;
@@ -42,7 +43,13 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
     // Report a mistyped name before anything changes.
     member.as_ref().map(Files::read).transpose()?;
     let hub = connect::hub(hub, "windlass-leave").await?;
+    // Such an agent gets no order, so it would neither release nor remove anything.
+    let obstacle =
+        |cluster: &MemberCluster| cluster.other_agent_protocol().filter(|_| !options.force);
     let marks = |cluster: &mut MemberCluster| {
+        if obstacle(cluster).is_some() {
+            return false;
+        }
         let purge = options.purge && update::annotate(cluster, labels::PURGE, "true");
         let force = options.force && update::annotate(cluster, labels::FORCE_LEAVE, "true");
         purge || force
@@ -55,6 +62,10 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         print_line(&absent);
         return remove_agent(&hub, &options.name, member.as_ref(), false).await;
     };
+    if let Some(protocol) = obstacle(&cluster) {
+        let why = Pause::for_protocol(protocol).explain(&options.name);
+        return Err(format!("{why}; to leave its objects behind as they are, add --force").into());
+    }
     let has_agent = has_windlass_agent(&hub, &cluster).await;
     let watch = LeaveWatch::start(&hub, &cluster).await?;
     hub.delete(&cluster)

@@ -8,6 +8,8 @@
 //! public modules answer what the other crates need to know.
 
 pub mod addon;
+pub mod agent;
+pub mod rollback;
 pub mod runtime;
 pub mod snapshot;
 
@@ -19,6 +21,8 @@ mod testing;
 
 use std::any::Any;
 
+use windlass_api::member::MemberCluster;
+use windlass_api::pull::InternalMemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 
@@ -35,5 +39,19 @@ pub fn upgrade(object: &mut dyn Any) {
         placement_status::upgrade(&mut copy.source_status);
     } else if let Some(work) = object.downcast_mut() {
         applied_work::upgrade(work);
+    } else if let Some(cluster) = object.downcast_mut::<MemberCluster>() {
+        agent::upgrade_reports(
+            cluster
+                .status
+                .as_mut()
+                .and_then(|it| it.agent_status.as_mut()),
+        );
+    } else if let Some(cluster) = object.downcast_mut::<InternalMemberCluster>() {
+        agent::upgrade_reports(
+            cluster
+                .status
+                .as_mut()
+                .and_then(|it| it.agent_status.as_mut()),
+        );
     }
 }

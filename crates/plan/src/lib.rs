@@ -27,8 +27,8 @@
 //! # Works
 //!
 //! A placement has one Work per part of a snapshot, and one per envelope (`works/plan.rs`). For our agent, a large
-//! version goes into compressed packs instead (`layout/packed.rs` in that folder; `crates/hub/src/delivery/layout.rs`
-//! has the table). The digest and generation in a Work's annotation `windlass.dev/written` show that it is up to date.
+//! version goes into compressed packs instead (`layout/packed.rs` in that folder).
+//! The digest and generation in a Work's annotation `windlass.dev/written` show that it is up to date.
 //!
 //! # Where a change goes
 //!

@@ -3,6 +3,7 @@
 mod costs;
 mod parity;
 mod pauses;
+mod protocol;
 mod safety;
 
 use windlass_tests::{Fleet, Group, fleets, scenarios};
@@ -19,6 +20,8 @@ pub(crate) fn tests() -> Vec<Group> {
         costs::held_deletion_causes_no_further_writes,
         pauses::changed_settings_pause_repairs_while_an_override_fails,
         pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,
+        protocol::agent_with_another_protocol_pauses_its_cluster_until_it_is_replaced,
+        protocol::order_with_another_protocol_changes_nothing,
         safety::deleted_works_delete_nothing,
         safety::deleted_member_namespace_deletes_nothing,
         safety::colliding_placements_keep_their_objects_when_their_works_swap_names,

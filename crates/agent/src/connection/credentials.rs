@@ -28,7 +28,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::process::Setup;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer, connect};
-use windlass_member::credentials::request_token_with_lifetime;
+use windlass_member::credentials::request_token;
 use windlass_member::lifetime::next_token_lifetime;
 
 use super::link::HubLink;
@@ -270,7 +270,7 @@ impl HubCredentialManager {
         let Some(mounted) = &self.mounted else {
             return Ok(());
         };
-        let new = request_token_with_lifetime(
+        let new = request_token(
             &self.link.client(),
             &old.namespace,
             &old.account,

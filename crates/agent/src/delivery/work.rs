@@ -7,12 +7,13 @@ use kube::core::{NamespaceResourceScope, ObjectMeta};
 use kube::{Resource, ResourceExt};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
+use windlass_api::member::AGENT_PROTOCOL;
 use windlass_api::placement::{ReportBackStrategy, ReportBackStrategyType};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::Index;
 use windlass_member::Parent;
-use windlass_plan::works::agent::order::{AgentOrder, Part, Task};
+use windlass_plan::works::agent::order::{AgentOrder, Part, Task, UnreadableOrder};
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
@@ -179,13 +180,12 @@ pub(super) fn assemble_desired_state(
     find: impl Fn(&str) -> Option<Arc<HubWork>>,
 ) -> Option<StoredDesiredState> {
     let text = head.desired_state_json()?;
-    let desired_state = AgentOrder::parse(text).inspect_err(|error| {
-        // The message of a data error may quote the desired state.
-        let column = error.column();
-        tracing::error!(
-            column,
-            "the agent can't read the hub's order; upgrade the agent to the hub's release"
-        );
+    let desired_state = AgentOrder::parse(text).inspect_err(|error| match error {
+        UnreadableOrder::OtherProtocol(protocol) => tracing::error!(
+            "the hub's order has protocol {protocol}, but the agent has {AGENT_PROTOCOL}; the app keeps its version \
+             until both run the same release"
+        ),
+        UnreadableOrder::Damaged => tracing::error!("the hub's order is damaged; the app keeps its version"),
     });
     let manifests = |part: &Part| {
         let work = find(&part.name).filter(|work| work.matches_part(part))?;

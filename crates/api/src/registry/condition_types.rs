@@ -157,6 +157,8 @@ entries! {
             CLAIMED = "Claimed", Condition;
             /// What a [change between push and pull](../operations/agents.md#change-between-push-and-pull) waits for.
             MIGRATING = "Migrating", Condition;
+            /// False while our agent has [another protocol](agent.md#the-protocol) than the hub. Absent otherwise.
+            AGENT_COMPATIBLE = "AgentCompatible", Condition;
             /// While it leaves: whether the placed objects still exist, without an owner.
             RELEASED = "Released", Condition;
         }
@@ -188,8 +190,7 @@ entries! {
         on "a cluster's `agentStatus`" by "our agent" {
             /// Our agent runs [hooks](hooks.md), and keeps generated values.
             RUNS_HOOKS = "RunsHooks", Condition;
-            /// Our agent reads [packs](agent.md#large-apps). This and `RunsHooks` count only if `Healthy` has a reason
-            /// of our agent, because another agent leaves the conditions in place.
+            /// Our agent reads [packs](agent.md#large-apps).
             READS_PACKS = "ReadsPacks", Condition;
             /// Our agent restarts workloads for [changed ConfigMaps and Secrets](config-changes.md).
             RESTARTS_WORKLOADS = "RestartsWorkloads", Condition;

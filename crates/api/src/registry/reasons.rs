@@ -241,8 +241,7 @@ entries! {
             INTERNAL_MEMBER_CLUSTER_UNHEALTHY = "InternalMemberClusterUnhealthy", Reason;
         }
         on "`agentStatus`" by "our agent" {
-            /// The cluster is healthy, and our agent reports, so the hub sends it orders. Without this
-            /// reason, the hub recognizes our agent by the message of `Joined`.
+            /// The cluster is healthy, and our agent reports.
             WINDLASS_AGENT_HEALTHY = "WindlassAgentHealthy", Reason;
             /// Like `WindlassAgentHealthy`, but the cluster doesn't answer the agent.
             WINDLASS_AGENT_UNHEALTHY = "WindlassAgentUnhealthy", Reason;
@@ -259,6 +258,10 @@ entries! {
             RENEWAL_FAILED = "RenewalFailed", Reason;
             /// The agent is silent, and its token has expired.
             TOKEN_EXPIRED = "TokenExpired", Reason;
+        }
+        on "`AgentCompatible`" by "the hub" {
+            /// The agent reports another protocol, so the cluster is paused.
+            OTHER_PROTOCOL = "OtherProtocol", Reason;
         }
         on "`Serving` or `NodesReady`" by "the hub or our agent" {
             /// The cluster has no ready node.

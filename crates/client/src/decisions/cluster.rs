@@ -28,7 +28,7 @@ async fn record(hub: &Writer, name: &str, is_paused: bool, reason: &str) -> Resu
         (keys::PAUSE_REASON, reason),
     ];
     let edit = |cluster: &mut MemberCluster| {
-        let changes = Pause::of(cluster).is_some() != is_paused;
+        let changes = Pause::by_user(cluster).is_some() != is_paused;
         if changes {
             let values = values.map(|(key, value)| (key.to_owned(), value.to_owned()));
             cluster.annotations_mut().extend(values);

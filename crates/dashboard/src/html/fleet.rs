@@ -140,7 +140,7 @@ pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
         @if let Some(pause) = &cluster.pause {
             p.notice {
                 "The cluster is " (pause.to_string()) ", so it gets no new versions. To continue: "
-                code { "windlass resume cluster/" (cluster.name) }
+                code { (pause.command(&cluster.name)) }
             }
         }
         dl.facts {

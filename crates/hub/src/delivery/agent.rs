@@ -20,7 +20,7 @@ use windlass_plan::removal;
 use windlass_plan::works::agent::order::{AgentOrder, Part, Task, Version, limits};
 use windlass_plan::works::agent::question::{Answer, Question};
 use windlass_plan::works::agent::report::{AgentReport, unreadable_report_message};
-use windlass_plan::works::layout::layout;
+use windlass_plan::works::layout::{layout, packed};
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
@@ -64,10 +64,12 @@ impl Delivery {
         let mut desired =
             desired_works(binding, Some(sending.placement), Some(content), Vec::new());
         let known = self.known_versions(sending);
-        desired.strategy = self.strategy_for(sending, DeliveryKind::WindlassAgent);
+        desired.strategy.clone_from(&binding.spec.apply_strategy);
         desired.accepted.clone_from(&known.accepted);
         desired.report_back = self.report_back_strategy(&content.placement);
-        let places = self.assign_manifests_to_works(sending, &mut desired);
+        let packs = packed::layout(&sending.manifests, |it| self.sizes.json_size(it));
+        let (groups, places) = packs.unwrap_or_else(|| layout(&sending.manifests));
+        desired.groups = groups;
         if self.world.pull.agent(cluster).is_none()
             || !self.keep_applied_work_name(binding, &mut desired).await?
         {
@@ -83,12 +85,6 @@ impl Delivery {
             return self
                 .report_kept_version(binding, content, digest, &Kept { why, record })
                 .await;
-        }
-        if !plan.is_written()
-            && !is_report_diff(&desired)
-            && let Some(next) = self.withhold_if_restarts_unsupported(sending).await?
-        {
-            return Ok(next);
         }
         let version = Version::new(digest, &sending.manifests, places, known);
         let desired_state = self.build_desired_state(sending, version, &desired, &plan);
@@ -165,7 +161,7 @@ impl Delivery {
         };
         version.works = plan.items.iter().map(part).collect();
         version.terms = self.apply_terms(sending);
-        version.terms.strategy = desired.strategy.clone().unwrap_or_default();
+
         // Only hooks need it, and its change would rewrite the Work.
         version
             .terms
@@ -398,7 +394,7 @@ impl Delivery {
     }
 }
 
-/// The report on a Work's current desired state. A report that this release can't read becomes a message for the user.
+/// The report on a Work's current desired state. A report that can't be read becomes a message for the user.
 fn current_report(head: &WorkMeta, cluster: &str) -> Option<AgentReport> {
     let desired_state = head.order()?.text;
     let unsupported = |_| {

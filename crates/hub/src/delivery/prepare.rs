@@ -215,7 +215,7 @@ impl Delivery {
     }
 
     /// Reports that the binding asks for nothing that could be sent.
-    async fn report_undeliverable(
+    pub(super) async fn report_undeliverable(
         &self,
         binding: &Binding,
         message: String,

@@ -30,8 +30,8 @@ use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
 use super::retain::{DeletionVerdicts, is_retention, report_deletions};
+use super::withheld::strategy_for_kubefleet;
 use super::{Delivery, PreparedDelivery, placement_key_of};
-use crate::members::DeliveryKind;
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
 use crate::worker::Next;
@@ -65,7 +65,7 @@ impl Delivery {
             Some(content),
             group_manifests(&sent),
         );
-        desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
+        desired.strategy = strategy_for_kubefleet(sending);
         desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
         let used = UsedConfig::of(&self.pull.caches().works_of(cluster, &content.placement));

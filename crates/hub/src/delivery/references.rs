@@ -199,7 +199,7 @@ impl HubWants {
         {
             return Ok(true);
         }
-        // A CRD that an earlier release has applied doesn't say on the cluster that it is from a folder `crds/`.
+        // The version that has moved a CRD to a folder `crds/` may never have reached the cluster.
         let is_kept = |listed: &Listed| {
             listed.is_kept || listed.may_be_minimum && self.deletion_cause(id).is_pruning()
         };

@@ -67,6 +67,12 @@ impl Delivery {
             // The cluster's actor checks whether a user requested the deletion, and then wakes this binding.
             return Ok(Next::Event);
         }
+        if kind == DeliveryKind::WindlassAgent
+            && let Some(pause) = self.members.protocol_pause(cluster)
+        {
+            let wait = RemovalWait::Blocked(pause.explain(cluster));
+            return self.report_removal_wait(binding, wait).await;
+        }
         // A new placement of that name may never select the cluster, so it doesn't end the removal of the deleted one.
         let deleted = deleted_placement_of(binding).map(Arc::new);
         let live = deleted.or_else(|| self.world.placements.get(&placement));

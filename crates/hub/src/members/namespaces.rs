@@ -17,8 +17,8 @@ use super::{DeliveryKind, Members};
 
 /// How long the first ResourcePlacement waits for the reports.
 const FIRST_REPORTS: Duration = Duration::from_secs(5);
-/// How long after it has become healthy an agent may still send its first list. An earlier release doesn't announce
-/// the list, and may never send one.
+/// How long after it has become healthy an agent may still send its first list. It may have reported before the hub
+/// asked for the list.
 const AGENT_REPORT: Duration = Duration::from_secs(10);
 
 fn has_reported_namespaces(cluster: &MemberCluster) -> bool {

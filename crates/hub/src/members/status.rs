@@ -337,6 +337,11 @@ fn set_agent_conditions(
             agents.len() - 1
         });
     let agent = &mut agents[position];
+    // The entry may be from before a change to push mode.
+    agent.protocol = None;
+    if let Some(list) = &mut next.conditions {
+        windlass_status::conditions::remove(list, condition_types::AGENT_COMPATIBLE);
+    }
     let list = agent.conditions.get_or_insert_default();
     let mut put = condition_setter(list, generation, now);
     match facts.healthy {

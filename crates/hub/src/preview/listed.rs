@@ -224,6 +224,7 @@ fn placeholder_clusters(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<Me
         type_: MEMBER_AGENT.to_owned(),
         conditions: conditions.clone(),
         last_received_heartbeat: Some(Time(now)),
+        protocol: None,
     };
     let stand_in = |name: &String| {
         let mut cluster = MemberCluster::new(name, Default::default());

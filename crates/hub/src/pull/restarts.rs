@@ -25,7 +25,7 @@ impl Pull {
         }
         let plan = self.plan(cluster, desired);
         if !is_recorded && !plan.is_written() {
-            // Earlier releases have recorded nothing.
+            // The Works of KubeFleet's hub have no record.
             let works = self.caches.works_of(cluster, &desired.placement);
             used.update(&self.manifests_in(&works).await?, placement);
         }

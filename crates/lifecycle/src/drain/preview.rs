@@ -43,6 +43,12 @@ pub fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions)
     }
     parts.extend(waits_for_cluster(member, cluster));
     parts.push(match Pause::of(member) {
+        Some(pause) if pause.agent_protocol.is_some() => {
+            line(&format!(
+                "Nothing is removed while {}",
+                pause.explain(cluster)
+            )) + "\n"
+        }
         Some(pause) => {
             line(&format!(
                 "{cluster} is {pause}, but that doesn't hold a drain back."

@@ -330,7 +330,8 @@ pub async fn inspect_placements(
             .unwrap_or_default();
         let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
         let is_held = placement.as_ref().is_some_and(|it| {
-            is_external(it.spec.strategy.as_ref()) || Pause::of(it).or(Pause::of(cluster)).is_some()
+            is_external(it.spec.strategy.as_ref())
+                || Pause::by_user(it).or(Pause::of(cluster)).is_some()
         });
         let policy = placement.as_ref().map(|it| it.spec.policy.as_ref());
         let verdict = match is_held && is_undeployed(&bound.binding) {

@@ -164,13 +164,8 @@ impl<'a> AccessGrant<'a> {
         } else {
             lifetime::LONG
         };
-        let token = credentials::request_token_with_lifetime(
-            member.client(),
-            HUB_NAMESPACE,
-            SERVICE_ACCOUNT,
-            life,
-            now,
-        );
+        let token =
+            credentials::request_token(member.client(), HUB_NAMESPACE, SERVICE_ACCOUNT, life, now);
         let mut token = token.await.context("requesting a token from the member")?;
         let lasting = match is_short_lived || credentials::is_lasting(&token, now) {
             true => None,

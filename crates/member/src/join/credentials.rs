@@ -46,29 +46,11 @@ pub struct Token {
     pub expires: Timestamp,
 }
 
-/// Requests a token for the hub's ServiceAccount from a member; `now` is by the hub's clock.
+/// Requests a token for a ServiceAccount. `now` is by the hub's clock.
 ///
 /// # Errors
 /// See [`ApiError`].
-pub async fn request_token(member: &Client, now: Timestamp) -> Result<Token, ApiError> {
-    request_token_for(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, now).await
-}
-
-/// As [`request_token`], for any ServiceAccount.
-///
-/// # Errors
-/// See [`ApiError`].
-pub async fn request_token_for(
-    server: &Client,
-    namespace: &str,
-    account: &str,
-    now: Timestamp,
-) -> Result<Token, ApiError> {
-    request_token_with_lifetime(server, namespace, account, lifetime::LONG, now).await
-}
-
-/// As [`request_token_for`], with the lifetime to ask for.
-pub async fn request_token_with_lifetime(
+pub async fn request_token(
     server: &Client,
     namespace: &str,
     account: &str,
@@ -330,9 +312,7 @@ pub async fn renew(member: &Client, old: &Secret, now: Timestamp) -> Result<Secr
         .ok_or_else(unreadable)?;
     let mut config: Value = serde_json::from_slice(&bytes.0).map_err(|_| unreadable())?;
     let life = lifetime::next_token_lifetime(lifetime(old).and_then(TokenLifetime::length));
-    let token =
-        request_token_with_lifetime(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now)
-            .await?;
+    let token = request_token(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now).await?;
     *config
         .pointer_mut("/users/0/user/token")
         .ok_or_else(unreadable)? = json!(token.secret);

@@ -64,7 +64,8 @@ impl HookRunner<'_> {
                 let direction = direction.for_revisions(versions);
                 let event = HookRecord::next_event(last.as_ref(), before, direction);
                 let mut record = HookRecord::start_event(last.clone(), content, event);
-                // An earlier release has applied this very version, or a restored hub has forgotten the next one.
+                // No hook is due for a version that is already complete, unless the cluster comes back to it. A restored
+                // hub has only forgotten the next one.
                 let is_unchanged = last.is_none()
                     || versions.is_some_and(|(has, wanted)| has.generation == wanted.generation);
                 if is_unchanged

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::decisions::{Pause, resume_cluster_advice};
+use windlass_api::decisions::Pause;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
@@ -62,7 +62,9 @@ pub(super) fn removals_by_runs_message(observed: &ObservedState) -> Option<Strin
     let mut sentences = Vec::from_iter(paused.first().map(|first| {
         let (names, advice) = (
             text::some_of(&paused, EXPLAINED),
-            resume_cluster_advice(first),
+            cluster_pause(observed, first)
+                .unwrap_or_default()
+                .advice(first),
         );
         format!("A pause keeps the app on {names}; {advice}")
     }));
@@ -128,7 +130,7 @@ fn why_removal_not_started(observed: &ObservedState, cluster: &str) -> String {
     if protects_all(&observed.placement) {
         format!("held by the annotation {protection}")
     } else if let Some(pause) = cluster_pause(observed, cluster) {
-        format!("the cluster is {pause}; {}", resume_cluster_advice(cluster))
+        format!("the cluster is {pause}; {}", pause.advice(cluster))
     } else if observed.unreachable.contains(cluster) {
         format!("{ROOM}, and {}", unreachable_message(cluster))
     } else {

@@ -12,7 +12,8 @@
 //! | a pause: the desired state is outdated, and no new one can be written yet | hub | annotation `windlass.dev/paused` |
 //!
 //! The names of fields and variants are a storage format, and `format_test.rs` pins them. A reader ignores unknown
-//! fields. It does nothing with a message that it can't read.
+//! fields. It does nothing with a message that it can't read. A change that the other side could misread needs a new
+//! [`AGENT_PROTOCOL`](windlass_api::member::AGENT_PROTOCOL), which is in the agent's heartbeat and in each order.
 
 #[cfg(test)]
 mod format_test;
@@ -22,51 +23,13 @@ pub mod question;
 pub mod report;
 
 use kube_core::ResourceExt;
-use windlass_api::Condition;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
-use windlass_api::registry::{condition_types, reasons};
-use windlass_status::conditions::{find, is_true};
+use windlass_api::registry::condition_types;
+use windlass_status::conditions::find;
 
 use crate::cluster::{MEMBER_AGENT, is_push};
-use crate::legacy;
-pub use crate::legacy::SIGNATURE;
-
-/// Whether the agent that wrote an `agentStatus` can read packs; none before its first report.
-#[must_use]
-pub fn supports_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_capability(agents, condition_types::READS_PACKS)
-}
-
-/// Whether the agent that wrote an `agentStatus` runs hooks; none before its first report.
-#[must_use]
-pub fn supports_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_capability(agents, condition_types::RUNS_HOOKS)
-}
-
-/// Whether the agent that wrote an `agentStatus` restarts workloads for new values; none before its first report.
-#[must_use]
-pub fn supports_restarts(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_capability(agents, condition_types::RESTARTS_WORKLOADS)
-}
-
-/// An earlier release leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
-fn has_capability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
-    let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
-    let conditions = agent.conditions.as_deref()?;
-    Some(has_windlass_agent_reason(conditions) && is_true(conditions, ability))
-}
-
-fn has_windlass_agent_reason(conditions: &[Condition]) -> bool {
-    find(conditions, condition_types::HEALTHY).is_some_and(|it| {
-        [
-            reasons::WINDLASS_AGENT_HEALTHY,
-            reasons::WINDLASS_AGENT_UNHEALTHY,
-        ]
-        .contains(&&*it.reason)
-    })
-}
 
 /// The program that applies a cluster's Works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,13 +47,11 @@ impl AgentKind {
     pub fn of(agents: Option<&[AgentStatus]>) -> Option<Self> {
         let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
         let conditions = agent.conditions.as_deref()?;
-        let joined = find(conditions, condition_types::JOINED)?;
-        Some(
-            match has_windlass_agent_reason(conditions) || legacy::is_from_windlass_agent(joined) {
-                true => Self::Windlass,
-                false => Self::KubeFleet,
-            },
-        )
+        find(conditions, condition_types::JOINED)?;
+        Some(match agent.protocol {
+            Some(_) => Self::Windlass,
+            None => Self::KubeFleet,
+        })
     }
 }
 
@@ -152,36 +113,4 @@ fn run_length_decode<T>(series: &[(usize, T)], total: usize) -> Option<impl Iter
         .iter()
         .flat_map(|(length, value)| std::iter::repeat_n(value, *length));
     (lengths.try_fold(0, usize::checked_add)? == total).then_some(values)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn abilities_end_with_a_downgrade_of_the_agent() {
-        let condition = |kind: &str, reason: &str| {
-            json!({"type": kind, "status": "True", "reason": reason, "message": "",
-                "lastTransitionTime": "2026-01-01T00:00:00Z"})
-        };
-        for (reason, is_able) in [
-            (reasons::WINDLASS_AGENT_HEALTHY, true),
-            (reasons::WINDLASS_AGENT_UNHEALTHY, true),
-            ("InternalMemberClusterHealthy", false),
-        ] {
-            let conditions = [
-                "Healthy",
-                condition_types::RUNS_HOOKS,
-                condition_types::READS_PACKS,
-            ]
-            .map(|it| condition(it, reason));
-            let report = json!([{"type": MEMBER_AGENT, "conditions": conditions}]);
-            let agents: Vec<AgentStatus> = serde_json::from_value(report).unwrap();
-            assert_eq!(supports_hooks(Some(&agents)), Some(is_able), "{reason}");
-            assert_eq!(supports_packs(Some(&agents)), Some(is_able), "{reason}");
-        }
-        assert_eq!(supports_hooks(None), None);
-    }
 }

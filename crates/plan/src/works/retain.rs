@@ -376,7 +376,7 @@ pub fn inhabitant<'a>(
     namespace: &str,
 ) -> Option<&'a Arc<WorkMeta>> {
     works.iter().find(|work| {
-        // Earlier releases did not record the namespaces of a Work.
+        // The Works of KubeFleet's hub don't record their namespaces.
         let within = work
             .mark(labels::WORK_IN_NAMESPACES)
             .or(work.mark(labels::PARENT_NAMESPACE));
@@ -390,7 +390,7 @@ pub fn inhabitant<'a>(
 
 /// Removes the Namespaces that the Work of another placement contains, and returns them. `own` are the placement's
 /// Works, and `all` lists those of the cluster. `selects` says whether a placement selects a Namespace, for Works of
-/// earlier versions, which don't record theirs.
+/// KubeFleet's hub, which don't record theirs.
 pub fn leave_shared(
     desired: &mut DesiredWorks,
     own: &[Arc<WorkMeta>],

@@ -1,4 +1,4 @@
-//! What a run does with clusters that a user has paused (docs/reference/decisions.md#pause-a-cluster).
+//! What a run does with paused clusters (docs/reference/decisions.md#pause-a-cluster).
 //!
 //! | the cluster | the run |
 //! |---|---|
@@ -10,7 +10,7 @@
 
 use windlass_api::class::GateReason;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::decisions::{Pause, resume_cluster_advice};
+use windlass_api::decisions::Pause;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::text;
 use windlass_status::conditions::{self, NewCondition};
@@ -22,7 +22,7 @@ use super::stamp::{self, ConditionStamp};
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
 
-/// A cluster that a user has paused.
+/// A paused cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PausedCluster {
     pub pause: Pause,
@@ -34,8 +34,7 @@ impl PausedCluster {
     /// The wait of a stage for this cluster.
     #[must_use]
     pub fn wait(&self, cluster: &str) -> Wait {
-        let (pause, advice) = (&self.pause, resume_cluster_advice(cluster));
-        Wait::expected(format!("because cluster {cluster} is {pause}; {advice}"))
+        Wait::expected(format!("because {}", self.pause.explain(cluster)))
     }
 }
 
@@ -74,7 +73,10 @@ pub(super) fn stage_wait<'a>(
         None => Wait::expected(format!(
             "because its clusters are paused: {}; {}",
             text::some_of(names, NAMED),
-            resume_cluster_advice(first)
+            pause_of(first)
+                .map(|it| it.pause.clone())
+                .unwrap_or_default()
+                .advice(first)
         )),
     })
 }

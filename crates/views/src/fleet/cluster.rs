@@ -50,8 +50,13 @@ pub(super) struct ClusterPause {
     by: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    #[serde(rename = "agentProtocol", skip_serializing_if = "Option::is_none")]
+    agent_protocol: Option<i32>,
     #[serde(skip)]
     pub text: String,
+    /// The command that ends the pause.
+    #[serde(skip)]
+    pub command: String,
 }
 
 #[derive(Serialize, Default)]
@@ -114,6 +119,8 @@ impl ClusterSummary {
             taints: taints.collect(),
             paused: Pause::of(cluster).map(|it| ClusterPause {
                 text: it.to_string(),
+                command: it.command(&cluster.name_any()),
+                agent_protocol: it.agent_protocol,
                 by: it.by,
                 reason: it.reason,
             }),

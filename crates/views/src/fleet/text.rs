@@ -181,8 +181,8 @@ fn cluster_text(cluster: &ClusterSummary, style: TextStyle<'_>) -> String {
     let mut details = vec![cluster.message.clone()];
     details.extend(cluster.paused.as_ref().map(|pause| {
         format!(
-            "It is {}, so it gets no new versions. To end that: windlass resume cluster/{name}{flags}",
-            pause.text
+            "It is {}, so it gets no new versions. To end that: {}{flags}",
+            pause.text, pause.command
         )
     }));
     details.extend(cluster.cordoned.then(|| {

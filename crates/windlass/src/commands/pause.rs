@@ -59,7 +59,7 @@ pub async fn run(mut args: PauseArgs) -> Result<(), Failure> {
 
 async fn pause_cluster(hub: &Writer, cluster: &MemberCluster, reason: &str) -> Result<(), Failure> {
     let name = cluster.name_any();
-    if let Some(pause) = Pause::of(cluster) {
+    if let Some(pause) = Pause::by_user(cluster) {
         print_line(&line(&format!("cluster {name} is already {pause}")));
     } else {
         decisions::cluster::pause(hub, &name, reason).await?;

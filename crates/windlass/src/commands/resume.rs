@@ -61,11 +61,18 @@ async fn resume_cluster(
     reason: &str,
 ) -> Result<(), Failure> {
     let name = cluster.name_any();
-    if Pause::of(cluster).is_none() {
+    let is_paused_by_user = Pause::by_user(cluster).is_some();
+    if is_paused_by_user {
+        decisions::cluster::resume(hub, &name, reason).await?;
+    }
+    if let Some(pause) = cluster.other_agent_protocol().map(Pause::for_protocol) {
+        let advice = pause.advice(&name);
+        return Err(format!("cluster {name} stays {pause}; {advice}{}", suggest::flags()).into());
+    }
+    if !is_paused_by_user {
         print_line(&format!("cluster {name} is not paused"));
         return Ok(());
     }
-    decisions::cluster::resume(hub, &name, reason).await?;
     print_line(&format!(
         "cluster {name} is resumed, and catches up with its apps\nTo see them: windlass status cluster/{name}{}",
         suggest::flags()

@@ -16,7 +16,7 @@ use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, select
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
-use windlass_plan::record::{AVAILABLE_DIGESTS, ROLLED_BACK};
+use windlass_plan::record::ROLLED_BACK;
 use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Want, is_container};
@@ -286,9 +286,8 @@ impl HubWants {
         let DropTrigger::Version(content) = &self.occasion else {
             return Ok(false);
         };
-        // Earlier releases wrote the mark without the digests. What their rollbacks have left must survive an upgrade.
         let is_marked = ROLLED_BACK.is_set(&self.binding);
-        if is_marked && AVAILABLE_DIGESTS.is_set(&self.binding) {
+        if is_marked && !windlass_migrate::rollback::has_left_objects(self.binding.annotations()) {
             return Ok(true);
         }
         // A new binding has no such mark. Nor has one that an ordinary run has given an earlier index.

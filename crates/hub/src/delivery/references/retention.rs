@@ -72,7 +72,7 @@ impl HubWants {
         if tools::was_managed_by_tool(id, groups.objects().map(|it| &**it)) {
             return Ok(true);
         }
-        // The snapshots of earlier releases have no such record.
+        // The snapshots of KubeFleet's hub have no such record.
         let contents = &self.delivery.contents;
         let last = contents.last_version(&self.placement, id, |_, _| true);
         Ok(last.await?.is_some_and(|it| it.listed.is_tracked))

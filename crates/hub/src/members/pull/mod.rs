@@ -47,8 +47,8 @@ pub(super) struct TrackedAgent {
     silent: bool,
     /// The cluster's delivery at the last check.
     kind: DeliveryKind,
-    /// Whether the agent could read packs then.
-    reads_packs: bool,
+    /// Whether the agent had another protocol then.
+    is_paused: bool,
     /// When the agent last made progress in leaving, and how many Works it had then.
     leave_progress: Option<(Instant, usize)>,
 }
@@ -357,7 +357,7 @@ impl Members {
                 known_since: KnownSince::now(),
                 silent: false,
                 kind: DeliveryKind::KubeFleetAgent,
-                reads_packs: false,
+                is_paused: false,
                 leave_progress: None,
             })
     }
@@ -377,10 +377,10 @@ impl Members {
         let limit = self.policy.unhealthy_threshold.max(period * MISSED);
         let silent = last_heartbeat.verdict(now, limit) == Verdict::Silent;
         let (known, kind) = (self.agent_state(name), self.delivery_kind(cluster));
-        let reads_packs = self.can_read_packs(name);
-        if (silent, kind, reads_packs) != (known.silent, known.kind, known.reads_packs) {
+        let is_paused = self.protocol_pause(name).is_some();
+        if (silent, kind, is_paused) != (known.silent, known.kind, known.is_paused) {
             if let Some(mut entry) = self.agents.get_mut(name) {
-                (entry.silent, entry.kind, entry.reads_packs) = (silent, kind, reads_packs);
+                (entry.silent, entry.kind, entry.is_paused) = (silent, kind, is_paused);
             }
             self.wake_dependents(name);
         }

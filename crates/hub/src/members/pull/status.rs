@@ -16,6 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
+use windlass_api::decisions::Pause;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -32,7 +33,8 @@ use crate::members::status::{
 
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
-const OWN: [&str; 9] = [
+const OWN: [&str; 10] = [
+    condition_types::AGENT_COMPATIBLE,
     condition_types::READY_TO_JOIN,
     condition_types::JOINED,
     condition_types::HEALTHY,
@@ -84,6 +86,7 @@ pub fn desired(
     set_hub_conditions(&mut next, facts, generation, now);
     if let Some(report) = facts.report {
         set_agent_statuses(&mut next, report, generation, now);
+        report_other_protocol(&mut next, cluster, now);
         set_provider_conditions(&mut next, report, generation, now);
         copy_observations(&mut next, report);
         report_token_expiry(&mut next, cluster, report, now);
@@ -244,10 +247,28 @@ fn set_agent_statuses(
             conditions: agent.conditions.as_ref().map(|_| conditions.collect()),
             // The heartbeat time comes from the hub's clock, not from the agent's report.
             last_received_heartbeat: old.and_then(|old| old.last_received_heartbeat.clone()),
+            protocol: agent.protocol,
         }
     };
     let entries = reported.iter().map(entry).collect();
     next.agent_status = Some(entries);
+}
+
+fn report_other_protocol(next: &mut MemberClusterStatus, cluster: &MemberCluster, now: Timestamp) {
+    let agents = next.agent_status.as_deref().unwrap_or_default();
+    let pause = AgentStatus::other_protocol(agents).map(Pause::for_protocol);
+    let list = next.conditions.get_or_insert_default();
+    let Some(pause) = pause else {
+        remove(list, condition_types::AGENT_COMPATIBLE);
+        return;
+    };
+    let advice = pause.advice(cluster.metadata.name.as_deref().unwrap_or_default());
+    condition_setter(list, cluster.metadata.generation, now)(
+        condition_types::AGENT_COMPATIBLE,
+        Status::False,
+        reasons::OTHER_PROTOCOL,
+        &format!("The cluster is {pause}, and keeps its apps; {advice}"),
+    );
 }
 
 fn set_provider_conditions(

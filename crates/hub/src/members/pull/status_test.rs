@@ -302,12 +302,9 @@ fn agent_has_left_only_if_reported_for_the_current_generation() {
 #[test]
 fn credentials_condition_is_copied_only_while_the_windlass_agent_reports() {
     let mut cluster = cluster(None);
-    for (message, expected) in [
-        ("Windlass agent 1.0 has joined", "RenewalFailed"),
-        ("joined", ""),
-    ] {
+    for (protocol, expected) in [(Some(1), "RenewalFailed"), (None, "")] {
         let report = report(|status| {
-            status["agentStatus"][0]["conditions"][0]["message"] = json!(message);
+            status["agentStatus"][0]["protocol"] = json!(protocol);
             status["conditions"][0]["type"] = json!("CredentialsValid");
             status["conditions"][0]["reason"] = json!("RenewalFailed");
             status["properties"][labels::CLUSTER_UID] = status["properties"]["p"].clone();
@@ -319,5 +316,22 @@ fn credentials_condition_is_copied_only_while_the_windlass_agent_reports() {
             Vec::from_iter(status.properties.as_ref().unwrap().keys()),
             ["p"]
         );
+    }
+}
+
+#[test]
+fn only_another_protocol_is_reported_as_incompatible() {
+    let mut cluster = cluster(None);
+    for (protocol, expected) in [
+        (Some(0), "OtherProtocol"),
+        (Some(1), ""),
+        (Some(2), "OtherProtocol"),
+        (None, ""),
+    ] {
+        let report = report(|status| status["agentStatus"][0]["protocol"] = json!(protocol));
+        cluster.status = desired(&cluster, &facts(&report, 100), at(100));
+        let status = cluster.status.as_ref().unwrap();
+        assert_eq!(reason(status, "AgentCompatible"), expected, "{protocol:?}");
+        assert_eq!(Pause::of(&cluster).is_some(), !expected.is_empty());
     }
 }

@@ -379,9 +379,7 @@ fn a_job_is_recreated_for_a_new_template_unless_kubefleets_agent_applies_it() {
             .insert(labels::DELIVERY.into(), delivery_to_b.into());
         if delivery_to_b == "ours" {
             let agents = b.status.as_mut().and_then(|it| it.agent_status.as_mut());
-            let conditions = agents.unwrap()[0].conditions.as_mut().unwrap();
-            let joined = conditions.iter_mut().find(|it| it.type_ == "Joined");
-            joined.unwrap().message = windlass_plan::works::agent::SIGNATURE.to_owned();
+            agents.unwrap()[0].protocol = Some(windlass_api::member::AGENT_PROTOCOL);
         }
         assert_eq!(scene.lines(), Vec::from_iter(expected));
     }

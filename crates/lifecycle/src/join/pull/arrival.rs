@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use kube::api::{DynamicObject, ListParams};
 use kube::core::ApiResource;
 use serde_json::Value;
+use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
@@ -136,6 +137,12 @@ fn pending_step_of(cluster: &MemberCluster) -> Option<PendingJoinStep> {
         let why = "the hub has not reported on the cluster yet; is the hub running?";
         return Some(PendingJoinStep::Explained(why.to_owned()));
     };
+    if let Some(protocol) = cluster.other_agent_protocol() {
+        let name = cluster.metadata.name.as_deref().unwrap_or_default();
+        return Some(PendingJoinStep::Explained(
+            Pause::for_protocol(protocol).explain(name),
+        ));
+    }
     let agents = cluster
         .status
         .as_ref()
@@ -242,7 +249,7 @@ fn pod_problem(pod: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_plan::works::agent::SIGNATURE;
+    use windlass_api::member::AGENT_PROTOCOL;
 
     use super::*;
 
@@ -292,28 +299,33 @@ mod tests {
         };
         let explained = || Some(PendingJoinStep::Explained("why".to_owned()));
         for (ready, agent, healthy, expected) in [
-            ("True", SIGNATURE, ("True", "MemberClusterHealthy"), None),
+            (
+                "True",
+                Some(AGENT_PROTOCOL),
+                ("True", "MemberClusterHealthy"),
+                None,
+            ),
             (
                 "False",
-                SIGNATURE,
+                Some(AGENT_PROTOCOL),
                 ("True", "MemberClusterHealthy"),
                 explained(),
             ),
             (
                 "True",
-                SIGNATURE,
+                Some(AGENT_PROTOCOL),
                 ("False", "MemberClusterUnhealthy"),
                 explained(),
             ),
             (
                 "True",
-                SIGNATURE,
+                Some(AGENT_PROTOCOL),
                 ("False", "MemberClusterUnreachable"),
                 Some(PendingJoinStep::Report),
             ),
             (
                 "True",
-                "",
+                None,
                 ("True", "MemberClusterHealthy"),
                 Some(PendingJoinStep::Takeover),
             ),
@@ -321,7 +333,8 @@ mod tests {
             let status = json!({
                 "conditions": [condition("ReadyToJoin", ready, "R", "why"), condition("Joined", "True", "R", ""),
                                condition("Healthy", healthy.0, healthy.1, "why")],
-                "agentStatus": [{ "type": "MemberAgent", "conditions": [condition("Joined", "True", "R", agent)] }],
+                "agentStatus": [{ "type": "MemberAgent", "conditions": [condition("Joined", "True", "R", "")],
+                                  "protocol": agent }],
             });
             let cluster = MemberCluster {
                 status: serde_json::from_value(status).unwrap(),
@@ -330,7 +343,7 @@ mod tests {
             assert_eq!(
                 pending_step_of(&cluster),
                 expected,
-                "{ready} {agent} {healthy:?}"
+                "{ready} {agent:?} {healthy:?}"
             );
         }
     }

@@ -207,14 +207,8 @@ impl HubAccount<'_> {
         } else {
             lifetime::LONG
         };
-        let token = credentials::request_token_with_lifetime(
-            hub.client(),
-            AGENTS_NAMESPACE,
-            self.name,
-            life,
-            now,
-        )
-        .await;
+        let token =
+            credentials::request_token(hub.client(), AGENTS_NAMESPACE, self.name, life, now).await;
         let token = token.context("requesting a token for the agent")?;
         if !self.is_short_lived && !credentials::is_lasting(&token, now) {
             match self.issue_permanent_token(hub, uid).await {

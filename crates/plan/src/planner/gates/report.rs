@@ -6,7 +6,7 @@ use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
-use windlass_api::decisions::{by_user_suffix, resume_cluster_advice};
+use windlass_api::decisions::by_user_suffix;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::placement::VersionStatus;
@@ -309,7 +309,7 @@ pub fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
             text::agree(count, "is", "are")
         ),
     };
-    let advice = resume_cluster_advice(first);
+    let advice = pause.advice(first);
     let message = format!("Cluster {first} is {pause}{others}; {advice}");
     Some(GateNote::new(GateReason::ClusterPaused, &message))
 }

@@ -11,7 +11,6 @@
 //! This only marks the other bindings. `removal` deletes them in a later plan, when that is safe.
 
 use windlass_api::class::OnReturn;
-use windlass_api::decisions::resume_cluster_advice;
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
 use windlass_gates::Failover;
@@ -281,7 +280,7 @@ impl CopyPair<'_, '_, '_> {
             ))
         };
         if let Some(pause) = self.other.pause() {
-            return waits(&format!("but {pause}; {}", resume_cluster_advice(other)));
+            return waits(&format!("but {pause}; {}", pause.advice(other)));
         }
         if let Some(run) = active_run_name(self.context) {
             return waits(&format!("until update run {run} ends"));
@@ -384,10 +383,7 @@ impl CopyPair<'_, '_, '_> {
             .filter(|_| !self.other.is_pending_replacement());
         let paused = self.other.pause().map(|it| (other, it));
         if let Some((name, pause)) = paused.or(keeper_pause.map(|it| (keeper, it))) {
-            let sentence = format!(
-                "{stay}, because {name} is {pause}; {}",
-                resume_cluster_advice(name)
-            );
+            let sentence = format!("{stay}, because {name} is {pause}; {}", pause.advice(name));
             return Some((MoveState::Waiting, sentence));
         }
         if let Some(dependent) = context.gates.dependents.get(other) {

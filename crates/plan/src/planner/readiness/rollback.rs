@@ -20,7 +20,7 @@ use kube_core::ResourceExt;
 use windlass_aggregator::reachable;
 use windlass_aggregator::summary::{READY_WHERE_REACHABLE, Summary};
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::decisions::{Pause, resume_cluster_advice};
+use windlass_api::decisions::Pause;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::placement::RollbackStatus;
 use windlass_api::registry::{condition_types, reasons};
@@ -76,10 +76,7 @@ pub(super) fn report_rollback(
         .iter()
         .filter(|it| target.outdated.contains(&it.name_any()));
     if let Some((name, pause)) = paused.find_map(|it| Some((it.name_any(), Pause::of(&**it)?))) {
-        new.message += &format!(
-            " Cluster {name} is {pause}; {}",
-            resume_cluster_advice(&name)
-        );
+        new.message += &format!(" Cluster {name} is {pause}; {}", pause.advice(&name));
     }
     new.observed_generation = observed.placement.metadata.generation;
     set(list, new, observed.now);

@@ -18,7 +18,7 @@ use windlass_render::sync::SyncedObjects;
 use windlass_status::digest::Digest;
 
 use super::AgentKind;
-use super::order::{AgentOrder, OrderId, Part, Task, Version};
+use super::order::{AgentOrder, OrderId, Part, Task, UnreadableOrder, Version};
 use super::question::{Answer, MAX_OBJECTS, Question};
 use super::report::{AgentReport, Results};
 use crate::works::layout::layout;
@@ -242,37 +242,46 @@ fn answer_counts_only_for_its_question() {
 }
 
 #[test]
-fn reason_of_healthy_shows_which_agent_reports() {
-    for (reason, expected) in [
-        ("WindlassAgentHealthy", AgentKind::Windlass),
-        ("WindlassAgentUnhealthy", AgentKind::Windlass),
-        ("InternalMemberClusterHealthy", AgentKind::KubeFleet),
+fn protocol_shows_which_agent_reports() {
+    for (type_, protocol, expected) in [
+        ("MemberAgent", Some(1), Some(AgentKind::Windlass)),
+        ("MemberAgent", Some(7), Some(AgentKind::Windlass)),
+        ("MemberAgent", None, Some(AgentKind::KubeFleet)),
+        ("ServiceExportImportAgent", Some(1), None),
     ] {
-        let conditions = ["Joined", "Healthy"].map(|type_| {
-            json!({"type": type_, "status": "True", "reason": reason, "message": "",
-                   "lastTransitionTime": "2026-01-01T00:00:00Z"})
-        });
-        let agent = json!({"type": "MemberAgent", "conditions": conditions});
+        let joined = json!({"type": "Joined", "status": "True", "reason": "R", "message": "",
+                            "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let agent = json!({"type": type_, "conditions": [joined], "protocol": protocol});
         let agent: AgentStatus = serde_json::from_value(agent).unwrap();
-        assert_eq!(AgentKind::of(Some(&[agent])), Some(expected), "{reason}");
+        assert_eq!(
+            AgentKind::of(Some(&[agent])),
+            expected,
+            "{type_} {protocol:?}"
+        );
     }
 }
 
 #[test]
-fn agent_of_an_earlier_release_is_recognized_by_the_message_of_joined() {
-    for (type_, message, expected) in [
-        (
-            "MemberAgent",
-            "Windlass agent 0.1.0 has joined",
-            Some(AgentKind::Windlass),
-        ),
-        ("MemberAgent", "", Some(AgentKind::KubeFleet)),
-        ("ServiceExportImportAgent", "Windlass agent", None),
-    ] {
-        let joined = json!({"type": "Joined", "status": "True", "reason": "R", "message": message,
-                            "lastTransitionTime": "2026-01-01T00:00:00Z"});
-        let agent: AgentStatus =
-            serde_json::from_value(json!({"type": type_, "conditions": [joined]})).unwrap();
-        assert_eq!(AgentKind::of(Some(&[agent])), expected, "{type_} {message}");
-    }
+fn order_with_another_protocol_is_not_read() {
+    let mut stored = json!(order(&[], Known::default()).0);
+    stored["protocol"] = json!(7);
+    let read = AgentOrder::parse(&stored.to_string());
+    assert_eq!(read.unwrap_err(), UnreadableOrder::OtherProtocol(7));
+    assert_eq!(
+        AgentOrder::parse("[]").unwrap_err(),
+        UnreadableOrder::Damaged
+    );
+}
+
+#[test]
+fn converted_order_needs_no_rewrite() {
+    let mut known = Known::default();
+    known.snapshots.insert(3, "h".to_owned());
+    let current = order(&[Arc::new(config("a"))], known).0.text();
+    let stored = current
+        .replace(r#""protocol":1,"#, "")
+        .replace("Deliver", "DeliverPacks");
+    let [current, stored] = [current, stored].map(|it| OrderId::of(&it).unwrap());
+    assert_ne!(stored.text, current.text);
+    assert_eq!(stored.essence, current.essence);
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_api::class::HealthRule;
+use windlass_api::member::AGENT_PROTOCOL;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
 use windlass_render::chart_crds::source::is_unmarked_crd_of_addon;
@@ -27,6 +28,7 @@ const MAX_BYTES: usize = 200 * 1024;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentOrder {
+    protocol: i32,
     /// The placement.
     pub parent: Parent,
     /// The placement's deletion protection.
@@ -41,11 +43,19 @@ pub struct AgentOrder {
     pub late_hooks: Option<Box<LateHooks>>,
 }
 
+/// Why an order can't be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnreadableOrder {
+    /// A hub with this protocol has written it.
+    OtherProtocol(i64),
+    /// The error's message is left out, because it may quote the order.
+    Damaged,
+}
+
 /// Whether an agent delivers or removes a placement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Task {
     /// Deliver this version.
-    #[serde(alias = "DeliverWithHooks", alias = "DeliverPacks")]
     Deliver(Box<Version>),
     /// Remove or release the objects.
     #[serde(rename_all = "camelCase")]
@@ -143,6 +153,7 @@ impl AgentOrder {
     #[must_use]
     pub const fn new(parent: Parent, protection: Protection, task: Task) -> Self {
         Self {
+            protocol: AGENT_PROTOCOL,
             parent,
             protection,
             task,
@@ -154,31 +165,26 @@ impl AgentOrder {
     /// Reads a desired state from its annotation.
     ///
     /// # Errors
-    /// The text is not a desired state that this release knows.
-    pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
-        serde_json::from_str(text)
+    /// See [`UnreadableOrder`].
+    pub fn parse(text: &str) -> Result<Self, UnreadableOrder> {
+        let mut order: Value = serde_json::from_str(text).or(Err(UnreadableOrder::Damaged))?;
+        windlass_migrate::agent::upgrade_order(&mut order);
+        match order["protocol"].as_i64() {
+            Some(other) if other != i64::from(AGENT_PROTOCOL) => {
+                Err(UnreadableOrder::OtherProtocol(other))
+            }
+            _ => serde_json::from_value(order).or(Err(UnreadableOrder::Damaged)),
+        }
     }
 
     /// The value of the annotation. A very large desired state has no sources, so that it fits.
     #[must_use]
     pub fn text(&self) -> String {
         let text = serde_json::to_string(self).unwrap_or_default();
-        let renamed = |task: &str| {
-            text.replacen(
-                r#""task":{"Deliver":"#,
-                &format!(r#""task":{{"{task}":"#),
-                1,
-            )
-        };
         match &self.task {
             Task::Deliver(version) if text.len() > MAX_BYTES && !version.sources.is_empty() => self
                 .with_edited_version(|version| version.sources.clear())
                 .text(),
-            // An agent that would apply packs or hooks as ordinary objects can't read these, and so does nothing.
-            Task::Deliver(version) if version.has_packs() => renamed("DeliverPacks"),
-            Task::Deliver(version) if version.terms.direction.is_some() => {
-                renamed("DeliverWithHooks")
-            }
             _ => text,
         }
     }
@@ -211,7 +217,7 @@ impl OrderId {
             version.known.wanted = known.wanted;
             version.known.wanted.generation = 0;
             version.terms.may_replace = MayReplace::Anything;
-            // The digest covers them, and earlier releases left them out.
+            // The digest covers them.
             version.terms.counts = None;
             version.vouched.clear();
         });

@@ -1,0 +1,100 @@
+//! What the hub keeps from an agent. KubeFleet's gets no version with hooks, and overwrites no generated value in a
+//! takeover; [`crate::pull`] keeps such values in its Works. Ours gets nothing while it has another protocol.
+
+use std::time::Duration;
+
+use windlass_api::conditions::{Stage, Status};
+use windlass_api::decisions::Pause;
+use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
+use windlass_api::scoped::Binding;
+use windlass_cluster::ApiError;
+use windlass_plan::binding_status::clock::About;
+use windlass_plan::render::Refusal;
+use windlass_render::{chart_crds, generated, hooks};
+use windlass_status::conditions::{find, status};
+use windlass_status::defaults::EffectiveApply;
+
+use super::{Delivery, PreparedDelivery};
+use crate::members::DeliveryKind;
+use crate::worker::Next;
+
+/// How often to check whether a version must still be withheld.
+const RECHECK: Duration = Duration::from_secs(15);
+
+impl Delivery {
+    /// Keeps a version with hooks from an agent that would apply them as ordinary objects. None if it may be sent.
+    pub(super) async fn withhold_if_hooks_unsupported(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        kind: DeliveryKind,
+    ) -> Result<Option<Next>, ApiError> {
+        if kind != DeliveryKind::KubeFleetAgent || !hooks::has_hooks(&sending.manifests) {
+            return Ok(None);
+        }
+        let cluster = &sending.binding.spec.target_cluster;
+        let why = format!(
+            "this version has hooks, which the agent of cluster {cluster} can't run; install the Windlass agent of the \
+             hub's release there, or do without hooks"
+        );
+        self.report_withheld_version(sending, why).await.map(Some)
+    }
+
+    /// Reports why a cluster keeps what it runs.
+    pub(super) async fn report_withheld_version(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        why: String,
+    ) -> Result<Next, ApiError> {
+        self.pause_outdated_desired_state(sending.binding, sending.placement)
+            .await?;
+        let (refusal, about) = (
+            Refusal::Content(why),
+            About::Refused(sending.digest, &sending.content),
+        );
+        self.write_status(sending.binding, about, |report| report.refused(&refusal))
+            .await?;
+        Ok(Next::After(RECHECK))
+    }
+
+    /// Runs in place of a delivery while the agent has another protocol. The hub can't trust its reports, so a binding
+    /// that has reached its goal keeps its status, and any other says what it waits for.
+    pub(super) async fn wait_for_agent_upgrade(
+        &self,
+        binding: &Binding,
+        pause: &Pause,
+    ) -> Result<(), ApiError> {
+        let conditions = binding
+            .status
+            .as_ref()
+            .and_then(|it| it.conditions.as_deref());
+        let is_reached = |stage: Stage| {
+            find(conditions.unwrap_or_default(), stage.as_str()).is_some_and(|it| {
+                status(it) == Status::True && it.observed_generation == binding.metadata.generation
+            })
+        };
+        if is_reached(Stage::Available) || is_reached(Stage::DiffReported) {
+            self.confirm_status(binding);
+            return Ok(());
+        }
+        let message = pause.explain(&binding.spec.target_cluster);
+        self.report_undeliverable(binding, message).await
+    }
+}
+
+/// The apply strategy for KubeFleet's agent. It can't keep generated values or CRDs, so with those it takes over only
+/// equal objects. Otherwise it could overwrite the password of a Helm release, or somebody's newer CRD.
+pub(super) fn strategy_for_kubefleet(sending: &PreparedDelivery<'_>) -> Option<ApplyStrategy> {
+    let (strategy, manifests) = (&sending.binding.spec.apply_strategy, &sending.manifests);
+    let mut apply = EffectiveApply::of(strategy.as_ref());
+    let would_overwrite = || {
+        generated::has_generated_fields(manifests)
+            || manifests
+                .iter()
+                .any(|it| chart_crds::is_minimum(&it.object))
+    };
+    if apply.when_to_take_over != WhenToTakeOver::Always || !would_overwrite() {
+        return strategy.clone();
+    }
+    apply.when_to_take_over = WhenToTakeOver::IfNoDiff;
+    Some(apply.written())
+}
