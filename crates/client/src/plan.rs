@@ -37,7 +37,7 @@ use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
-use windlass_plan::planner::shortage::ClusterShortage;
+use windlass_plan::planner::observed_state::ClusterShortage;
 
 use self::files::Others;
 use self::gates::Gates;
@@ -177,7 +177,7 @@ impl View {
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
-        let (mut preview, forecast, _) = preview::preview_moves(&live, &gates, clock::now());
+        let (mut preview, forecast, _) = preview::preview(&live, &gates, clock::now());
         // The stages of a run depend on the labels of the clusters.
         let has_runs = |it: &Forecast| it.run.is_some() || it.no_run.is_some();
         let run_unknown = gates.hides_run() || forecast.as_ref().is_some_and(has_runs);
@@ -204,13 +204,12 @@ impl View {
     ) -> Result<Self, Failure> {
         // Simulating a rollout over a large fleet takes seconds.
         let simulate = move || {
-            let (preview, forecast, moves) = preview::preview_moves(&live, &gates, clock::now());
+            let (preview, forecast, moves) = preview::preview(&live, &gates, clock::now());
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
             let shown = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
             let decided = preview.decided.as_ref().filter(|_| !is_held);
-            let warning = decided.and_then(|decided| {
-                preview::timing_warning_with_gates(&live, &gates, &decided.rollout)
-            });
+            let warning = decided
+                .and_then(|decided| preview::timing_warning(&live, &gates, &decided.rollout));
             (preview, shown, moves, warning, live)
         };
         let (preview, gates, moves, warning, live) =

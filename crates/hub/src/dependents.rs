@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_plan::planner::gates::lag::RolloutLag;
+use windlass_plan::planner::observed_state::RolloutLag;
 
 #[derive(Default)]
 struct Subscriptions {

@@ -7,18 +7,13 @@ use divan::Bencher;
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
-use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
+use windlass_plan::brake::Brake;
 use windlass_plan::content::{Content, hashes_of};
-use windlass_plan::overrides::version::Version;
-use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::forecast::add_snapshots;
-use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::observed_state::ObservedState;
-use windlass_plan::planner::{PlannerInput, plan};
+use windlass_plan::planner::plan;
 use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 
@@ -61,10 +56,10 @@ fn pick_all_takes_over_replicas(bencher: Bencher<'_, '_>, size: Size) {
 fn measure(bencher: Bencher<'_, '_>, size: Size, policy: &Value) {
     let fleets = Vec::from_iter((0..size.fleets).map(|_| after_a_loss(size.clusters, policy)));
     let mut turns = fleets.iter().cycle();
-    bencher.bench_local(|| turns.next().map(|it| plan(PlannerInput::new(&it.0, &it.1))));
+    bencher.bench_local(|| turns.next().map(plan));
 }
 
-fn after_a_loss(size: usize, policy: &Value) -> (ObservedState, Gates) {
+fn after_a_loss(size: usize, policy: &Value) -> ObservedState {
     let placement = json!({"metadata": {"name": "web", "uid": "u", "annotations": {"windlass.dev/class": "c"}},
         "spec": {"resourceSelectors": [], "policy": policy}});
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": size * 10},
@@ -72,10 +67,11 @@ fn after_a_loss(size: usize, policy: &Value) -> (ObservedState, Gates) {
     let mut observed = ObservedState::of(Arc::new(parse(placement)), NOW);
     observed.manifests = vec![Arc::new(Manifest::of_snapshot(deployment))];
     observed.clusters = (0..size).map(|number| cluster(number, true)).collect();
-    let mut gates = Gates::read(&observed, &OneClass);
+    observed.class = Some(class());
+    observed.brake = Brake::of(&observed.clusters);
     let workloads = Workloads::of(&observed.placement, &observed.manifests, &|_| Scale::Absent);
-    gates.workloads = Some(Arc::new(workloads));
-    let first = plan(PlannerInput::new(&observed, &gates)).placement;
+    observed.workloads = Some(Arc::new(workloads));
+    let first = plan(&observed);
     add_snapshots(&mut observed, &first);
     observed.bindings = first.bindings.after(&[], NOW);
     let content = Content {
@@ -92,15 +88,8 @@ fn after_a_loss(size: usize, policy: &Value) -> (ObservedState, Gates) {
         .contents
         .insert(first.latest.name, Some(Arc::new(content)));
     observed.clusters[size - 1] = cluster(size - 1, false);
-    assert_eq!(
-        plan(PlannerInput::new(&observed, &gates))
-            .gates
-            .moves
-            .steps
-            .len(),
-        1
-    );
-    (observed, gates)
+    assert_eq!(plan(&observed).moves.steps.len(), 1);
+    observed
 }
 
 fn parse<T: DeserializeOwned>(value: Value) -> T {
@@ -130,47 +119,10 @@ fn cluster(number: usize, is_healthy: bool) -> Arc<MemberCluster> {
     })))
 }
 
-/// A hub that has nothing but one class.
-struct OneClass;
-
-impl Placements for OneClass {
-    fn placement(&self, _: &ObjectKey) -> Option<Arc<Placement>> {
-        None
-    }
-
-    fn placement_of_addon(&self, _: &str) -> Option<String> {
-        None
-    }
-}
-
-impl Source for OneClass {
-    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        let rules =
-            json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
-        let spec = json!({"failover": {"after": "0s"}, "replicas": {"clusters": rules}});
-        Class::new(Arc::new(parse(
-            json!({"metadata": {"name": name}, "spec": spec}),
-        )))
-        .map(Arc::new)
-    }
-
-    fn bindings(&self, _: &ObjectKey) -> Vec<Arc<Binding>> {
-        Vec::new()
-    }
-
-    fn runs(&self, _: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        Vec::new()
-    }
-
-    fn checks(&self, _: &UpdateRun) -> Vec<Arc<MetricCheck>> {
-        Vec::new()
-    }
-
-    fn strategy(&self, _: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
-        None
-    }
-
-    fn override_snapshot(&self, _: &ObjectKey) -> Option<Version> {
-        None
-    }
+fn class() -> Result<Arc<Class>, Problem> {
+    let rules =
+        json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
+    let spec = json!({"failover": {"after": "0s"}, "replicas": {"clusters": rules}});
+    let class = parse(json!({"metadata": {"name": "c"}, "spec": spec}));
+    Class::new(Arc::new(class)).map(Arc::new)
 }

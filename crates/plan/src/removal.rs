@@ -437,10 +437,7 @@ mod tests {
         };
         let plain = Binding::new("b", BindingSpec::default());
         let mut noted = plain.clone();
-        note(&mut noted, Some(&strategy(Abandon)));
-        let mut unnoted = noted.clone();
-        note(&mut unnoted, Some(&strategy(Delete)));
-        assert_eq!(unnoted.annotations(), plain.annotations());
+        DELETE_STRATEGY.set(&mut noted, Some(&crate::record::AbandonMarker));
         let mut given_up = plain.clone();
         give_up(&mut given_up);
         let mut given_up_noted = noted.clone();

@@ -35,9 +35,9 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Proposal;
 use windlass_hub::preview::gates::read_visible_gates;
 use windlass_hub::preview::tenant::{self, Visible};
-use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::planner::tried::is_latest_tried;
-use windlass_plan::planner::{self, Plan, PlannerInput, readiness};
+use windlass_plan::planner::{self, readiness};
 use windlass_status::conditions::find;
 use windlass_views::naming;
 use windlass_views::table::line;
@@ -361,7 +361,7 @@ async fn verify_readiness(
     match read.await {
         Ok((visible, known)) => {
             let was_ready = reported.readiness.state == State::Ready;
-            let found = assess_with_plan(&visible, known.gates.as_ref(), reported, tolerance);
+            let found = assess_with_plan(&visible, known.are_known, reported, tolerance);
             let unsettled = replicas::find_count_mismatch(&visible.state.picture, &known.workloads);
             Ok(
                 match unsettled.filter(|_| was_ready || found.readiness.state == State::Ready) {
@@ -386,13 +386,13 @@ async fn verify_readiness(
 /// comes from the status.
 fn assess_with_plan(
     visible: &Visible,
-    known: Option<&Gates>,
+    knows_gates: bool,
     reported: Assessment,
     tolerance: MaxUnreachable,
 ) -> Assessment {
-    let (state, unknown) = (&visible.state, Gates::default());
-    let plan = planner::plan(PlannerInput::new(&state.picture, known.unwrap_or(&unknown)));
-    let is_new = plan.placement.creates_snapshot();
+    let state = &visible.state;
+    let plan = planner::plan(&state.picture);
+    let is_new = plan.creates_snapshot();
     if (is_new || state.selection.is_err())
         && reported.readiness.reason == readiness::SNAPSHOT_REJECTED
     {
@@ -406,12 +406,12 @@ fn assess_with_plan(
         )
         .into();
     }
-    let sees_all = known.is_some() && visible.refusal.is_none();
+    let sees_all = knows_gates && visible.refusal.is_none();
     if reported.needs_change && !sees_all && state.selection.is_ok() {
         return reported;
     }
-    let is_planned = dead_end::is_in(plan.placement.status.as_ref(), &state.picture.placement);
-    let readiness = compare_with_plan(visible, plan, known, reported.readiness, tolerance);
+    let is_planned = dead_end::is_in(plan.status.as_ref(), &state.picture.placement);
+    let readiness = compare_with_plan(visible, &plan, knows_gates, reported.readiness, tolerance);
     Assessment {
         needs_change: sees_all && is_planned && readiness.state == State::Reconciling,
         readiness,
@@ -421,12 +421,12 @@ fn assess_with_plan(
 /// Compares the reported readiness with that of a plan that makes no new version.
 fn compare_with_plan(
     visible: &Visible,
-    plan: Plan,
-    known: Option<&Gates>,
+    plan: &PlacementPlan,
+    knows_gates: bool,
     reported: Readiness,
     tolerance: MaxUnreachable,
 ) -> Readiness {
-    let (state, gated, plan) = (&visible.state, plan.gates, plan.placement);
+    let state = &visible.state;
     if replicas::is_stalled_by_division(&state.picture.placement, &reported) {
         return reported;
     }
@@ -436,8 +436,8 @@ fn compare_with_plan(
     if visible.refusal.is_some() {
         return compare_with_bindings(visible, reported);
     }
-    let counts = planner::summary_after(&state.picture, &plan).counts();
-    let planned = planner::readiness_after_writes(&state.picture, &plan, &gated);
+    let counts = planner::summary_after(&state.picture, plan).counts();
+    let planned = planner::readiness_after_writes(&state.picture, plan);
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
     let planned = tolerance.apply(
         planned,
@@ -449,7 +449,7 @@ fn compare_with_plan(
     // A version that has failed may be available everywhere, or be blocked, so the plan need not show that stall.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
-        _ => known.is_none() && planned.state != State::Ready,
+        _ => !knows_gates && planned.state != State::Ready,
     };
     if gates::is_stalled_by_gate(&reported) && is_stall_current {
         return reported;

@@ -9,8 +9,7 @@ use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
-use windlass_plan::planner::gates::Due;
-use windlass_plan::planner::other_clusters::OtherClusters;
+use windlass_plan::planner::observed_state::{Due, OtherClusters};
 use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::{Debounce, SyncWait};

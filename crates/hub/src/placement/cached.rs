@@ -10,13 +10,13 @@ use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
 
 use super::actor::Actor;
-use super::clusters::ClusterReadScope;
 use crate::caches::BY_PLACEMENT;
+use crate::fleet_changes::FleetChangeCounts;
 
 pub(super) struct CachedStateSource<'a> {
     actor: &'a Actor,
@@ -25,6 +25,8 @@ pub(super) struct CachedStateSource<'a> {
 
     /// When the waits in the observed state end.
     pub(super) timers: Vec<Duration>,
+    /// As of when the clusters were read.
+    pub(super) fleet_changes: FleetChangeCounts,
 }
 
 impl<'a> CachedStateSource<'a> {
@@ -36,13 +38,12 @@ impl<'a> CachedStateSource<'a> {
             bindings,
 
             timers: Vec::new(),
+            fleet_changes: FleetChangeCounts::default(),
         }
     }
 }
 
 impl ObservedStateSource for CachedStateSource<'_> {
-    type Extent = ClusterReadScope;
-
     fn groups(&self) -> Groups {
         self.actor.world.groups_of(&self.key)
     }
@@ -77,8 +78,12 @@ impl ObservedStateSource for CachedStateSource<'_> {
         self.actor.world.evictions.budgets.get(&self.key)
     }
 
-    fn clusters(&self, observed: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
-        self.actor.read_clusters(observed)
+    fn clusters(
+        &mut self,
+        observed: &ObservedState,
+    ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>) {
+        self.fleet_changes = self.actor.world.queues.fleet_changes.counts();
+        self.actor.read_clusters(observed, self.fleet_changes)
     }
 
     fn unreadable(&self) -> BTreeSet<String> {

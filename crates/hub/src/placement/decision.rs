@@ -28,7 +28,7 @@ impl Actor {
             Some(SelectError::User(_)) => Selected::Invalid,
             Some(SelectError::Unwritten(_) | SelectError::Api { .. }) => Selected::Failing,
         };
-        let mut later = self.update_candidate_clusters(observed, &state.clusters, plan);
+        let mut later = self.update_candidate_clusters(observed, state.fleet_changes, plan);
         if observed.writes != Writes::Expected {
             let clusters = plan.schedule.selected.iter();
             later.extend(clusters.map(|decision| decision.cluster_name.clone()));

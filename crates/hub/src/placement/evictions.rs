@@ -50,8 +50,8 @@ impl Actor {
             if let Some(wait) = self.eviction_decision_delay(&state.observed) {
                 return Ok(Some(wait));
             }
-            let gates = self.read_gates(state, None);
-            plan.evictions = evictions::plan(&state.observed, &gates, &plan.latest);
+            self.read_gates(state, None);
+            plan.evictions = evictions::plan(&state.observed, &plan.latest);
         }
         let observed = &state.observed;
         let open = &observed.evictions.all;

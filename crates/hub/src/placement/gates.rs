@@ -14,9 +14,9 @@ use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_gates::{Class, Problem};
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::planner::gates::lag::RolloutLag;
-use windlass_plan::planner::gates::{GatePlan, GateSource, Gates, PreviousPlan};
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::gates::{GateSource, PreviousPlan};
+use windlass_plan::planner::observed_state::{ObservedState, RolloutLag};
+use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::workloads::Workloads;
 
 use super::actor::Actor;
@@ -28,7 +28,9 @@ use crate::world::{CachedPlacements, World};
 struct CachedGates<'a> {
     actor: &'a Actor,
     world: &'a World,
-    state: &'a PlacementReconcileState,
+    placement: Arc<Placement>,
+    workloads: Option<&'a Arc<Workloads>>,
+    clusters_of_predecessor: &'a BTreeSet<String>,
     key: &'a ObjectKey,
     /// A class that was read before. It wins over the cache.
     class: Option<&'a ClassLookup>,
@@ -103,7 +105,7 @@ impl GateSource for CachedGates<'_> {
     }
 
     fn workloads(&self) -> Option<Arc<Workloads>> {
-        self.state.workloads.clone()
+        self.workloads.cloned()
     }
 
     fn failover_limit(&self, _: &ObservedState) -> Brake {
@@ -131,12 +133,7 @@ impl GateSource for CachedGates<'_> {
     }
 
     fn clusters_with_orphan(&self) -> BTreeSet<String> {
-        let (members, state) = (&self.actor.members, self.state);
-        &members.clusters_with_orphan(&state.observed.placement) | &state.clusters_of_predecessor
-    }
-
-    fn is_edit_held(&self) -> bool {
-        self.state.is_edit_held
+        &self.actor.members.clusters_with_orphan(&self.placement) | self.clusters_of_predecessor
     }
 }
 
@@ -144,9 +141,9 @@ impl Actor {
     /// Reads the gates of a reconcile from the caches.
     pub(super) fn read_gates(
         &self,
-        state: &PlacementReconcileState,
+        state: &mut PlacementReconcileState,
         class: Option<&ClassLookup>,
-    ) -> Gates {
+    ) {
         let key = &state.observed.key();
         if dependencies_of(&*state.observed.placement).next().is_some() {
             self.world.queues.dependents.subscribe_to_graph(key);
@@ -154,18 +151,20 @@ impl Actor {
         let source = CachedGates {
             actor: self,
             world: &self.world,
-            state,
+            placement: Arc::clone(&state.observed.placement),
+            workloads: state.workloads.as_ref(),
+            clusters_of_predecessor: &state.clusters_of_predecessor,
             key,
             class,
         };
-        Gates::from_source(&state.observed, &source)
+        state.observed.read_gates(&source);
     }
 
     /// Sends the writes of a plan's gates. After a new record, the observed state has the written placement.
     pub(super) async fn write_gates(
         &self,
         observed: &mut ObservedState,
-        plan: &GatePlan,
+        plan: &PlacementPlan,
     ) -> Result<(), ApiError> {
         let queues = &self.world.queues;
         for dependent in plan
@@ -188,10 +187,13 @@ impl Actor {
     async fn send_gate_writes(
         &self,
         observed: &mut ObservedState,
-        plan: &GatePlan,
+        plan: &PlacementPlan,
     ) -> Result<(), ApiError> {
         let (key, client) = (observed.key(), self.writer.client());
-        let record = plan.record.clone().map(|record| (AUTO_RUN_RECORD, record));
+        let record = plan
+            .auto_run_record
+            .clone()
+            .map(|record| (AUTO_RUN_RECORD, record));
         if record.is_some() || !plan.annotations.is_empty() {
             let mut changed = Placement::clone(&observed.placement);
             let all = plan.annotations.iter().cloned().chain(record);
@@ -202,7 +204,7 @@ impl Actor {
             self.world.placements.observe(live.clone());
             observed.placement = Arc::new(live);
         }
-        if let Some(run) = &plan.run {
+        if let Some(run) = &plan.auto_run {
             let live = match self.writer.create(run).await {
                 Err(error @ ApiError::AlreadyExists(_)) => {
                     get_live(client, &key.namespace, &run.name_any())
@@ -224,7 +226,7 @@ impl Actor {
             };
             self.world.classes.observe_check(live);
         }
-        for run in &plan.expired {
+        for run in &plan.expired_runs {
             self.writer.delete(&**run).await?;
             self.world.runs.observe_deleted(run);
         }

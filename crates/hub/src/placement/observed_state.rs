@@ -16,13 +16,12 @@ use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
-use windlass_plan::planner::{self, PlannerInput};
-use windlass_plan::related;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_plan::workloads::Workloads;
+use windlass_plan::{planner, related};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::Actor;
@@ -181,9 +180,9 @@ impl Actor {
     /// Starts the observed state with the data from the caches.
     pub(super) fn state_from_caches(&self, placement: &Arc<Placement>) -> PlacementReconcileState {
         let mut source = CachedStateSource::new(self, ObjectKey::of(&**placement));
-        let (observed, clusters) = reader::read(Arc::clone(placement), &mut source, clock::now());
+        let observed = reader::read(Arc::clone(placement), &mut source, clock::now());
         PlacementReconcileState {
-            clusters,
+            fleet_changes: source.fleet_changes,
             observed,
             selected: None,
             awaiting_secret: None,
@@ -192,14 +191,11 @@ impl Actor {
             related: Vec::new(),
             clusters_of_predecessor: Default::default(),
             class: None,
-            gated: Default::default(),
-
             timers: source.timers,
             failure: None,
             aborted: None,
             content_error: None,
             is_rejected: false,
-            is_edit_held: false,
         }
     }
 
@@ -207,12 +203,9 @@ impl Actor {
     pub(super) async fn plan(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
         self.add_addon_names(&mut state.observed);
         loop {
-            let gates = self.read_gates(state, state.class.as_ref());
-            let input = PlannerInput::new(&state.observed, &gates)
-                .with_other_clusters(state.clusters.others());
-            let planned = planner::plan(input);
-            let mut plan = planned.placement;
-            state.gated = planned.gates;
+            let class = state.class.clone();
+            self.read_gates(state, class.as_ref());
+            let mut plan = planner::plan(&state.observed);
             let Some(missing) = &plan.missing else {
                 if plan.status.is_some() {
                     rolled_up();
@@ -331,7 +324,7 @@ impl Actor {
         observed.kept = Some(message.clone());
         self.keep_last_decision(state, SelectError::User(message))
             .await;
-        state.is_edit_held = true;
+        state.observed.is_edit_held = true;
         Ok(())
     }
 

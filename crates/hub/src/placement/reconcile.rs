@@ -21,10 +21,9 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
-use windlass_plan::planner::bindings;
 use windlass_plan::planner::observed_state::{ObservedState, Writes};
-use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
-use windlass_plan::planner::readiness_after_writes;
+use windlass_plan::planner::output::{PlacementPlan, RunStep};
+use windlass_plan::planner::{bindings, readiness_after_writes, summary_after};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, duration_until};
@@ -283,13 +282,13 @@ impl Actor {
         }
         // If one binding is rejected, the others are still written.
         let (failed, written) = self.write_bindings(&plan.bindings).await;
-        self.handle_move_plan(&state.observed, &state.gated.moves, &failed);
+        self.handle_move_plan(&state.observed, &plan.moves, &failed);
         let written = self.escalate_write_failure(&key, written).await;
-        if let Err(error) = self.write_gates(&mut state.observed, &state.gated).await {
+        if let Err(error) = self.write_gates(&mut state.observed, &plan).await {
             state.record_failure("can't write an automatic run or a metric check", error);
         }
         if written.is_ok()
-            && state.gated.moves.ends_rebalance
+            && plan.moves.ends_rebalance
             && let Err(error) = self.clear_rebalance_request(&mut state.observed).await
         {
             state.record_failure("can't remove the request for a rebalance", error);
@@ -318,7 +317,7 @@ impl Actor {
         }
         state.timers.extend(reported?);
         state.timers.extend(evicted?);
-        let wake_at = sooner(plan.wake_at(), state.gated.wake_at);
+        let wake_at = plan.wake_at();
         state
             .timers
             .extend(wake_at.map(|at| duration_until(at, state.observed.now)));
@@ -347,12 +346,9 @@ impl Actor {
     fn record_status_telemetry(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
         let (observer, observed) = (&self.world.observer, &state.observed);
-        let result = || readiness_after_writes(observed, plan, &state.gated);
+        let result = || readiness_after_writes(observed, plan);
         observer.traces.end_if_finished(&observed.key(), result);
-        let (placement, summary) = (
-            &observed.placement,
-            state.gated.summary_after(observed, plan),
-        );
+        let (placement, summary) = (&observed.placement, summary_after(observed, plan));
         if observer.report_rollout_blockers(placement, status, &summary) {
             self.notifier
                 .notify_rollout_blocked(placement, &summary.to_string());
@@ -381,7 +377,6 @@ impl Actor {
         let Some(status) = plan.status.clone() else {
             return Ok(None);
         };
-
         let placement = Arc::clone(&state.observed.placement);
         let written = match state.content_error.take() {
             // A status that reports why nothing is decided is written even without the content.

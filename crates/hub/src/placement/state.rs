@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
-use windlass_plan::planner::gates::GatePlan;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::Protected;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::workloads::Workloads;
 use windlass_render::manifest::ManifestId;
 
-use super::clusters::ClusterReadScope;
+use crate::fleet_changes::FleetChangeCounts;
 
 /// A placement's class, or why it can't be used.
 pub(super) type ClassLookup = Result<Arc<Class>, Problem>;
@@ -21,8 +20,8 @@ pub(super) type ClassLookup = Result<Arc<Class>, Problem>;
 /// The observed state of a reconcile, and when the next one is due.
 pub(super) struct PlacementReconcileState {
     pub(super) observed: ObservedState,
-
-    pub(super) clusters: ClusterReadScope,
+    /// As of when the clusters were read.
+    pub(super) fleet_changes: FleetChangeCounts,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,
     /// All envelopes of an app that waits for a Secret.
@@ -37,8 +36,6 @@ pub(super) struct PlacementReconcileState {
     pub(super) clusters_of_predecessor: BTreeSet<String>,
     /// The class for which the selection was prepared. A plan with a newer one could drop or miss counts.
     pub(super) class: Option<ClassLookup>,
-    /// What the last plan has decided for the placement's class.
-    pub(super) gated: GatePlan,
     /// When to reconcile again even if nothing changes, for each reason.
     pub(super) timers: Vec<Duration>,
     /// The first failed request that the reconcile could continue without.
@@ -49,8 +46,6 @@ pub(super) struct PlacementReconcileState {
     pub(super) content_error: Option<ApiError>,
     /// The API server rejects the decisions, so the status reports why they don't apply.
     pub(super) is_rejected: bool,
-    /// The selectors find nothing, and that edit is held.
-    pub(super) is_edit_held: bool,
 }
 
 impl PlacementReconcileState {

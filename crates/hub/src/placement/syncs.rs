@@ -79,7 +79,7 @@ impl Actor {
         }
         // What is wrong with half a commit is not worth a report.
         (observed.snapshot_waits, observed.kept) = (true, None);
-        state.is_edit_held = false;
+        observed.is_edit_held = false;
         // The tool is about to read Ready, so neither the pacing nor an incomplete render may delay its end.
         observed.status_waits &= !reports_ready(&observed.placement);
         let message = format!(

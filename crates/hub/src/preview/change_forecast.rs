@@ -3,7 +3,6 @@
 use windlass_api::Condition;
 use windlass_plan::planner::bake::bake_time;
 use windlass_plan::planner::forecast::{self, Forecast};
-use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_scheduler::Schedule;
@@ -29,8 +28,8 @@ pub(super) struct ChangeForecast {
 
 impl ChangeForecast {
     pub fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
-        let gates = Gates::from_source(&live.picture, source);
-        let ended = simulate::simulate_gated_rollout(live, broken, &gates);
+        let observed = source.observe(live);
+        let ended = simulate::simulate_gated_rollout(&observed, broken);
         let moves = Moves {
             replicas: moves::replica_changes(
                 &live.picture.bindings,
@@ -53,15 +52,15 @@ impl ChangeForecast {
         Self {
             rollout: ended.rollout,
             moves,
-            end: forecast::can_move(&live.picture, &gates).then(|| {
-                let (observed, plan) = (end.picture(), end.plan());
+            end: forecast::can_move(&observed).then(|| {
+                let (observed, plan) = (end.observed(), end.plan());
                 let bindings = plan.bindings.after(&observed.bindings, observed.now);
                 (
                     plan.schedule.clone(),
                     division::current_replica_counts(&bindings),
                 )
             }),
-            update_runs: runs::next_run_steps(next.picture(), &next.plan().runs),
+            update_runs: runs::next_run_steps(next.observed(), &next.plan().runs),
             conditions: planned_conditions(end.plan()),
             forecast: decisive.forecast(),
         }

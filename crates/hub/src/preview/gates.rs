@@ -1,7 +1,7 @@
 //! Reads what the class and the dependencies of a placement refer to. Objects that are applied with the placement
 //! replace those on the hub.
 //!
-//! The hub's own code decides what is needed: [`Gates::from_source`] runs on what is known, and each object that it
+//! The hub's own code decides what is needed: [`ObservedState::read_gates`] runs on what is known, and each object that it
 //! asks for in vain is read. So a placement without a class and dependencies causes no request.
 
 mod lag;
@@ -28,12 +28,12 @@ use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::bake::bake_time;
 use windlass_plan::planner::forecast;
-use windlass_plan::planner::gates::lag::RolloutLag;
-use windlass_plan::planner::gates::{GateSource, Gates};
+use windlass_plan::planner::gates::GateSource;
+use windlass_plan::planner::observed_state::{ObservedState, RolloutLag};
 use windlass_plan::workloads::Workloads;
 
 use super::listed::{UserReadScope, list_decodable};
-use super::live::{Proposal, read_live_state};
+use super::live::{self, Proposal};
 use super::tenant::Visible;
 use super::{HubState, dependents, division, stored};
 use crate::addons::gates::copy_gate_annotations;
@@ -113,7 +113,6 @@ pub struct GateState {
     pub(super) lags: BTreeMap<ObjectKey, Arc<RolloutLag>>,
     /// Whether the placement is read for one that depends on it.
     is_dependency: bool,
-    is_edit_held: bool,
     /// What the gates have asked for.
     asked: Mutex<BTreeSet<GateInputKey>>,
     warnings: Vec<String>,
@@ -135,7 +134,7 @@ pub async fn read(
     let refused = state.fetch_all(client, live, &proposed).await?;
     state.drop_unreadable_gates(live, &refused);
     state.read_workloads(client, live).await?;
-    if forecast::can_move(&live.picture, &Gates::from_source(&live.picture, &state)) {
+    if forecast::can_move(&state.observe(live)) {
         state
             .warnings
             .extend(stored::read_move_inputs(client, live).await?);
@@ -155,9 +154,9 @@ pub async fn read_with_state(
     proposal: Proposal,
     proposed: Proposed,
 ) -> Result<(HubState, GateState), ApiError> {
-    let mut live = read_live_state(client, proposal, UserReadScope::Fleet).await?;
-    let gates = read(client, &mut live.state, proposed).await?;
-    Ok((live.state, gates))
+    let mut live = live::read(client, proposal, UserReadScope::Fleet).await?;
+    let gates = read(client, &mut live, proposed).await?;
+    Ok((live, gates))
 }
 
 /// A ClusterResourcePlacement that is applied together with a ResourcePlacement may bring its namespace.
@@ -173,8 +172,8 @@ fn assume_namespace(live: &mut HubState, others: &[Placement]) {
 
 /// What a user can know about the gates of a placement as it is on the hub.
 pub struct VisibleGates {
-    /// None if the user may not read all that they refer to.
-    pub gates: Option<Gates>,
+    /// Whether the observed state has them. It doesn't if the user may not read all that they refer to.
+    pub are_known: bool,
     /// The divided workloads, with their current totals.
     pub workloads: Arc<Workloads>,
 }
@@ -188,18 +187,17 @@ pub async fn read_visible_gates(
     visible: &mut Visible,
 ) -> Result<VisibleGates, ApiError> {
     let live = &mut visible.state;
-    let (mut gates, mut workloads) = (None, None);
+    let (mut are_known, mut workloads) = (false, None);
     // A user who can't read the clusters has only placeholders for them, on which no gate can be judged.
     if visible.refusal.is_none() {
         let placement = Arc::clone(&live.picture.placement);
-        let mut state = read(client, live, Proposed::default()).await?;
-        state.is_edit_held = visible.is_edit_held;
+        let state = read(client, live, Proposed::default()).await?;
         let has_class = class_of(&*live.picture.placement) == class_of(&*placement);
         live.picture.placement = placement;
-        gates = state
-            .warnings
-            .is_empty()
-            .then(|| Gates::from_source(&live.picture, &state));
+        are_known = state.warnings.is_empty();
+        if are_known {
+            live.picture.read_gates(&state);
+        }
         workloads = has_class.then(|| state.workloads.unwrap_or_default());
     }
     // The totals can be read only once, because that replaces them with those of the snapshot.
@@ -207,10 +205,20 @@ pub async fn read_visible_gates(
         Some(workloads) => workloads,
         None => division::ignore_scaling(client, live).await?,
     };
-    Ok(VisibleGates { gates, workloads })
+    Ok(VisibleGates {
+        are_known,
+        workloads,
+    })
 }
 
 impl GateState {
+    /// The observed state of a preview, with these gates.
+    pub(super) fn observe(&self, live: &HubState) -> ObservedState {
+        let mut observed = live.picture.clone();
+        observed.read_gates(self);
+        observed
+    }
+
     /// What the preview leaves out because the user may not read it.
     #[must_use]
     pub fn warnings(&self) -> &[String] {
@@ -230,9 +238,10 @@ impl GateState {
         live: &HubState,
         proposed: &Proposed,
     ) -> Result<BTreeMap<GateInputKey, String>, ApiError> {
+        let mut observed = live.picture.clone();
         let (mut done, mut refused) = (self.add_proposed(live, proposed), BTreeMap::new());
         loop {
-            let _ = Gates::from_source(&live.picture, self);
+            observed.read_gates(self);
             let asked = std::mem::take(self.asked.get_mut());
             let missing: Vec<GateInputKey> = asked.difference(&done).cloned().collect();
             if missing.is_empty() {

@@ -22,7 +22,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::{ObservedStateSource, unfinished_runs};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
@@ -33,7 +33,7 @@ use crate::caches::scoped::api_in;
 
 /// How much of the hub the user may read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum UserReadScope {
+pub enum UserReadScope {
     Fleet,
     /// Only the namespace of a ResourcePlacement. Placeholders replace its clusters.
     Namespace,
@@ -131,7 +131,6 @@ impl ListedStateSource {
 
 impl ObservedStateSource for ListedStateSource {
     /// A preview has all clusters that its user may see.
-    type Extent = ();
 
     fn groups(&self) -> Groups {
         self.groups.clone()
@@ -170,8 +169,11 @@ impl ObservedStateSource for ListedStateSource {
         None
     }
 
-    fn clusters(&self, _: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
-        (self.clusters.clone(), ())
+    fn clusters(
+        &mut self,
+        _: &ObservedState,
+    ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>) {
+        (self.clusters.clone(), None)
     }
 
     fn unreadable(&self) -> BTreeSet<String> {
@@ -293,7 +295,7 @@ mod tests {
 
     fn observed_state(source: &mut ListedStateSource) -> ObservedState {
         let placement = Arc::new(Placement::new("web", Default::default()));
-        reader::read(placement, source, Timestamp::UNIX_EPOCH).0
+        reader::read(placement, source, Timestamp::UNIX_EPOCH)
     }
 
     #[test]

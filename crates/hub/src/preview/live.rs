@@ -60,23 +60,6 @@ pub struct Proposal {
     pub filter: ApiFilter,
 }
 
-/// Reads the state of the hub for a proposed placement.
-///
-/// # Errors
-/// The hub did not answer. A failed selection is part of the result.
-pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiError> {
-    Ok(read_live_state(client, proposal, UserReadScope::Fleet)
-        .await?
-        .state)
-}
-
-/// A [`HubState`], with what that released type has no field for.
-pub(super) struct LiveState {
-    pub(super) state: HubState,
-
-    pub(super) is_edit_held: bool,
-}
-
 /// Why a preview has no selection.
 struct NoSelectionReason {
     error: SelectError,
@@ -92,11 +75,15 @@ impl From<SelectError> for NoSelectionReason {
     }
 }
 
-pub(super) async fn read_live_state(
+/// Reads the state of the hub for a proposed placement.
+///
+/// # Errors
+/// The hub did not answer. A failed selection is part of the result.
+pub async fn read(
     client: &Client,
     proposal: Proposal,
     sight: UserReadScope,
-) -> Result<LiveState, ApiError> {
+) -> Result<HubState, ApiError> {
     let mut placement = proposal.placement;
     predict_note(client, &mut placement).await?;
     let key = ObjectKey::of(&placement);
@@ -120,13 +107,14 @@ pub(super) async fn read_live_state(
         .as_ref()
         .map(|it| Selection::clone(&it.0.selection));
     let mut live = HubState {
-        picture: reader::read(Arc::new(placement), &mut source, clock::now()).0,
+        picture: reader::read(Arc::new(placement), &mut source, clock::now()),
         exists: proposal.exists,
         selection: selection.map_err(Clone::clone),
         pending: Vec::new(),
         meant: Vec::new(),
         filter,
     };
+    live.picture.is_edit_held = is_edit_held;
     match &selected {
         Ok((selected, overrides)) => {
             overrides.put_proposed(live.filter.proposed());
@@ -145,11 +133,7 @@ pub(super) async fn read_live_state(
         Err(error) => live.picture.unselected = Some(error.clone()),
     }
     read_strategies(client, &mut live).await?;
-    Ok(LiveState {
-        state: live,
-
-        is_edit_held,
-    })
+    Ok(live)
 }
 
 /// Adds the selected resources, and the overrides for them.

@@ -1,6 +1,6 @@
 //! Shows what a placement would do before anybody applies it.
 //!
-//! [`read`] reads the hub with a read-only client. [`preview_moves`] calls the same function as the hub itself
+//! [`read`] reads the hub with a read-only client. [`preview`] calls the same function as the hub itself
 //! ([`windlass_plan::planner::plan`]) and simulates the whole rollout ([`simulate`]). So the result differs from
 //! reality only if something changes in the meantime.
 
@@ -63,13 +63,14 @@ use self::division::ReplicaCountsByCluster;
 pub use self::division::ignore_scaling;
 use self::gates::GateState;
 pub use self::heartbeats::with_assumed_heartbeats;
+pub use self::listed::UserReadScope;
 pub use self::live::{Proposal, left_out, read};
 use self::moves::Moves;
 pub use self::runs::RunStep;
 use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::stored::latest_objects;
-pub use self::timing::timing_warning_with_gates;
+pub use self::timing::timing_warning;
 pub use self::variants::Rendered;
 pub use self::variants::override_names;
 use windlass_plan::planner::observed_state::ObservedState;
@@ -266,7 +267,7 @@ pub enum Fate {
 /// Computes what would happen to the placement. Also returns what its gates would do, if it has any and the hub would
 /// decide anything, and its moves and divided replicas.
 #[must_use]
-pub fn preview_moves(
+pub fn preview(
     live: &HubState,
     gates: &GateState,
     now: Timestamp,

@@ -11,7 +11,6 @@ use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::Step;
-use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::moves;
 use windlass_plan::record::shares_of;
 
@@ -135,6 +134,6 @@ pub async fn rebalance(
     allow_volumes: bool,
 ) -> Result<Result<Vec<Route>, String>, ApiError> {
     stored::read_move_inputs(client, live).await?;
-    let gates = Gates::from_source(&live.picture, gates);
-    Ok(moves::rebalance(&live.picture, &gates, allow_volumes))
+    live.picture.read_gates(gates);
+    Ok(moves::rebalance(&live.picture, allow_volumes))
 }

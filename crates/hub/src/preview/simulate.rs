@@ -17,11 +17,10 @@ use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::bindings::{BindingPlan, Digests};
-use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{PlacementPlan, sooner};
 use windlass_plan::planner::protection::holds_deselected;
-use windlass_plan::planner::{self, Plan, PlannerInput, forecast};
+use windlass_plan::planner::{self, forecast};
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::data::is_only_retaining_data;
@@ -29,8 +28,8 @@ use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
+use super::health;
 use super::moves::{Move, replica_counts};
-use super::{HubState, health};
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.
@@ -106,67 +105,44 @@ pub(crate) struct SimulatedRollout {
 }
 
 /// Simulates the rollout. It ends where the placement's gates hold clusters back.
-pub(crate) fn simulate_gated_rollout(
-    live: &HubState,
-    broken: &Broken,
-    gates: &Gates,
-) -> SimulatedRollout {
+pub(crate) fn simulate_gated_rollout(start: &ObservedState, broken: &Broken) -> SimulatedRollout {
     // The steps must not include what waits for a window.
-    simulate_until(
-        live,
-        broken,
-        gates,
-        forecast::next_opening(&live.picture, gates),
-    )
+    simulate_until(start, broken, forecast::next_opening(start))
 }
 
 /// As [`simulate_gated_rollout`]. It waits only for the timers that end before `limit`.
 pub(super) fn simulate_until(
-    live: &HubState,
+    start: &ObservedState,
     broken: &Broken,
-    gates: &Gates,
     limit: Option<Timestamp>,
 ) -> SimulatedRollout {
-    let mut simulation = Simulation::of(live, gates);
+    let mut simulation = Simulation::of(start);
     let (mut rollout, mut moves, mut bakes) = (Rollout::default(), Vec::new(), false);
     rollout.end = End::Unknown;
     // Each iteration updates or settles a cluster, or passes the end of a waiting period. A move takes several.
-    let clusters = live.picture.bindings.len() + live.picture.clusters.len();
+    let clusters = start.bindings.len() + start.clusters.len();
     let max_rounds = (4 * clusters + 16) * if simulation.can_move { 3 } else { 1 };
     for _ in 0..max_rounds.min(MAX_DECISIONS / clusters.max(1)) {
-        let Plan {
-            placement: plan,
-            gates: gated,
-        } = simulation.plan(gates);
-        bakes |= gated.is_baking();
+        let mut plan = simulation.plan();
+        bakes |= plan.is_baking();
         let step = planned_changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
         }
-        let delay = simulation
-            .observed
-            .now
-            .duration_since(live.picture.now)
-            .as_secs();
-        moves.extend(
-            gated
-                .moves
-                .steps
-                .into_iter()
-                .map(|step| Move::of(step, delay)),
-        );
+        let delay = simulation.observed.now.duration_since(start.now).as_secs();
+        moves.extend(plan.moves.steps.drain(..).map(|step| Move::of(step, delay)));
         forecast::add_snapshots(&mut simulation.observed, &plan);
         let moved = simulation.apply_binding_plan(&plan.bindings);
-        let settled = simulation.converge_clusters(live, &plan.latest, broken);
+        let settled = simulation.converge_clusters(start, &plan.latest, broken);
         if moved
             || settled
-            || health::allow_failovers(&mut simulation.observed, &gated.moves.unhealthy)
+            || health::allow_failovers(&mut simulation.observed, &plan.moves.unhealthy)
         {
             continue;
         }
         let wake_at = sooner(
             plan.bindings.wake_at,
-            gated.wake_at.filter(|_| simulation.can_move),
+            plan.recheck_at.filter(|_| simulation.can_move),
         );
         match wake_at
             .filter(|at| *at > simulation.observed.now && limit.is_none_or(|limit| *at < limit))
@@ -176,7 +152,7 @@ pub(super) fn simulate_until(
             }
             Some(at) => simulation.observed.now = at,
             None => {
-                rollout.end = simulation.end_reason(live, &plan, broken);
+                rollout.end = simulation.end_reason(start, &plan, broken);
                 break;
             }
         }
@@ -261,11 +237,8 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn of(live: &HubState, gates: &Gates) -> Self {
-        let (mut observed, can_move) = (
-            live.picture.clone(),
-            forecast::can_move(&live.picture, gates),
-        );
+    fn of(start: &ObservedState) -> Self {
+        let (mut observed, can_move) = (start.clone(), forecast::can_move(start));
         if can_move {
             health::mark_unhealthy_unreachable(&mut observed);
         }
@@ -283,9 +256,9 @@ impl Simulation {
         }
     }
 
-    fn plan(&mut self, gates: &Gates) -> Plan {
+    fn plan(&mut self) -> PlacementPlan {
         self.observed.bindings = self.bindings.values().cloned().collect();
-        planner::plan(PlannerInput::new(&self.observed, gates))
+        planner::plan(&self.observed)
     }
 
     /// Carries out the writes of bindings. Returns whether there were any.
@@ -319,7 +292,7 @@ impl Simulation {
     /// Lets every reachable cluster reach its desired state, unless it rejects the content. Returns whether any did.
     fn converge_clusters(
         &mut self,
-        live: &HubState,
+        start: &ObservedState,
         latest: &LatestSnapshot,
         broken: &Broken,
     ) -> bool {
@@ -328,12 +301,9 @@ impl Simulation {
             let Some(binding) = self.bindings.get_mut(&name) else {
                 continue;
             };
-            let digest = self.digests.of(
-                binding,
-                &self.observed.groups,
-                latest,
-                &live.picture.overrides,
-            );
+            let digest = self
+                .digests
+                .of(binding, &self.observed.groups, latest, &start.overrides);
             // A replacement, or another share of replicas, may come with an earlier version.
             let snapshot = binding.spec.resource_snapshot_name.clone();
             let on_its_way = places_resources(binding)
@@ -342,7 +312,7 @@ impl Simulation {
             if on_its_way {
                 // A cluster that waits for its turn still has its earlier overrides, and reaches that earlier state.
                 let has_wanted =
-                    || Lists::of(&binding.spec) == live.picture.overrides.lists(&binding.spec);
+                    || Lists::of(&binding.spec) == start.overrides.lists(&binding.spec);
                 let refusal = broken
                     .get(&binding.spec.target_cluster)
                     .filter(|_| snapshot == latest.name);
@@ -357,12 +327,12 @@ impl Simulation {
                         refused::arrived(binding, about, self.observed.now)
                     }
                 };
-                let overrides = &live.picture.overrides;
+                let overrides = &start.overrides;
                 let (rules, labels) = (
                     overrides.cluster_rules(&snapshot),
                     overrides.labels(&binding.spec.target_cluster),
                 );
-                report_app_overrides(&mut status, binding, &live.picture.key(), rules, labels);
+                report_app_overrides(&mut status, binding, &start.key(), rules, labels);
                 Arc::make_mut(binding).status = Some(status);
                 settled = true;
             }
@@ -376,8 +346,8 @@ impl Simulation {
         self.observed
     }
 
-    fn end_reason(&self, live: &HubState, plan: &PlacementPlan, broken: &Broken) -> End {
-        if live.picture.is_external() {
+    fn end_reason(&self, start: &ObservedState, plan: &PlacementPlan, broken: &Broken) -> End {
+        if start.is_external() {
             return End::External;
         }
         let clusters = |wanted: &dyn Fn(&Binding) -> bool| -> Vec<String> {
@@ -390,8 +360,7 @@ impl Simulation {
             found.into_iter().collect()
         };
         let unscheduled = |b: &Binding| {
-            b.spec.state == BindingState::Unscheduled
-                && !holds_deselected(&live.picture.placement, b)
+            b.spec.state == BindingState::Unscheduled && !holds_deselected(&start.placement, b)
         };
         let waiting = clusters(&|b| plan.bindings.held.contains(&b.name_any()) || unscheduled(b));
         let silent = clusters(&|b| {

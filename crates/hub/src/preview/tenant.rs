@@ -19,7 +19,7 @@ use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
 
 use super::listed::UserReadScope;
-use super::live::{LiveState, Proposal, read_live_state};
+use super::live::{self, Proposal};
 use super::{HubState, Target, Version, variants};
 
 /// The state of the hub, as far as the user can read it.
@@ -28,8 +28,6 @@ pub struct Visible {
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
-
-    pub(super) is_edit_held: bool,
 }
 
 /// The effects of a change that don't depend on the clusters.
@@ -56,34 +54,23 @@ pub struct Outline {
 pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiError> {
     let namespace = proposal.placement.metadata.namespace.as_deref();
     let is_namespaced = namespace.is_some_and(|namespace| !namespace.is_empty());
-    let refusal = match read_live_state(client, proposal.clone(), UserReadScope::Fleet).await {
+    let refusal = match live::read(client, proposal.clone(), UserReadScope::Fleet).await {
         Err(ApiError::Rejected(why)) if is_namespaced => Some(why),
         whole => {
-            return whole.map(|live| Visible {
-                state: live.state,
-
-                is_edit_held: live.is_edit_held,
+            return whole.map(|state| Visible {
+                state,
                 refusal: None,
             });
         }
     };
-    let LiveState {
-        mut state,
-
-        is_edit_held,
-    } = read_live_state(client, proposal, UserReadScope::Namespace).await?;
+    let mut state = live::read(client, proposal, UserReadScope::Namespace).await?;
     let policy = PlacementPolicy {
         placement_type: Some(PlacementType::PickFixed),
         cluster_names: Some(current_clusters(&state)),
         ..PlacementPolicy::default()
     };
     Arc::make_mut(&mut state.picture.placement).spec.policy = Some(policy);
-    Ok(Visible {
-        state,
-        refusal,
-
-        is_edit_held,
-    })
+    Ok(Visible { state, refusal })
 }
 
 fn current_clusters(state: &HubState) -> Vec<String> {

@@ -19,7 +19,8 @@ use windlass_api::{Time, labels};
 use windlass_plan::selection::error::SelectError;
 use windlass_render::manifest::Manifest;
 
-use super::{Blame, Change, Deleting, End, Fate, Outcome, preview, timing_warning};
+use super::gates::GateState;
+use super::{Blame, Change, Deleting, End, Fate, Outcome, timing_warning};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
@@ -66,7 +67,7 @@ proptest! {
         // The set of changes is also the same if failing clusters use up the budget: the update order is fixed, and a
         // failing cluster uses its share whenever its failure is found. The preview warns of the only exception.
         let is_any_late = hub.bindings.values().any(|binding| binding.status.is_none());
-        let is_open = is_any_late && timing_warning(&hub.live(), &reported.rollout).is_some();
+        let is_open = is_any_late && timing_warning(&hub.live(), &GateState::default(), &reported.rollout).is_some();
         prop_assert!(is_open || set(&steps) == set(&reported.rollout.steps), "{:?}: {:?}", steps, reported.rollout);
 
         // After the rollout, another preview shows no changes.
@@ -169,7 +170,7 @@ fn the_preview_warns_if_timing_decides_whether_a_cluster_is_updated() {
     hub.overridden = Some(("prod", label("tier", "gold")));
     let warning = |hub: &Hub| {
         let rollout = preview(&hub.live(), NOW).decided.unwrap().rollout;
-        timing_warning(&hub.live(), &rollout)
+        timing_warning(&hub.live(), &GateState::default(), &rollout)
     };
     assert_eq!(warning(&hub), None, "all are ready, so the end is certain");
 

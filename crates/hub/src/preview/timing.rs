@@ -5,9 +5,8 @@
 
 use kube::ResourceExt;
 use windlass_api::text;
+use windlass_plan::planner;
 use windlass_plan::planner::bindings::Digests;
-use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::{self, PlannerInput};
 
 use super::gates::GateState;
 use super::simulate::{is_in_progress, places_resources};
@@ -15,20 +14,12 @@ use super::{End, HubState, Rollout};
 
 /// A warning if the hub may change other clusters than the simulated rollout does.
 #[must_use]
-pub fn timing_warning_with_gates(
-    live: &HubState,
-    gates: &GateState,
-    rollout: &Rollout,
-) -> Option<String> {
+pub fn timing_warning(live: &HubState, gates: &GateState, rollout: &Rollout) -> Option<String> {
     if !matches!(rollout.end, End::Stuck { .. }) {
         return None;
     }
-    let observed = &live.picture;
-    let plan = planner::plan(PlannerInput::new(
-        observed,
-        &Gates::from_source(observed, gates),
-    ))
-    .placement;
+    let observed = &gates.observe(live);
+    let plan = planner::plan(observed);
     let mut digests = Digests::default();
     let mut racing = Vec::new();
     for binding in &observed.bindings {

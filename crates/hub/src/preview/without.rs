@@ -16,8 +16,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_gates::dependencies::resolve;
 use windlass_plan::brake::Brake;
-use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::{self, PlannerInput};
+use windlass_plan::planner;
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
@@ -158,16 +157,16 @@ impl Outage {
     ) -> Option<OutageEndState> {
         let broken = Broken::new();
         if is_changed {
-            let gates = Gates::from_source(&live.picture, gates);
-            live.picture = simulate::simulate_gated_rollout(&live, &broken, &gates).observed;
+            live.picture.read_gates(gates);
+            live.picture = simulate::simulate_gated_rollout(&live.picture, &broken).observed;
         }
         if !self.hits(&live.picture.bindings) {
             return None;
         }
         health::mark_unhealthy(&mut live.picture.clusters, &self.failing, live.picture.now);
         health::mark_unhealthy_unreachable(&mut live.picture);
-        let gates = Gates::from_source(&live.picture, gates);
-        let ended = simulate::simulate_until(&live, &broken, &gates, None);
+        live.picture.read_gates(gates);
+        let ended = simulate::simulate_until(&live.picture, &broken, None);
         let (before, after) = (&live.picture.bindings, &ended.observed.bindings);
         let mut effect = self.without_failover(&live.picture.placement, after);
         effect.moves = Moves {
@@ -175,12 +174,10 @@ impl Outage {
             moves: ended.moves,
             bake_seconds: None,
         };
-        let status = planner::plan(PlannerInput::new(&ended.observed, &gates))
-            .placement
-            .status;
+        let status = planner::plan(&ended.observed).status;
         let conditions = status.and_then(|it| it.conditions).unwrap_or_default();
         let class = find(&conditions, GateCondition::ClassReady.as_str());
-        let problem = class.filter(|_| gates.class().is_none());
+        let problem = class.filter(|_| live.picture.class().is_none());
         if let Some(condition) = find(&conditions, MoveCondition::Failover.as_str()).or(problem) {
             effect.reason.clone_from(&condition.reason);
             let assumed = format!("has been unhealthy since {:.0}", live.picture.now);

@@ -55,7 +55,7 @@ pub async fn check_selection(
         exists,
         filter,
     };
-    let live = preview::read(hub, proposal).await;
+    let live = preview::read(hub, proposal, preview::UserReadScope::Fleet).await;
     let live =
         live.map_err(|error| vec![format!("reading the hub failed: {}", error.message())])?;
     let selection = live.selection.map_err(|error| {

@@ -54,10 +54,10 @@ mod tests {
             (Some(Effect::Nothing), one, true),
         ] {
             let mut binding = Binding::default();
-            grant(&mut binding, leave);
+            OVERRIDES_MAY.set(&mut binding, leave.as_ref());
             assert_eq!(granted(&binding), leave);
             assert_eq!(must_wait(&binding, would), waits, "{leave:?} {would:?}");
-            grant(&mut binding, None);
+            OVERRIDES_MAY.set(&mut binding, None);
             assert_eq!(granted(&binding), None);
         }
     }

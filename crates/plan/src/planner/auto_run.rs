@@ -15,7 +15,7 @@ mod progress;
 
 use std::collections::{BTreeSet, HashSet};
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingState;
@@ -40,10 +40,9 @@ use super::gates::auto_run_record::{
 use super::gates::hold::RolloutChange;
 use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
-use super::gates::{Due, GatePlan};
 use super::inherited_version::without_held_overrides;
 use super::last_copy::LastCopy;
-use super::observed_state::Writes;
+use super::observed_state::{Due, Writes};
 use super::output::{RunsPlan, sooner};
 use super::protection::is_kept_if_deselected;
 use super::runs::{RunFacts, RunPlanner, is_initialized_by, to_run_binding, unresolved};
@@ -74,8 +73,20 @@ struct AutoRunPlanner<'a> {
     succeeded: Option<LastSucceededVersion<'a>>,
 }
 
+/// The result of the decision.
+#[derive(Default)]
+struct NextAutoRun {
+    due: Option<Due>,
+    /// The run to create now.
+    run: Option<UpdateRun>,
+    /// Set instead while the run waits for further changes.
+    starts_at: Option<Timestamp>,
+    /// Says that a newer version waits.
+    newer: Option<String>,
+}
+
 /// Adds the run that the hub has created last to the record. Returns whether there is one.
-fn admit_created_run(context: &PlanContext<'_>, plan: &mut GatePlan) -> bool {
+fn admit_created_run(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let runs = context.observed.runs.iter().map(|open| &*open.run);
     let next = runs.filter(|run| !is_initialized(run)).filter_map(|run| {
         match context.auto_runs.admission(context.observed, run) {
@@ -86,32 +97,31 @@ fn admit_created_run(context: &PlanContext<'_>, plan: &mut GatePlan) -> bool {
     let Some((run, intent)) = next.max_by_key(|(run, _)| run.creation_timestamp()) else {
         return false;
     };
-    write_record(&context.auto_runs.with_run(run, intent), context, plan);
+    write_record(&context.auto_runs.with_run(run, intent), context, draft);
     true
 }
 
-fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, plan: &mut GatePlan) {
-    plan.record = Some(json!(passed_stages::with_stages(context, record)).to_string());
-    plan.due.clone_from(&context.gates.due);
-    plan.report.kept.push(GateCondition::AutoRun);
-    plan.report.auto_run = context
-        .gates
-        .write_error
+fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
+    draft.auto_run_record = Some(json!(passed_stages::with_stages(context, record)).to_string());
+    draft.due.clone_from(&context.observed.due);
+    draft.report.kept.push(GateCondition::AutoRun);
+    draft.report.auto_run = context
+        .observed
+        .gate_write_error
         .as_deref()
         .map(run_not_started_note);
 }
 
 /// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
 pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (observed, plan) = (context.observed, &mut draft.gates);
-    if admit_created_run(context, plan) || observed.unselected.is_some() || !observed.is_external()
+    let observed = context.observed;
+    if admit_created_run(context, draft) || observed.unselected.is_some() || !observed.is_external()
     {
         return;
     }
-    let gates = context.gates;
-    let Some(settings) = gates
+    let Some(settings) = observed
         .auto_run_settings()
-        .filter(|_| gates.class_problem().is_none())
+        .filter(|_| observed.class_problem().is_none())
     else {
         return;
     };
@@ -128,8 +138,8 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
         || observed.writes != Writes::Expected
         || draft.clusters.iter().any(|it| it.stored.is_none());
     if lasting.is_some() || is_changing {
-        plan.report.auto_run = lasting.as_deref().map(run_not_started_note);
-        plan.report.kept.push(GateCondition::AutoRun);
+        draft.report.auto_run = lasting.as_deref().map(run_not_started_note);
+        draft.report.kept.push(GateCondition::AutoRun);
         return;
     }
     let auto = AutoRunPlanner {
@@ -145,10 +155,14 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
         record.catch_up = None;
     }
     if record != context.auto_runs {
-        return write_record(&record, context, plan);
+        return write_record(&record, context, draft);
     }
-    plan.expired = auto.progress.expired_runs();
-    plan.report.auto_run = Some(auto.plan_next_run(catch_up, plan));
+    draft.expired_runs = auto.progress.expired_runs();
+    let mut next = NextAutoRun::default();
+    draft.report.auto_run = Some(auto.plan_next_run(catch_up, &mut next));
+    draft.report.newer = next.newer.or(draft.report.newer.take());
+    draft.recheck_at = sooner(draft.recheck_at, next.starts_at);
+    (draft.due, draft.auto_run) = (next.due, next.run);
     if let Some(succeeded) = &auto.succeeded {
         start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
         if auto.progress.active_run().is_none() {
@@ -237,7 +251,7 @@ fn run_not_started_note(why: &str) -> GateNote {
 }
 
 impl AutoRunPlanner<'_> {
-    fn plan_next_run(&self, catch_up: Option<String>, plan: &mut GatePlan) -> GateNote {
+    fn plan_next_run(&self, catch_up: Option<String>, plan: &mut NextAutoRun) -> GateNote {
         let (observed, record) = (self.context.observed, &self.context.auto_runs);
         let latest = self.context.latest_version();
         let is_new = record.started.as_ref() != Some(&latest.digest) && self.needs_run();
@@ -248,7 +262,11 @@ impl AutoRunPlanner<'_> {
             catch_up,
         };
         let (active, is_behind) = (self.progress.active_run(), catch_up.is_some());
-        let is_held = is_new && !self.context.gates.allows_change(RolloutChange::NewTarget);
+        let is_held = is_new
+            && !self
+                .context
+                .observed
+                .allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
             _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)
@@ -261,7 +279,7 @@ impl AutoRunPlanner<'_> {
             }
             _ => None,
         };
-        let known = self.context.gates.due.as_ref();
+        let known = self.context.observed.due.as_ref();
         plan.due = next
             .as_ref()
             .map(|it| Due::for_digest(known, digest(&json!(it)), observed.now));
@@ -277,14 +295,14 @@ impl AutoRunPlanner<'_> {
             (Some(run), None) if !is_held => run_in_progress_note(run, &self.clusters_behind(run)),
             (Some(run), _) if is_held || !yields(run) => {
                 let index = latest.index;
-                plan.report.newer = Some(wanted::newer_version_message(self.context));
+                plan.newer = Some(wanted::newer_version_message(self.context));
                 run_in_progress_note(
                     run,
                     &format!("; version {index} with the current overrides is next"),
                 )
             }
             (None, None) if is_held => {
-                plan.report.newer = Some(wanted::newer_version_message(self.context));
+                plan.newer = Some(wanted::newer_version_message(self.context));
                 let message = format!(
                     "Version {} waits until the placement is resumed",
                     latest.index
@@ -297,11 +315,15 @@ impl AutoRunPlanner<'_> {
     }
 
     /// The note while a run takes its clusters back. It names a fix that waits.
-    fn rollback_note(&self, run: &UpdateRun, plan: &mut GatePlan) -> GateNote {
+    fn rollback_note(&self, run: &UpdateRun, plan: &mut NextAutoRun) -> GateNote {
         let mut message = format!("Update run {} takes its clusters back", run.name_any());
         if wanted::is_fix_waiting(self.context) {
             let mut newer = wanted::newer_version_message(self.context);
-            if self.context.gates.allows_change(RolloutChange::NewTarget) {
+            if self
+                .context
+                .observed
+                .allows_change(RolloutChange::NewTarget)
+            {
                 newer += &format!(
                     "; to start it before the rollback ends, delete {} {}",
                     run.kind_text(),
@@ -309,7 +331,7 @@ impl AutoRunPlanner<'_> {
                 );
             }
             message = format!("{message}. {newer}");
-            plan.report.newer = Some(newer);
+            plan.newer = Some(newer);
         }
         GateNote::new(GateReason::RunInProgress, &message)
     }
@@ -351,7 +373,7 @@ impl AutoRunPlanner<'_> {
     }
 
     /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
-    fn plan_run_creation(&self, intent: &AutoRunIntent, plan: &mut GatePlan) -> GateNote {
+    fn plan_run_creation(&self, intent: &AutoRunIntent, plan: &mut NextAutoRun) -> GateNote {
         let run = self.new_run(intent);
         if let Some(why) = self.why_run_cannot_start(&run) {
             return run_not_started_note(&why);
@@ -361,7 +383,7 @@ impl AutoRunPlanner<'_> {
             && self.progress.bindings_with_version().next().is_none();
         let settle_time = self
             .context
-            .gates
+            .observed
             .class()
             .map_or(SETTLE_TIME, Class::settle_time);
         let quiet = match intent {
@@ -376,13 +398,14 @@ impl AutoRunPlanner<'_> {
             _ => settle_time,
         };
         let at = plan.due.as_ref().and_then(|due| due.settle_deadline(quiet));
-        let at = at.filter(|at| *at > self.context.observed.now && !self.context.gates.skips_delay);
+        let at =
+            at.filter(|at| *at > self.context.observed.now && !self.context.observed.skips_delay);
         let start = at.map(|at| format!(" (at {at:.0})")).unwrap_or_default();
         let when = format!(
             " when it has not changed for {}{start}",
             duration::show(quiet)
         );
-        let note = match &self.context.gates.write_error {
+        let note = match &self.context.observed.gate_write_error {
             Some(why) => run_not_started_note(why),
             None if is_restored => run_in_progress_note(
                 &run,
@@ -391,15 +414,15 @@ impl AutoRunPlanner<'_> {
             None if quiet > SETTLE_TIME => run_in_progress_note(&run, &when),
             None => run_in_progress_note(&run, ""),
         };
-        plan.wake_at = sooner(plan.wake_at, at);
+        plan.starts_at = at;
         plan.run = at.is_none().then_some(run);
         note
     }
 
     fn why_run_cannot_start(&self, run: &UpdateRun) -> Option<String> {
-        let (gates, name) = (self.context.gates, &self.settings.strategy_name);
-        let class = gates.class()?;
-        let Some(strategy) = gates.strategy.as_deref() else {
+        let (observed, name) = (self.context.observed, &self.settings.strategy_name);
+        let class = observed.class()?;
+        let Some(strategy) = observed.auto_run_strategy.as_deref() else {
             return Some(format!(
                 "ClusterStagedUpdateStrategy {name} does not exist; create it, or correct PlacementClass {}",
                 class.name()
@@ -428,8 +451,8 @@ impl AutoRunPlanner<'_> {
             let name = format!("{}{end}", start.trim_end_matches(['-', '.']));
             if self
                 .context
-                .gates
-                .runs
+                .observed
+                .all_runs
                 .iter()
                 .all(|run| run.name_any() != name)
             {

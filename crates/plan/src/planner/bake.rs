@@ -103,7 +103,7 @@ pub(super) fn hold_for_bake_time<'a>(
 ) -> BakePlan {
     let is_idle = plan.update.is_empty() && plan.held.is_empty();
     // During a pause, clusters only go back.
-    let is_paused = !context.gates.allows_change(RolloutChange::NewTarget);
+    let is_paused = !context.observed.allows_change(RolloutChange::NewTarget);
     if is_idle || is_paused {
         return BakePlan::default();
     }
@@ -253,7 +253,7 @@ impl<'a> Bake<'a> {
     /// When an available cluster will have lasted.
     fn deadline(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
         let since = self.context.available_since(stored)?;
-        let started = self.context.gates.brake.since;
+        let started = self.context.observed.brake.since;
         let heard = started.and_then(|it| it.checked_add(self.length.min(RECONNECT_TIME)).ok());
         let until = since.checked_add(self.length + ROUNDING).ok().max(heard)?;
         Some(time(until).0)

@@ -140,7 +140,7 @@ impl<'a> ClusterPlan<'a> {
         let (name, key) = (decision.cluster_name.clone(), context.observed.key());
         // After an eviction has finished, nothing would show that the next binding is a replacement and needs no window.
         let is_frozen = || {
-            context.gates.auto_run_settings().is_some()
+            context.observed.auto_run_settings().is_some()
                 && context
                     .windows
                     .hold_for_cluster(&name, context.labels(&name))

@@ -22,12 +22,10 @@ use windlass_status::processing::reachable_since;
 use windlass_status::runs::index_used;
 
 use super::choice::CurrentPolicy;
-use super::gates::Gates;
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::gates::hold::RolloutHold;
 use super::gates::windows::WindowStates;
 use super::observed_state::ObservedState;
-use super::other_clusters::OtherClusters;
 use super::replicas;
 use super::scheduled_copies::{self, CopyHealth};
 use super::stored::StoredBinding;
@@ -39,44 +37,12 @@ use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
-/// The input of a plan. It sets the bindings that only retain objects aside, so that no step has to.
-pub struct PlannerInput<'a> {
-    /// The observed state without those bindings, as if their removal had ended.
-    pub(super) observed: Cow<'a, ObservedState>,
-    pub(super) whole: &'a ObservedState,
-    /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing
-    /// moves.
-    pub(super) gates: &'a Gates,
-    pub(super) others: Option<&'a OtherClusters>,
-}
-
-impl<'a> PlannerInput<'a> {
-    /// The input for an observed state that has the whole fleet.
-    #[must_use]
-    pub fn new(whole: &'a ObservedState, gates: &'a Gates) -> Self {
-        Self {
-            observed: whole.with_active_bindings_only(),
-            whole,
-            gates,
-            others: None,
-        }
-    }
-
-    /// With `others`, the observed state needs only the clusters that have bindings.
-    #[must_use]
-    pub fn with_other_clusters(self, others: Option<&'a OtherClusters>) -> Self {
-        Self { others, ..self }
-    }
-}
-
 /// The input, and the facts that follow from it. No step changes them.
 pub(crate) struct PlanContext<'a> {
     /// The observed state without the bindings that only retain objects.
     pub observed: &'a ObservedState,
     /// The observed state with those bindings. Their names, and those that they refer to, are taken.
     pub whole: &'a ObservedState,
-    pub gates: &'a Gates,
-    pub others: Option<&'a OtherClusters>,
     pub latest: &'a LatestSnapshot,
     /// Name of the latest policy snapshot.
     pub policy_snapshot: &'a str,
@@ -97,26 +63,18 @@ pub(crate) struct PlanContext<'a> {
 }
 
 impl<'a> PlanContext<'a> {
+    /// `active` is `whole` without the bindings that only retain objects.
     pub fn new(
-        input: &'a PlannerInput<'a>,
-        latest: &'a LatestSnapshot,
-        policy_snapshot: &'a str,
-    ) -> Self {
-        Self::with_observed_state(input, &input.observed, latest, policy_snapshot)
-    }
-
-    /// A context whose steps see `active`. It can outlive the input.
-    pub fn with_observed_state(
-        input: &PlannerInput<'a>,
+        whole: &'a ObservedState,
         active: &'a ObservedState,
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        let versions = VersionResolver::new(active, latest, &input.gates.earlier_overrides);
+        let versions = VersionResolver::new(active, latest, &active.earlier_overrides);
         let read = |binding: &'a Arc<Binding>| StoredBinding::of(active, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
-        for binding in &input.whole.bindings {
+        for binding in &whole.bindings {
             if binding.metadata.deletion_timestamp.is_some() {
                 let cluster = &*binding.spec.target_cluster;
                 ending.entry(cluster).or_default().push(binding);
@@ -130,13 +88,11 @@ impl<'a> PlanContext<'a> {
         let positions = positions.filter_map(|(at, it)| Some((it.metadata.uid.as_deref()?, at)));
         Self {
             observed: active,
-            whole: input.whole,
-            gates: input.gates,
-            others: input.others,
+            whole,
             latest,
             policy_snapshot,
             policy: CurrentPolicy::of(active, policy_snapshot),
-            windows: WindowStates::new(active, input.gates),
+            windows: WindowStates::new(active),
             latest_version: OnceCell::new(),
             rebalance: Rebalance::of(&active.placement).and_then(Result::ok),
             auto_runs: AutoRunRecord::of(&active.placement),
@@ -170,7 +126,7 @@ impl<'a> PlanContext<'a> {
         let member = self.member(stored.cluster);
         // After the hub's start, the report of an agent may be from before an outage. Other clusters are asked again.
         let has_agent = member.is_some_and(|it| !is_push(it));
-        let started = self.gates.brake.since.filter(|_| has_agent);
+        let started = self.observed.brake.since.filter(|_| has_agent);
         let heard = member.and_then(reachable_since).max(started);
         heard.max(Some(available.last_transition_time.0))
     }
@@ -226,7 +182,7 @@ impl<'a> PlanContext<'a> {
         let is_hubs_choice = !self.observed.is_external()
             || stored.record.update_run.is_some()
             || stored.record.provisional.is_some()
-            || self.gates.class.is_some();
+            || self.observed.class.is_some();
         // An earlier placement had other content under the same names.
         let is_own = binding.creation_timestamp() >= self.observed.placement.creation_timestamp();
         let is_known = stored.version.as_ref()?.content.is_some() && kept_record(binding).is_none();
@@ -332,20 +288,20 @@ impl<'a> PlanContext<'a> {
     pub(super) fn cluster_holds(&self, cluster: &str, has_version: bool) -> Vec<RolloutHold> {
         if let Some(pause) = self.cluster_pause(cluster) {
             let own = RolloutHold::ClusterPaused(pause);
-            return self.gates.placement_holds().chain([own]).collect();
+            return self.observed.placement_holds().chain([own]).collect();
         }
         let window = self.windows.hold_for_cluster(cluster, self.labels(cluster));
-        self.gates.cluster_holds(cluster, has_version, window)
+        self.observed.cluster_holds(cluster, has_version, window)
     }
 
     /// The failover settings of the class.
     pub(super) fn failover_settings(&self) -> Option<&'a Failover> {
-        self.gates.class().and_then(Class::failover)
+        self.observed.class().and_then(Class::failover)
     }
 
     /// Whether a binding that is to be removed must stay until other clusters have its replicas.
     pub(super) fn are_replicas_still_needed(&self, stored: &StoredBinding<'_>) -> bool {
-        replicas::are_replicas_still_needed(self.gates, stored.binding, stored.record.shares())
+        replicas::are_replicas_still_needed(self.observed, stored.binding, stored.record.shares())
             && !replicas::asks_for_no_cluster(self.observed)
     }
 }

@@ -33,7 +33,7 @@ use super::holds::confirm_selection;
 use super::wanted::newer_version_message;
 
 pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let mut next = context.gates.decided.clone();
+    let mut next = context.observed.decided.clone();
     let mut skipped = Vec::new();
     for gate in SkippableGate::ALL {
         let Some(version) = gate_skip_after_plan(context, gate, draft) else {
@@ -68,11 +68,11 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         .0
         .into_iter()
         .filter(|(key, value)| stored.get(*key) != Some(value));
-    draft.gates.annotations = changed.collect();
-    draft.gates.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
+    draft.annotations = changed.collect();
+    draft.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
     let is_held = |it: &ClusterPlan<'_>| it.waits_for.contains(&RolloutHold::Paused);
-    if context.gates.decided.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
-        draft.gates.report.newer = Some(newer_version_message(context));
+    if context.observed.decided.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
+        draft.report.newer = Some(newer_version_message(context));
     }
 }
 
@@ -84,10 +84,10 @@ fn gate_skip_after_plan(
 ) -> Option<String> {
     let (observed, value) = (
         context.observed,
-        context.gates.decided.get(gate.skip_annotation())?,
+        context.observed.decided.get(gate.skip_annotation())?,
     );
     if let Some(rollback) = context
-        .gates
+        .observed
         .decided
         .rollback_digest()
         .filter(|_| !observed.is_external())
@@ -139,7 +139,7 @@ pub(super) fn gates_skipped_by_run(
     run: &UpdateRun,
 ) -> Vec<SkippableGate> {
     let is_skipped = |gate: &SkippableGate| {
-        let version = context.gates.decided.get(gate.skip_annotation());
+        let version = context.observed.decided.get(gate.skip_annotation());
         run.annotations().contains_key(gate.skipped_by_annotation())
             || version.is_some_and(|it| has_version(context, run, it))
     };
@@ -149,15 +149,15 @@ pub(super) fn gates_skipped_by_run(
 /// Whether a run is a user's rollback that has not begun, and the placement would roll forward by itself afterwards.
 /// Once the run has begun, a user can resume the placement. The pause of an earlier rollback needs a new reason.
 pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
-    let gates = context.gates;
+    let observed = context.observed;
     let is_about_to_begin = run.spec.state == Some(RunState::Run)
         && is_initialized(run)
         && run
             .status
             .iter()
             .all(|it| find(&it.conditions, RunCondition::Progressing).is_none());
-    let rolls_forward = gates.auto_run_settings().is_some()
-        || gates.class_problem().is_some() && context.auto_runs.started.is_some();
+    let rolls_forward = observed.auto_run_settings().is_some()
+        || observed.class_problem().is_some() && context.auto_runs.started.is_some();
     let differs = |entry| {
         let version = context.version_from_run(run, entry);
         version.is_none_or(|it| {
@@ -173,7 +173,7 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         && is_rollback(run, &context.observed.bindings)
         && (is_paused_for_other_target(context, run)
             || rolls_forward
-                && gates.allows_change(RolloutChange::NewTarget)
+                && observed.allows_change(RolloutChange::NewTarget)
                 && clusters(run).any(differs))
         && (is_requested_rollback(run) || unproven_clusters(context, run).is_empty())
 }

@@ -56,14 +56,14 @@ type ShareByWorkload = BTreeMap<String, Share>;
 
 /// Gives each cluster its counts.
 pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (observed, class) = (context.observed, context.gates.class());
+    let (observed, class) = (context.observed, context.observed.class());
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     let has_counts = context.stored.iter().any(|it| it.record.replicas.is_some());
     let workloads =
-        replicas::workloads_to_divide(context.gates).filter(|_| observed.unselected.is_none());
-    draft.gates.report.division = if replicas.is_none() && !has_counts {
+        replicas::workloads_to_divide(context.observed).filter(|_| observed.unselected.is_none());
+    draft.report.division = if replicas.is_none() && !has_counts {
         report_missing_rules(context)
-    } else if context.gates.class.is_none() && class_of(&*observed.placement).is_some() {
+    } else if context.observed.class.is_none() && class_of(&*observed.placement).is_some() {
         // The user of a command may not read the class. That does not end the division.
         DivisionReport::default()
     } else if let Some(workloads) = workloads {
@@ -72,7 +72,7 @@ pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         divide_workloads(context, draft, workloads, rules.as_ref())
     } else {
         hold_clusters_without_count(context, draft);
-        let why = match context.gates.class_problem() {
+        let why = match context.observed.class_problem() {
             Some(_) => "The replica counts stay until the class can be used; see ClassReady",
             None => "The replica counts stay until the hub knows the selected workloads",
         };
@@ -89,7 +89,7 @@ fn report_unwritten_counts(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>)
             .stored
             .is_some_and(|it| serial(&it.record) != serial(&cluster.record))
     };
-    let report = &mut draft.gates.report.division;
+    let report = &mut draft.report.division;
     if context.observed.writes != Writes::Expected
         && report.allows_ready()
         && draft.clusters.iter().any(changes)
@@ -111,10 +111,10 @@ pub(super) fn needs_new_cluster(context: &PlanContext<'_>, clusters: &ClusterPla
         return false;
     }
     let rules = context
-        .gates
+        .observed
         .class()
         .and_then(|it| Rules::new(it.spec().replicas.as_ref()?).ok());
-    let Some((rules, all)) = rules.zip(replicas::workloads_to_divide(context.gates)) else {
+    let Some((rules, all)) = rules.zip(replicas::workloads_to_divide(context.observed)) else {
         return false;
     };
     let parties = parties::of(context, clusters, Some(&rules));
@@ -167,7 +167,7 @@ fn divide_workloads(
     }
     let mut report = match (
         summary::of(&findings),
-        context.gates.class().filter(|_| rules.is_some()),
+        context.observed.class().filter(|_| rules.is_some()),
     ) {
         (Some((reason, message)), _) => DivisionReport::new(reason, &message),
         (None, Some(class)) => {
@@ -200,7 +200,7 @@ fn divide_workloads(
         cluster.record.replicas = record.map(Ok);
     }
     draft.request_snapshot_content(missing);
-    draft.gates.wake_at = sooner(draft.gates.wake_at, available_at);
+    draft.recheck_at = sooner(draft.recheck_at, available_at);
     draft.continues |= !former.is_empty() || report.reason() == Some(Reason::Moving);
     report
 }
@@ -208,7 +208,8 @@ fn divide_workloads(
 /// Reports workloads that ask for division, although the placement has no rules for it.
 fn report_missing_rules(context: &PlanContext<'_>) -> DivisionReport {
     let has_no_class = class_of(&*context.observed.placement).is_none();
-    if !(has_no_class || context.gates.class().is_some()) || !any_asks(&context.observed.manifests)
+    if !(has_no_class || context.observed.class().is_some())
+        || !any_asks(&context.observed.manifests)
     {
         return DivisionReport::default();
     }

@@ -1,20 +1,34 @@
 //! A plan while its steps refine it.
 
+use std::sync::Arc;
+
 use jiff::Timestamp;
+use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_scheduler::Schedule;
 
 use super::cluster::ClusterPlans;
 use super::context::PlanContext;
-use super::gates::GatePlan;
+use super::gates::report::Report;
+use super::observed_state::{Due, RolloutLag};
 use super::output::{Missing, RunsPlan};
+use crate::move_plan::MovePlan;
 
-/// What the steps have decided so far.
+/// What the steps have decided so far. A field without a comment is that of [`super::output::PlacementPlan`].
 pub(crate) struct PlanDraft<'a> {
     pub clusters: ClusterPlans<'a>,
     /// Why each cluster is selected or not. It is empty while the selection is unknown.
     pub schedule: Schedule,
     pub runs: RunsPlan,
-    pub gates: GatePlan,
+    pub auto_run_record: Option<String>,
+    pub annotations: Vec<(&'static str, String)>,
+    pub lag: Option<RolloutLag>,
+    pub auto_run: Option<UpdateRun>,
+    pub checks: Vec<MetricCheck>,
+    pub expired_runs: Vec<Arc<UpdateRun>>,
+    pub due: Option<Due>,
+    pub recheck_at: Option<Timestamp>,
+    pub moves: MovePlan,
+    pub report: Report,
     /// When a rolling update can continue even if nothing changes.
     pub wake_at: Option<Timestamp>,
     /// Whether to plan again after any write of a binding. A write that changes no cluster causes no status, which
@@ -38,7 +52,16 @@ impl<'a> PlanDraft<'a> {
                 trouble: Vec::new(),
             },
             runs: RunsPlan::default(),
-            gates: GatePlan::default(),
+            auto_run_record: None,
+            annotations: Vec::new(),
+            lag: None,
+            auto_run: None,
+            checks: Vec::new(),
+            expired_runs: Vec::new(),
+            due: None,
+            recheck_at: None,
+            moves: MovePlan::default(),
+            report: Report::default(),
             wake_at: None,
             continues: false,
             missing: None,

@@ -1,4 +1,4 @@
-//! The plan for one placement: a pure function from its [`PlannerInput`] to everything that must be written. The hub
+//! The plan for one placement: a pure function from its [`ObservedState`] to everything that must be written. The hub
 //! carries it out in its order, and previews and `windlass wait` compare it with what exists.
 //!
 //! If a write fails, the hub adds that to the observed state, and asks for a new plan.
@@ -13,72 +13,59 @@ use windlass_rollout::EvictionPlan;
 use windlass_scheduler::Schedule;
 
 use super::bindings::BindingPlan;
-use super::context::{PlanContext, PlannerInput};
+use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::GatePlan;
-use super::gates::report::Report;
-use super::observed_state::{ObservedState, Writes};
+use super::observed_state::{ClusterShortage, ObservedState, Writes};
 use super::output::{Missing, PlacementPlan};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
-use super::shortage::ClusterShortage;
 use super::steps::{PlannerStep, STEPS};
 use super::version_statuses::versions_after;
 use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
-/// Everything to write for a placement.
-#[derive(Debug)]
-pub struct Plan {
-    pub placement: PlacementPlan,
-    /// The writes for its class, and what its moves ask for.
-    pub gates: GatePlan,
-}
-
 /// Plans all writes for a placement.
 #[must_use]
-pub fn plan(input: PlannerInput<'_>) -> Plan {
-    let mut plan = execute_steps(&input, STEPS);
+pub fn plan(observed: &ObservedState) -> PlacementPlan {
+    let mut plan = execute_steps(observed, STEPS);
     // During a large rollout most reconciles end here, so they don't copy the observed state.
-    if input.observed.status_waits && input.observed.evictions.all.is_empty() {
+    if observed.status_waits && observed.evictions.all.is_empty() {
         return plan;
     }
-    let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
-    report.is_edit_held = input.gates.is_edit_held;
-    report.is_write_failing = input.gates.write_error.is_some();
-    report.shortage = match input.others {
-        _ if input.observed.unselected.is_some() => None,
+    let active = observed.with_active_bindings_only();
+    plan.report.shortage = match &active.other_clusters {
+        _ if active.unselected.is_some() => None,
         Some(others) => others.shortage.clone(),
-        None => ClusterShortage::of(&input.observed, &placement.schedule),
+        None => ClusterShortage::of(&active, &plan.schedule),
     };
-
-    report.retained = retention::message(&input.whole.bindings);
-    let after = observed_after_writes(input.observed, &placement.bindings);
-    placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
+    plan.report.retained = retention::message(&observed.bindings);
+    let after = observed_after_writes(active, &plan.bindings);
+    plan.evictions = evictions::plan(&after, &plan.latest);
     if after.status_waits {
         return plan;
     }
     // The entries of the clusters get the room that the versions leave.
-    report.versions = versions_after(&after, input.gates, placement);
-    if let Some(mut draft) = status_after_writes(&after, placement, report) {
-        draft.status.versions.clone_from(&report.versions);
+    plan.report.versions = versions_after(&after, &plan);
+    if let Some(mut draft) = status_after_writes(&after, &plan) {
+        draft.status.versions.clone_from(&plan.report.versions);
         let missing = draft.missing.map(Missing::Content);
-        placement.missing = placement.missing.take().or(missing);
-        placement.status = Some(draft.status);
+        plan.missing = plan.missing.take().or(missing);
+        plan.status = Some(draft.status);
     }
     plan
 }
 
 /// Takes the steps. The result has neither the status nor the verdicts on evictions.
-pub(crate) fn execute_steps(input: &PlannerInput<'_>, steps: &[&[PlannerStep]]) -> Plan {
-    let (snapshots, latest) = next_snapshot(input.whole);
-    let is_decided = input.observed.unselected.is_none();
+pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) -> PlacementPlan {
+    let (snapshots, latest) = next_snapshot(observed);
+    let is_decided = observed.unselected.is_none();
     let mut policy = match is_decided {
-        true => policy::plan(input.whole),
+        true => policy::plan(observed),
         false => PolicyPlan::default(),
     };
-    let context = PlanContext::new(input, &latest, &policy.latest);
+    let active = observed.with_active_bindings_only();
+    let context = PlanContext::new(observed, &active, &latest, &policy.latest);
     let mut draft = PlanDraft::of(&context);
     for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);
@@ -88,23 +75,41 @@ pub(crate) fn execute_steps(input: &PlannerInput<'_>, steps: &[&[PlannerStep]]) 
     let PlanDraft {
         schedule,
         runs,
-        gates,
+        auto_run_record,
+        annotations,
+        lag,
+        auto_run,
+        checks,
+        expired_runs,
+        due,
+        recheck_at,
+        moves,
+        report,
         missing,
         ..
     } = draft;
-    policy.status = is_decided.then(|| policy::decisions(&input.observed, &policy, &schedule));
-    let placement = PlacementPlan {
+    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &schedule));
+    PlacementPlan {
         snapshots,
         latest,
         policy,
         schedule,
         runs,
         bindings,
+        auto_run_record,
+        annotations,
+        lag,
+        auto_run,
+        checks,
+        expired_runs,
+        due,
+        recheck_at,
+        moves,
+        report,
         status: None,
         evictions: EvictionPlan::default(),
         missing,
-    };
-    Plan { placement, gates }
+    }
 }
 
 /// What the selectors and the policy of a placement ask for. No class changes that.
@@ -146,39 +151,24 @@ fn next_snapshot(observed: &ObservedState) -> (Option<SnapshotPlan>, LatestSnaps
     (Some(plan), latest)
 }
 
-/// The summary of the rollout after the writes of a plan.
+/// The summary of the rollout after the writes of a plan. During a rollback, it counts the clusters that are back.
 #[must_use]
 pub fn summary_after(observed: &ObservedState, plan: &PlacementPlan) -> Summary {
     let after = observed_after_writes(Cow::Borrowed(observed), &plan.bindings);
-    let outdated = summary::outdated_clusters(&after, &plan.latest, &plan.bindings.held);
-    summary::summarize_selected_clusters(&after, &plan.latest, &outdated)
-}
-
-impl GatePlan {
-    /// As [`summary_after`], but during a rollback it counts the clusters that are back.
-    #[must_use]
-    pub fn summary_after(&self, observed: &ObservedState, plan: &PlacementPlan) -> Summary {
-        let towards = self.report.target.as_ref().and_then(|_| {
-            let after = observed_after_writes(Cow::Borrowed(observed), &plan.bindings);
-            readiness::summary_towards_target(&after, &plan.latest, &self.report)
-        });
-        towards.unwrap_or_else(|| summary_after(observed, plan))
-    }
+    readiness::summary_towards_target(&after, &plan.latest, &plan.report).unwrap_or_else(|| {
+        let outdated = summary::outdated_clusters(&after, &plan.latest, &plan.bindings.held);
+        summary::summarize_selected_clusters(&after, &plan.latest, &outdated)
+    })
 }
 
 /// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
 #[must_use]
-pub fn readiness_after_writes(
-    observed: &ObservedState,
-    plan: &PlacementPlan,
-    gates: &GatePlan,
-) -> Readiness {
+pub fn readiness_after_writes(observed: &ObservedState, plan: &PlacementPlan) -> Readiness {
     let none = PlacementStatus::default();
     let status = plan.status.as_ref().unwrap_or(&none);
     readiness::readiness_of_plan(
         &observed_after_writes(Cow::Borrowed(observed), &plan.bindings),
         plan,
-        &gates.report,
         status,
     )
 }
@@ -195,20 +185,14 @@ fn observed_after_writes<'a>(
 }
 
 /// The status after the writes; none if there is nothing to report yet.
-fn status_after_writes(
-    after: &ObservedState,
-    plan: &PlacementPlan,
-    gates: &Report,
-) -> Option<status::StatusDraft> {
+fn status_after_writes(after: &ObservedState, plan: &PlacementPlan) -> Option<status::StatusDraft> {
     let scheduling = match &after.unselected {
-        None => return Some(status::status_after_decision(after, plan, gates)),
+        None => return Some(status::status_after_decision(after, plan)),
         Some(SelectError::Pending(_)) => return None,
         Some(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
         Some(SelectError::Unwritten(message) | SelectError::Api { message, .. }) => {
             Scheduling::Undecided(message)
         }
     };
-    Some(status::status_without_decision(
-        after, scheduling, plan, gates,
-    ))
+    Some(status::status_without_decision(after, scheduling, plan))
 }

@@ -21,9 +21,8 @@ use windlass_status::freshness::Freshness;
 use windlass_status::{freshness, ready};
 
 use super::bindings::Digests;
-use super::context::{PlanContext, PlannerInput};
+use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::Gates;
 use super::last_copy::LastCopy;
 use super::observed_state::ObservedState;
 use super::open::OpenEvictions;
@@ -38,12 +37,12 @@ use crate::snapshots::LatestSnapshot;
 /// cluster. Once they have begun to move, it waits for the budget, too, because the move itself makes clusters
 /// unavailable for a moment. The eviction of a drain also waits for the replacement of the last serving copy.
 #[must_use]
-pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) -> EvictionPlan {
+pub fn plan(observed: &ObservedState, latest: &LatestSnapshot) -> EvictionPlan {
     let mut plan = verdicts(observed, latest);
     let mut waits = HashMap::new();
     if observed.evictions.all.iter().any(|it| is_from_drain(it)) {
-        let input = PlannerInput::new(observed, gates);
-        let context = &PlanContext::new(&input, latest, "");
+        let active = observed.with_active_bindings_only();
+        let context = &PlanContext::new(observed, &active, latest, "");
         for held in held_drains(context, &plan.verdicts) {
             waits.insert(held.eviction.clone(), held.message(context));
         }
@@ -51,7 +50,7 @@ pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) ->
     for verdict in &mut plan.verdicts {
         let is_marked =
             |binding: &Arc<Binding>| EVICTING.get(binding).as_ref() == Some(&verdict.eviction);
-        if let Some(binding) = binding_to_drain_first(observed, gates, verdict) {
+        if let Some(binding) = binding_to_drain_first(observed, verdict) {
             verdict.outcome = Outcome::Waiting;
             verdict.why = Why {
                 message: format!(
@@ -86,12 +85,12 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
     let verdicts = verdicts(context.observed, context.latest).verdicts;
     let is_open = |name: &String| {
         let verdict = verdicts.iter().find(|verdict| verdict.eviction == *name);
-        verdict.map_or(context.gates.omits_evictions, |it| {
+        verdict.map_or(context.observed.omits_evictions, |it| {
             it.outcome != Outcome::Invalid
         })
     };
     let moving = verdicts.iter().filter_map(|verdict| {
-        let binding = binding_to_drain_first(context.observed, context.gates, verdict)?;
+        let binding = binding_to_drain_first(context.observed, verdict)?;
         Some((binding.name_any(), &verdict.eviction))
     });
     let mut moving: HashMap<_, _> = moving.collect();
@@ -211,7 +210,6 @@ fn can_replacement_satisfy_budget(observed: &ObservedState, stored: &StoredBindi
 /// The binding that a verdict would evict, if it still has replicas that are needed.
 fn binding_to_drain_first<'a>(
     observed: &'a ObservedState,
-    gates: &Gates,
     verdict: &Verdict,
 ) -> Option<&'a Binding> {
     let Outcome::Evict(uid) = &verdict.outcome else {
@@ -219,7 +217,7 @@ fn binding_to_drain_first<'a>(
     };
     let mut bindings = observed.bindings.iter().map(Arc::as_ref);
     let binding = bindings.find(|binding| binding.metadata.uid.as_ref() == Some(uid))?;
-    replicas::are_replicas_still_needed(gates, binding, shares_of(binding).as_ref())
+    replicas::are_replicas_still_needed(observed, binding, shares_of(binding).as_ref())
         .then_some(binding)
 }
 

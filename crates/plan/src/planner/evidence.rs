@@ -57,7 +57,7 @@ impl<'a> Evidence<'a> {
     fn ended_runs(&self) -> &[EndedRun<'a>] {
         self.runs.get_or_init(|| {
             let context = self.context;
-            let ended = context.gates.runs.iter().filter(|run| is_over(run));
+            let ended = context.observed.all_runs.iter().filter(|run| is_over(run));
             ended.map(|run| EndedRun::of(context, run)).collect()
         })
     }

@@ -21,13 +21,12 @@ use windlass_gates::windows::Closed;
 
 pub use self::run::{Check, Run, Stage};
 use super::cluster::admission::unproven_clusters;
-use super::context::{PlanContext, PlannerInput};
-use super::entry::{Plan, execute_steps, plan};
+use super::context::PlanContext;
+use super::entry::{execute_steps, plan};
 use super::gates::hold::{BlockingGates, RolloutChange};
-use super::gates::is_rollback;
 use super::gates::report::{GateNote, paused_clusters_note};
 use super::gates::windows::WindowStates;
-use super::gates::{GatePlan, GateSource, Gates};
+use super::gates::{GateSource, is_rollback};
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use super::steps::ROLLOUT;
@@ -119,15 +118,13 @@ pub struct NewClusters {
 /// A placement whose snapshots, bindings and record are written, and the plan that follows.
 pub struct Settled {
     observed: ObservedState,
-    gates: Gates,
     plan: PlacementPlan,
-    gated: GatePlan,
 }
 
 /// Whether a placement can move or divides replicas, or has done so.
 #[must_use]
-pub fn can_move(observed: &ObservedState, gates: &Gates) -> bool {
-    let spec = gates.class().map(windlass_gates::Class::spec);
+pub fn can_move(observed: &ObservedState) -> bool {
+    let spec = observed.class().map(windlass_gates::Class::spec);
     let has_record = |binding: &Arc<Binding>| {
         REPLACES.is_set(binding)
             || FAILED_OVER.is_set(binding)
@@ -142,8 +139,8 @@ pub fn can_move(observed: &ObservedState, gates: &Gates) -> bool {
 
 /// When the windows of a placement open next, if they are closed.
 #[must_use]
-pub fn next_opening(observed: &ObservedState, gates: &Gates) -> Option<Timestamp> {
-    let windows = WindowStates::new(observed, gates);
+pub fn next_opening(observed: &ObservedState) -> Option<Timestamp> {
+    let windows = WindowStates::new(observed);
     let clusters = observed.clusters.iter();
     let mut held = BlockingGates::default();
     for hold in clusters.filter_map(|it| windows.hold_for_cluster(&it.name_any(), it.labels())) {
@@ -172,25 +169,17 @@ pub fn add_snapshots(observed: &mut ObservedState, plan: &PlacementPlan) {
 pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
     if observed.is_external() {
-        let gates = Gates::from_source(&observed, source);
-        let first = execute_steps(&PlannerInput::new(&observed, &gates), ROLLOUT).placement;
+        observed.read_gates(source);
+        let first = execute_steps(&observed, ROLLOUT);
         add_snapshots(&mut observed, &first);
         observed.bindings = first.bindings.after(&observed.bindings, observed.now);
     }
     let mut records = 0..RECORDS;
     loop {
-        let gates = Gates::from_source(&observed, source);
-        let Plan {
-            placement: plan,
-            gates: mut gated,
-        } = plan(PlannerInput::new(&observed, &gates));
-        let Some(record) = records.next().and_then(|_| gated.record.take()) else {
-            return Settled {
-                observed,
-                gates,
-                plan,
-                gated,
-            };
+        observed.read_gates(source);
+        let mut plan = plan(&observed);
+        let Some(record) = records.next().and_then(|_| plan.auto_run_record.take()) else {
+            return Settled { observed, plan };
         };
         let annotations = Arc::make_mut(&mut observed.placement).annotations_mut();
         annotations.insert(AUTO_RUN_RECORD.to_owned(), record);
@@ -200,7 +189,7 @@ pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
 impl Settled {
     /// The observed state that the plan is for.
     #[must_use]
-    pub const fn picture(&self) -> &ObservedState {
+    pub const fn observed(&self) -> &ObservedState {
         &self.observed
     }
 
@@ -214,18 +203,18 @@ impl Settled {
     #[must_use]
     pub fn forecast(&self) -> Forecast {
         let plan = &self.plan;
-        let input = PlannerInput::new(&self.observed, &self.gates);
-        let context = &PlanContext::new(&input, &plan.latest, &plan.policy.latest);
-        let run = self.gated.run.as_ref();
+        let active = self.observed.with_active_bindings_only();
+        let context = &PlanContext::new(&self.observed, &active, &plan.latest, &plan.policy.latest);
+        let run = self.plan.auto_run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
         let new_clusters = self.new_clusters();
         let held = self.blocking_gates(context, run.as_ref());
-        let report = &self.gated.report;
+        let report = &self.plan.report;
         let class = report.class.as_ref();
         let class = class.filter(|note| note.reason == GateReason::ClassValid);
         let class = class.zip(class_of(&*self.observed.placement));
-        let problems = self.gates.class_problem().into_iter();
-        let problems = problems.chain(self.gates.dependency_problem());
+        let problems = self.observed.class_problem().into_iter();
+        let problems = problems.chain(self.observed.dependency_problem());
         Forecast {
             class: class.map(|(note, name)| UsedClass {
                 name: name.to_owned(),
@@ -271,15 +260,19 @@ impl Settled {
     /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
     fn blocking_gates(&self, context: &PlanContext<'_>, run: Option<&Run>) -> BlockingGates {
         if !self.observed.is_external() {
-            return self.gated.report.held.clone();
+            return self.plan.report.held.clone();
         }
-        let returning = self.gated.run.as_ref().filter(|run| is_rollback(run, &[]));
+        let returning = self
+            .plan
+            .auto_run
+            .as_ref()
+            .filter(|run| is_rollback(run, &[]));
         let initialized = returning.map(|it| run::initialized(it, context, &self.plan.schedule));
         let unproven = initialized
             .as_ref()
             .map(|it| unproven_clusters(context, it));
         let mut held = BlockingGates {
-            by_cluster_pause: self.gated.report.held.by_cluster_pause.clone(),
+            by_cluster_pause: self.plan.report.held.by_cluster_pause.clone(),
             ..BlockingGates::default()
         };
         if unproven.as_ref().is_some_and(BTreeSet::is_empty) {

@@ -11,9 +11,9 @@ use windlass_status::decisions::paused_condition;
 use super::cluster::ClusterPlans;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::Due;
 use super::gates::hold::{BlockingGates, RolloutHold};
 use super::moves::version_for_vacancy;
+use super::observed_state::Due;
 use super::output::{Missing, sooner};
 use super::scheduled_copies;
 use super::stored::StoredBinding;
@@ -29,7 +29,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
         ),
     };
     let is_resuming = is_resuming(context, draft);
-    draft.gates.report.keeps_pause = is_resuming;
+    draft.report.keeps_pause = is_resuming;
     for cluster in draft.clusters.iter_mut() {
         let has_version = cluster.version_before_plan().is_some();
         cluster.holds = context.cluster_holds(&cluster.name, has_version);
@@ -45,7 +45,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
-    if context.gates.has_windows() || context.gates.auto_run_settings().is_some() {
+    if context.observed.has_windows() || context.observed.auto_run_settings().is_some() {
         mark_lost_binding_successors(context, &mut draft.clusters);
     }
 }
@@ -55,7 +55,7 @@ const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
 
 /// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
 fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let (observed, decided) = (context.observed, &context.gates.decided);
+    let (observed, decided) = (context.observed, &context.observed.decided);
     let has_ended = !decided.is_paused() && paused_condition(&observed.placement).is_some();
     if !has_ended
         || observed.is_external()
@@ -74,12 +74,12 @@ pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft
     let observed = context.observed;
     let is_current = observed
         .is_current
-        .or(context.gates.skips_delay.then_some(true));
+        .or(context.observed.skips_delay.then_some(true));
     match is_current {
         Some(true) => {}
         Some(false) => {
             let again = observed.now.checked_add(LAG_RETRY).ok();
-            draft.gates.wake_at = sooner(draft.gates.wake_at, again);
+            draft.recheck_at = sooner(draft.recheck_at, again);
         }
         None => drop(draft.missing.get_or_insert(Missing::Current)),
     }
@@ -88,7 +88,7 @@ pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft
 
 /// The gates that the target of a rolling update passes: that of its rollback, or else the latest version.
 fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
-    let decided = &context.gates.decided;
+    let decided = &context.observed.decided;
     let target = || {
         decided
             .rollback_digest()
@@ -102,18 +102,18 @@ fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
 
 /// Whether a rolling update with dependencies has only just got its latest version.
 fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let (gates, now) = (context.gates, context.observed.now);
-    if gates.dependencies.is_none() || gates.skips_delay {
+    let (observed, now) = (context.observed, context.observed.now);
+    if observed.dependencies.is_none() || observed.skips_delay {
         return false;
     }
     let due = Due::for_digest(
-        gates.due.as_ref(),
+        observed.due.as_ref(),
         context.latest_version().digest.clone(),
         now,
     );
     let end = due.settle_deadline(SETTLE_TIME).filter(|end| *end > now);
-    draft.gates.due = Some(due);
-    draft.gates.wake_at = sooner(draft.gates.wake_at, end);
+    draft.due = Some(due);
+    draft.recheck_at = sooner(draft.recheck_at, end);
     end.is_some()
 }
 
@@ -168,10 +168,8 @@ pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanD
             held.add(&cluster.name, hold);
         }
     }
-    let plan = &mut draft.gates;
     if held.by_window.is_some() || !context.observed.runs.is_empty() {
-        plan.wake_at = sooner(plan.wake_at, context.windows.next_change());
+        draft.recheck_at = sooner(draft.recheck_at, context.windows.next_change());
     }
-    plan.report
-        .add_gate_notes(context.observed, context.gates, held);
+    draft.report.add_gate_notes(context.observed, held);
 }

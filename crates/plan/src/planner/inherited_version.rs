@@ -196,8 +196,8 @@ pub(super) fn is_rolled_out(context: &PlanContext<'_>, key: &ObjectKey) -> bool 
     // The record of the last success is no proof: it also names overrides that have reached no cluster.
     let has_succeeded = || {
         let succeeded = context
-            .gates
-            .runs
+            .observed
+            .all_runs
             .iter()
             .filter(|run| runs::has_succeeded(run));
         succeeded.flat_map(|run| runs::clusters(run)).any(|entry| {
@@ -219,7 +219,7 @@ fn rolled_out_overrides(context: &PlanContext<'_>) -> Vec<ObjectKey> {
     bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
     let namespace = context.observed.placement.metadata.namespace.as_ref();
     // A tenant can edit the record of the last success, so it never decides about an administrator's overrides.
-    let succeeded = context.gates.succeeded_overrides.keys();
+    let succeeded = context.observed.succeeded_overrides.keys();
     let succeeded = succeeded.filter(|key| namespace.is_none_or(|it| *it == key.namespace));
     succeeded.cloned().chain(bound).collect()
 }

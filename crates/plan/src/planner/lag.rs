@@ -11,7 +11,7 @@ use super::cluster::ClusterPlan;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::auto_run_record::is_catch_up;
-use super::gates::lag::RolloutLag;
+use super::observed_state::RolloutLag;
 use super::runs;
 use super::stored::StoredBinding;
 use crate::selection::error::SelectError;
@@ -21,7 +21,7 @@ pub(super) fn report_lag_to_dependents<'a>(
     draft: &mut PlanDraft<'a>,
 ) {
     let observed = context.observed;
-    if !context.gates.has_dependents {
+    if !context.observed.has_dependents {
         return;
     }
     let lag = match context.is_latest_known() {
@@ -58,13 +58,13 @@ pub(super) fn report_lag_to_dependents<'a>(
             }
         }
     };
-    draft.gates.lag = Some(lag);
+    draft.lag = Some(lag);
 }
 
 /// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
 fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let (observed, record) = (context.observed, &context.auto_runs);
-    if context.gates.auto_run_settings().is_none() {
+    if context.observed.auto_run_settings().is_none() {
         return observed.is_external() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
@@ -78,7 +78,7 @@ fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> 
 }
 
 fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
-    let (observed, gates) = (context.observed, context.gates);
+    let observed = context.observed;
     if !observed.is_external() {
         let is_broken = |it: &StoredBinding<'_>| {
             matches!(
@@ -86,17 +86,17 @@ fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
                 Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
             )
         };
-        return gates.decided.rollback_target().is_some()
+        return observed.decided.rollback_target().is_some()
             || context
                 .selected_bindings()
                 .any(|it| is_broken(it) && context.has_latest_content(it));
     }
-    if gates.auto_run_settings().is_some() {
-        let note = draft.gates.report.auto_run.as_ref();
+    if observed.auto_run_settings().is_some() {
+        let note = draft.report.auto_run.as_ref();
         return note.is_some_and(|it| it.reason == GateReason::VersionNotRolledOut);
     }
-    let own = gates
-        .runs
+    let own = observed
+        .all_runs
         .iter()
         .filter(|run| index_used(run) == Some(context.latest.index));
     let mut statuses = own.filter_map(|run| run.status.as_ref()).peekable();

@@ -153,7 +153,7 @@ impl<'a> LastCopy<'a> {
     pub fn report(&self, message: String, draft: &mut PlanDraft<'_>) {
         draft.wake_at = sooner(draft.wake_at, self.next_period_end());
         let cluster = self.stored.cluster.to_owned();
-        let note = &mut draft.gates.report.last_copy;
+        let note = &mut draft.report.last_copy;
         note.get_or_insert(LastCopyNote { cluster, message });
     }
 
@@ -196,10 +196,10 @@ impl Successor<'_> {
         if let Some(pause) = context.cluster_pause(&self.cluster) {
             return Some(format!("is {pause}"));
         }
-        if let Some(problem) = context.gates.problem_blocking_moves() {
+        if let Some(problem) = context.observed.problem_blocking_moves() {
             return Some(format!("waits because {}", problem.message));
         }
-        if let Some(dependency) = context.gates.dependency_wait_message(&self.cluster) {
+        if let Some(dependency) = context.observed.dependency_wait_message(&self.cluster) {
             return Some(format!("waits {dependency}"));
         }
         if self.stored.is_some() {

@@ -66,6 +66,4 @@ pub mod waiting;
 mod wanted;
 pub(crate) mod writes;
 
-pub use self::context::PlannerInput;
-pub(crate) use self::entry::execute_steps;
-pub use self::entry::{DesiredPlacement, Plan, plan, readiness_after_writes, summary_after};
+pub use self::entry::{DesiredPlacement, plan, readiness_after_writes, summary_after};

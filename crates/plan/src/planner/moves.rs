@@ -48,9 +48,8 @@ use self::scheduled_copy::{ClusterCopy, ScheduledCopy, saturating_add_duration};
 pub(super) use self::volumes::manifests_have_volumes;
 pub(super) use self::working::version_for_vacancy;
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
-use super::context::{PlanContext, PlannerInput};
+use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::Gates;
 use super::gates::hold::RolloutHold;
 use super::gates::move_report::MoveReport;
 use super::observed_state::ObservedState;
@@ -99,14 +98,10 @@ impl MoveDecisions {
 ///
 /// # Errors
 /// Why the placement can't be rebalanced, with the next step.
-pub fn rebalance(
-    observed: &ObservedState,
-    gates: &Gates,
-    allow_volumes: bool,
-) -> Result<Vec<Route>, String> {
-    let input = PlannerInput::new(observed, gates);
+pub fn rebalance(observed: &ObservedState, allow_volumes: bool) -> Result<Vec<Route>, String> {
+    let active = observed.with_active_bindings_only();
     let latest = observed.groups.newest().unwrap_or_default();
-    let context = &PlanContext::new(&input, &latest, "");
+    let context = &PlanContext::new(observed, &active, &latest, "");
     if !scheduled_copies::is_pick_n(observed) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
     } else if let Some(obstacle) = find_move_blocker(context) {
@@ -180,8 +175,8 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
         }
     }
     draft.request_snapshot_content(moves.missing);
-    draft.gates.wake_at = sooner(draft.gates.wake_at, moves.wake_at);
-    (draft.gates.moves, draft.gates.report.moves) = (moves.plan, moves.report);
+    draft.recheck_at = sooner(draft.recheck_at, moves.wake_at);
+    (draft.moves, draft.report.moves) = (moves.plan, moves.report);
 }
 
 fn advance_moves(
@@ -242,7 +237,7 @@ fn has_rebalance_request(context: &PlanContext<'_>) -> bool {
 fn has_lost_failover_settings(context: &PlanContext<'_>) -> bool {
     let status = context.observed.placement.status.iter();
     let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
-    context.gates.class_problem().is_some()
+    context.observed.class_problem().is_some()
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str())
 }
 
@@ -260,9 +255,9 @@ struct MoveBlocker {
 
 fn find_move_blocker(context: &PlanContext<'_>) -> Option<MoveBlocker> {
     let (observed, mut state) = (context.observed, MoveState::Blocked);
-    let why = if let Some(problem) = context.gates.problem_blocking_moves() {
+    let why = if let Some(problem) = context.observed.problem_blocking_moves() {
         problem.message.clone()
-    } else if class_of(&*observed.placement).is_some() && context.gates.class().is_none() {
+    } else if class_of(&*observed.placement).is_some() && context.observed.class().is_none() {
         "the placement's class is not known".to_owned()
     } else if let Some(why) = &observed.unselected {
         format!("can't determine what the placement selects: {why}")

@@ -1,5 +1,9 @@
 //! Everything that is known about a placement at one moment.
 
+pub(super) mod decided;
+mod dependency;
+mod remembered;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,21 +14,30 @@ use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
-    ApplyStrategy, PlacementPolicy, RolloutStrategy, RolloutStrategyType,
+    ApplyStrategy, ImageSet, PlacementPolicy, RolloutStrategy, RolloutStrategyType,
 };
-use windlass_api::scoped::{Binding, Placement, PolicySnapshot};
+use windlass_api::scoped::{
+    Binding, MetricCheck, Placement, PolicySnapshot, UpdateRun, UpdateStrategy,
+};
+use windlass_gates::{Class, Problem};
 use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
+use self::decided::Decided;
+pub use self::dependency::{Dependency, RolloutLag};
+pub use self::remembered::{ClusterShortage, Due, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
+use crate::brake::Brake;
 use crate::content::Content;
 use crate::overrides::resolved::Resolved;
+use crate::overrides::version::Version;
 use crate::packing::Places;
 use crate::selection::error::SelectError;
 use crate::snapshots::Groups;
+use crate::workloads::Workloads;
 
 /// Number of snapshots kept if the placement does not set it.
 const DEFAULT_HISTORY: i32 = 10;
@@ -36,6 +49,8 @@ pub struct ObservedState {
     pub placement: Arc<Placement>,
     /// Why the selection is unknown, if it is.
     pub unselected: Option<SelectError>,
+    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
+    pub is_edit_held: bool,
     /// The selected resources, in order.
     pub manifests: Vec<Arc<Manifest>>,
     /// Hash of the selected resources, as its snapshot has it or will have it.
@@ -60,8 +75,10 @@ pub struct ObservedState {
     pub policies: Vec<Arc<PolicySnapshot>>,
     /// The bindings of the placement.
     pub bindings: Vec<Arc<Binding>>,
-    /// Every member cluster of the hub.
+    /// Every member cluster of the hub. With `other_clusters`, those that have bindings are enough.
     pub clusters: Vec<Arc<MemberCluster>>,
+    /// What the scheduler has found about the rest of the fleet.
+    pub other_clusters: Option<Arc<OtherClusters>>,
     /// Names of clusters that exist but can't be read.
     pub unreadable: BTreeSet<String>,
     /// The last heartbeat of each cluster, if it is newer than the heartbeat in the cluster's status.
@@ -88,6 +105,50 @@ pub struct ObservedState {
     pub status_form: StatusForm,
     /// The current time.
     pub now: Timestamp,
+
+    // `read_gates` sets the fields from here on.
+    /// The class that the placement names. While it has not been read, no count changes and nothing moves.
+    pub class: Option<Result<Arc<Class>, Problem>>,
+    /// The last valid form of the class, while it is invalid.
+    pub last_valid_class: Option<Arc<Class>>,
+    /// What people have decided with commands.
+    pub decided: Decided,
+    /// The images that the hub has lately sent to the placement's clusters.
+    pub image_sets: Vec<Arc<ImageSet>>,
+    /// Whether other placements depend on this one.
+    pub has_dependents: bool,
+    /// By cluster, a placement that runs there and depends on this one. It is read only while a copy may be removed.
+    pub dependents: BTreeMap<String, ObjectKey>,
+    /// The override snapshots that the record, the open runs, a rollback and a failover may name, as far as they exist.
+    pub earlier_overrides: BTreeMap<ObjectKey, Version>,
+    /// The placements that this one depends on, if it names any.
+    pub dependencies: Option<Result<Vec<Dependency>, Problem>>,
+    /// The metric checks of the unfinished runs.
+    pub checks: Vec<Arc<MetricCheck>>,
+    /// With automatic runs, dependents, moves or a rollback, all runs of the placement.
+    pub all_runs: Vec<Arc<UpdateRun>>,
+    /// The strategy of automatic runs.
+    pub auto_run_strategy: Option<Arc<UpdateStrategy>>,
+    /// The override snapshots of the last version that succeeded, as far as they exist.
+    pub succeeded_overrides: BTreeMap<ObjectKey, Version>,
+    /// The clusters that have an orphan of the app. It is read only while the policy could add such a cluster.
+    pub orphans: BTreeSet<String>,
+    /// The automatic run or the rolling update that the previous plan has needed.
+    pub due: Option<Due>,
+    /// Plans an automatic run without waiting for further changes. A preview sets this.
+    pub skips_delay: bool,
+    /// Why the previous plan's automatic run, its record or a metric check could not be written.
+    pub gate_write_error: Option<String>,
+    /// The workloads that ask for division; none if that is unknown, so that all counts stay.
+    pub workloads: Option<Arc<Workloads>>,
+    /// The fleet's failover rate limit.
+    pub brake: Brake,
+    /// The clusters whose permission to fail over counts although it is from before [`Brake::since`].
+    pub confirmed_failovers: BTreeSet<String>,
+    /// The placement has unfinished evictions that `evictions` leaves out, because they can't be decided now.
+    pub omits_evictions: bool,
+    /// The UIDs of the bindings that unfinished evictions have begun to delete.
+    pub evicting: BTreeSet<String>,
 }
 
 /// Whether the bindings that a plan changes can be written.
@@ -150,6 +211,29 @@ impl ObservedState {
             status_waits: false,
             status_form: StatusForm::default(),
             now,
+            is_edit_held: false,
+            other_clusters: None,
+            class: None,
+            last_valid_class: None,
+            decided: Decided::default(),
+            image_sets: Vec::new(),
+            has_dependents: false,
+            dependents: BTreeMap::new(),
+            earlier_overrides: BTreeMap::new(),
+            dependencies: None,
+            checks: Vec::new(),
+            all_runs: Vec::new(),
+            auto_run_strategy: None,
+            succeeded_overrides: BTreeMap::new(),
+            orphans: BTreeSet::new(),
+            due: None,
+            skips_delay: false,
+            gate_write_error: None,
+            workloads: None,
+            brake: Brake::default(),
+            confirmed_failovers: BTreeSet::new(),
+            omits_evictions: false,
+            evicting: BTreeSet::new(),
         }
     }
 

@@ -6,36 +6,21 @@
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
 use windlass_api::health::unhealthy_state;
 use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::Binding;
-use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
 
-use super::observed_state::ObservedState;
+use super::observed_state::{ClusterShortage, ObservedState, OtherClusters};
 use super::output::PlacementPlan;
 use super::scheduled_copies;
-use super::shortage::ClusterShortage;
 use crate::record::{STAGE_OF, replacement_of};
 use crate::removal::is_selected;
-
-/// The cached scheduling result for the unselected clusters. The caller must drop it when a cluster changes in a way
-/// that affects the placement.
-#[derive(Clone, Debug)]
-pub struct OtherClusters {
-    inputs: u64,
-    unselected: Vec<ClusterDecision>,
-    wake_at: Option<Timestamp>,
-    trouble: Vec<String>,
-    ineligible: BTreeSet<String>,
-    pub(super) shortage: Option<ClusterShortage>,
-}
 
 impl OtherClusters {
     /// Builds the cache from a plan for the whole fleet and that plan's ineligible clusters. None while the bindings

@@ -4,14 +4,17 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::scoped::UpdateRun;
+use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_rollout::EvictionPlan;
 use windlass_rollout::run::RunPlan;
 use windlass_scheduler::Schedule;
 
 use super::bindings::BindingPlan;
+use super::gates::report::Report;
+use super::observed_state::{Due, RolloutLag};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::SnapshotPlan;
+use crate::move_plan::MovePlan;
 use crate::snapshots::LatestSnapshot;
 
 /// The writes for a placement, in order. Each prefix of the writes is a valid state.
@@ -29,6 +32,26 @@ pub struct PlacementPlan {
     pub runs: RunsPlan,
     /// Bindings, with the changes of update runs.
     pub bindings: BindingPlan,
+    /// A new value of the placement's annotation [`windlass_api::class::AUTO_RUN_RECORD`].
+    pub auto_run_record: Option<String>,
+    /// Other annotations of the placement to set, for the decisions of users.
+    pub annotations: Vec<(&'static str, String)>,
+    /// For the placements that depend on this one, if there are any.
+    pub lag: Option<RolloutLag>,
+    /// An automatic run to create. It starts after a later plan has added it to the record.
+    pub auto_run: Option<UpdateRun>,
+    /// Metric checks to create.
+    pub checks: Vec<MetricCheck>,
+    /// Automatic runs that have ended, and are beyond the limit of the history.
+    pub expired_runs: Vec<Arc<UpdateRun>>,
+    /// The automatic run or the rolling update that is needed, for the next plan. It is safe to lose.
+    pub due: Option<Due>,
+    /// When time alone can open a gate, or change a move or a count.
+    pub recheck_at: Option<Timestamp>,
+    /// Failovers and other moves.
+    pub moves: MovePlan,
+    /// What the steps have found for the status.
+    pub(super) report: Report,
     /// The status after these writes; none while it must wait.
     pub status: Option<PlacementStatus>,
     /// The decisions about the placement's evictions.
@@ -55,6 +78,12 @@ impl PlacementPlan {
             .is_some_and(|snapshots| !snapshots.create.is_empty())
     }
 
+    /// Whether clusters wait for the bake time of a rolling update.
+    #[must_use]
+    pub const fn is_baking(&self) -> bool {
+        self.report.baking.is_some()
+    }
+
     /// When to plan again even if nothing changes.
     #[must_use]
     pub fn wake_at(&self) -> Option<Timestamp> {
@@ -63,6 +92,7 @@ impl PlacementPlan {
             self.schedule.wake_at,
             self.runs.wake_at,
             self.evictions.wake_at,
+            self.recheck_at,
         ];
         all.into_iter().flatten().min()
     }

@@ -18,10 +18,10 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use super::cluster::ClusterPlan;
 use super::context::PlanContext;
 use super::gates::auto_run_record::key_of;
-use super::gates::decided::rollback_snapshot_name;
 use super::gates::hold::RolloutChange;
 use super::inherited_version::inherited_version;
 use super::observed_state::ObservedState;
+use super::observed_state::decided::rollback_snapshot_name;
 use super::rollback::snapshot_sort_key;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
@@ -69,7 +69,10 @@ impl ResolvedRollbackTarget {
     /// A tenant writes the target, and it passes the pause. So it never decides about an administrator's overrides, and
     /// only brings back what some cluster has or had.
     fn of(context: &PlanContext<'_>) -> Option<Self> {
-        let (observed, target) = (context.observed, context.gates.decided.rollback_target()?);
+        let (observed, target) = (
+            context.observed,
+            context.observed.decided.rollback_target()?,
+        );
         let namespace = observed.key().namespace;
         let is_own = |key: &ObjectKey| namespace.is_empty() || key.namespace == namespace;
         let applies = |it: &OverrideVersion| {
@@ -150,7 +153,7 @@ impl ResolvedRollbackTarget {
 impl<'a> PausedRollout<'a> {
     /// None if the rolling update may head for the latest version.
     pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
-        if context.gates.allows_change(RolloutChange::NewTarget) {
+        if context.observed.allows_change(RolloutChange::NewTarget) {
             return None;
         }
         let index =

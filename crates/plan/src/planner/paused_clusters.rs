@@ -58,7 +58,7 @@ pub(super) fn catch_up_after_pause<'a>(context: &'a PlanContext<'a>, draft: &mut
         }
         draft.continues |= cluster.record.paused_since != before;
     }
-    draft.gates.report.is_catching_up = catch_up.has_work;
+    draft.report.is_catching_up = catch_up.has_work;
 }
 
 fn report_if_behind(context: &PlanContext<'_>, cluster: &mut ClusterPlan<'_>) {
@@ -168,8 +168,8 @@ impl<'a> CatchUp<'a> {
         };
         let is_needed = context.stored.iter().any(is_resumed);
         let ended = context
-            .gates
-            .runs
+            .observed
+            .all_runs
             .iter()
             .filter(|run| is_needed && is_over(run));
         let mut ended = Vec::from_iter(ended.map(|run| FinishedRun::of(run)));

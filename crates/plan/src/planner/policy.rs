@@ -15,8 +15,8 @@ use windlass_scheduler::Schedule;
 use windlass_status::conditions::NewCondition;
 use windlass_status::kubefleet::policy_hash;
 
-use super::gates::decided::Decided;
 use super::observed_state::ObservedState;
+use super::observed_state::decided::Decided;
 use crate::snapshots::policy_index;
 
 /// The writes of policy snapshots, in order.

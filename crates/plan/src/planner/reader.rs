@@ -1,7 +1,7 @@
 //! The one reader of an [`ObservedState`], for the hub and for previews.
 //!
 //! [`read`] takes the stored objects from a source. The selection costs requests that depend on them, so
-//! [`add_selection`] follows.
+//! [`add_selection`] follows. [`ObservedState::read_gates`] comes last, before each plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 use windlass_status::runs::{clusters, index_used, is};
 
-use super::observed_state::{ObservedState, Writes};
+use super::observed_state::{ObservedState, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
 use crate::overrides::resolved::Resolved;
 use crate::packing::Places;
@@ -33,9 +33,6 @@ use crate::snapshots::Groups;
 /// The inputs of one placement's observed state, from caches or from lists. No method has a default, so that no source
 /// can forget one.
 pub trait ObservedStateSource {
-    /// Tells the caller which part of the fleet the observed state has.
-    type Extent;
-
     /// The placement's resource snapshots.
     fn groups(&self) -> Groups;
     /// Its policy snapshots.
@@ -52,8 +49,12 @@ pub trait ObservedStateSource {
     fn postpones_evictions(&mut self, observed: &ObservedState) -> bool;
     /// The placement's disruption budget, for evictions and moves.
     fn budget(&self) -> Option<Arc<Budget>>;
-    /// The clusters that an observed state with these bindings, runs and evictions needs.
-    fn clusters(&self, observed: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent);
+    /// The clusters that an observed state with these bindings, runs and evictions needs, and what is known about the
+    /// others.
+    fn clusters(
+        &mut self,
+        observed: &ObservedState,
+    ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>);
     /// The value of [`ObservedState::unreadable`].
     fn unreadable(&self) -> BTreeSet<String>;
     /// The unreachable clusters, at least among those of these bindings.
@@ -81,12 +82,12 @@ pub struct SelectionInput {
     pub refused: Option<String>,
 }
 
-/// Reads an observed state without its selection.
-pub fn read<S: ObservedStateSource>(
+/// Reads an observed state without its selection and its gates.
+pub fn read(
     placement: Arc<Placement>,
-    source: &mut S,
+    source: &mut impl ObservedStateSource,
     now: Timestamp,
-) -> (ObservedState, S::Extent) {
+) -> ObservedState {
     let (groups, policies, bindings) = (source.groups(), source.policies(), source.bindings());
     let mut observed = ObservedState {
         unreachable: source.unreachable(&bindings),
@@ -95,31 +96,10 @@ pub fn read<S: ObservedStateSource>(
         is_current: source.is_current(),
         status_form: source.status_form(),
         status_waits: source.status_waits(&placement),
-        placement,
         groups,
         policies,
         bindings,
-        now,
-        // These depend on the fields above, and follow below.
-        runs: Vec::new(),
-        pinned: BTreeSet::new(),
-        brought: BTreeSet::new(),
-        evictions: OpenEvictions::default(),
-        clusters: Vec::new(),
-        // These come with the selection.
-        unselected: None,
-        manifests: Vec::new(),
-        hash: Digest::of_bytes(b""),
-        idle: Vec::new(),
-        kept: None,
-        places: Places::new(),
-        overrides: Resolved::default(),
-        heartbeats: BTreeMap::new(),
-        snapshot_waits: false,
-        refused: None,
-        // These are the results of what a plan asks for.
-        contents: BTreeMap::new(),
-        writes: Writes::Expected,
+        ..ObservedState::of(placement, now)
     };
     let open = |run: Arc<UpdateRun>| OpenRun {
         requests: source.approval_requests(&run),
@@ -131,10 +111,9 @@ pub fn read<S: ObservedStateSource>(
     let runs = add_snapshots_of_runs(&mut observed, source.runs());
     observed.runs = runs.into_iter().map(open).collect();
     observed.evictions = read_open_evictions(&observed, source);
-    let (clusters, extent) = source.clusters(&observed);
-    observed.clusters = clusters;
+    (observed.clusters, observed.other_clusters) = source.clusters(&observed);
     discard_outdated_reports(&mut observed.bindings, &observed.clusters);
-    (observed, extent)
+    observed
 }
 
 /// Reads the parts of an observed state again that the writes of a reconcile change.

@@ -47,10 +47,9 @@ use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
 use super::gates::report::target::TargetKind;
-use super::observed_state::{ObservedState, Writes};
+use super::observed_state::{ClusterShortage, ObservedState, Writes};
 use super::output::{PlacementPlan, RunsPlan};
 use super::removals::removals_by_runs_message;
-use super::shortage::ClusterShortage;
 use super::summary;
 
 use crate::selection::error::SelectError;
@@ -77,9 +76,9 @@ pub fn of(
 pub(super) fn readiness_of_plan(
     observed: &ObservedState,
     plan: &PlacementPlan,
-    gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
+    let gates = &plan.report;
     let mut readiness = compute_readiness(
         observed,
         &plan.latest,
@@ -136,7 +135,7 @@ fn compute_readiness(
     let towards = summary_towards_target(observed, latest, gates).filter(|_| !outdated.is_empty());
     let shown = towards.as_ref().unwrap_or(&summary);
     let problems = shown.problems();
-    if let Some(hold) = selection_hold(observed, gates, &reported) {
+    if let Some(hold) = selection_hold(observed, &reported) {
         return with_problems(hold, problems.as_deref());
     }
     let counts = summary.counts();
@@ -248,11 +247,7 @@ fn is_requested_rollback(gates: &Report) -> bool {
 }
 
 /// The readiness while the selected objects can't become a version.
-fn selection_hold(
-    observed: &ObservedState,
-    gates: &Report,
-    reported: &Readiness,
-) -> Option<Readiness> {
+fn selection_hold(observed: &ObservedState, reported: &Readiness) -> Option<Readiness> {
     let (reason, why) = match &observed.unselected {
         Some(SelectError::Unwritten(why)) if observed.awaits_sync() => {
             return Some(Readiness::new(
@@ -261,7 +256,9 @@ fn selection_hold(
                 why,
             ));
         }
-        Some(SelectError::User(why)) if gates.is_edit_held => (reasons::NO_RESOURCE_SELECTED, why),
+        Some(SelectError::User(why)) if observed.is_edit_held => {
+            (reasons::NO_RESOURCE_SELECTED, why)
+        }
         Some(_) => return Some(reported.clone()),
         None => (SNAPSHOT_REJECTED, observed.refused.as_ref()?),
     };
@@ -364,9 +361,9 @@ fn report_failed_index(
 pub(super) fn add_gate_and_ready_conditions(
     observed: &ObservedState,
     plan: &PlacementPlan,
-    gates: &Report,
     status: &mut PlacementStatus,
 ) {
+    let gates = &plan.report;
     gates.write_to(observed, status);
     report_failed_index(observed, &plan.latest, gates, status);
     rollback::report_rollback(observed, &plan.latest, gates, status);
@@ -386,8 +383,8 @@ pub(super) fn add_gate_and_ready_conditions(
             }
         }
         StatusForm::Observed(_) => {
-            let readiness = readiness_of_plan(observed, plan, gates, status);
-            let is_dead_end = dead_end::is_reached(observed, plan, gates, &readiness);
+            let readiness = readiness_of_plan(observed, plan, status);
+            let is_dead_end = dead_end::is_reached(observed, plan, &readiness);
             dead_end::report(observed, is_dead_end.then_some(&readiness), status);
             readiness.report(&observed.placement, status, observed.now);
         }

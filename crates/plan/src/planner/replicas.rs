@@ -10,7 +10,6 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_status::defaults::EffectiveApply;
 
-use super::gates::Gates;
 use super::observed_state::ObservedState;
 use crate::record::shares_of;
 use crate::removal::selected;
@@ -21,27 +20,27 @@ const NAMED: usize = 5;
 
 /// The workloads that ask a placement for division; none if that is unknown. Without a class that has `replicas`, they
 /// are those that still have counts.
-pub(super) fn workloads_to_divide(gates: &Gates) -> Option<&Workloads> {
+pub(super) fn workloads_to_divide(observed: &ObservedState) -> Option<&Workloads> {
     static NONE: Workloads = Workloads {
         divided: Vec::new(),
         refused: Vec::new(),
         unknown: BTreeSet::new(),
     };
-    match gates.class() {
-        None if gates.class_problem().is_some() => None,
-        Some(class) if class.spec().replicas.is_some() => gates.workloads.as_deref(),
-        _ => Some(gates.workloads.as_deref().unwrap_or(&NONE)),
+    match observed.class() {
+        None if observed.class_problem().is_some() => None,
+        Some(class) if class.spec().replicas.is_some() => observed.workloads.as_deref(),
+        _ => Some(observed.workloads.as_deref().unwrap_or(&NONE)),
     }
 }
 
 /// Whether a binding that is to be removed must stay until other clusters have its replicas.
 pub(super) fn are_replicas_still_needed(
-    gates: &Gates,
+    observed: &ObservedState,
     binding: &Binding,
     shares: Option<&Shares>,
 ) -> bool {
     let is_divided = |key: &String| {
-        workloads_to_divide(gates).is_none_or(|all| {
+        workloads_to_divide(observed).is_none_or(|all| {
             all.unknown.contains(key) || all.divided.iter().any(|it| it.key == *key)
         })
     };

@@ -45,7 +45,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         RoleInPlacement::Deselected => !is_kept(context, cluster),
         _ => true,
     };
-    let last_copy = draft.gates.report.last_copy.as_ref();
+    let last_copy = draft.report.last_copy.as_ref();
     let last_copy = last_copy.map(|it| it.cluster.clone());
     let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
@@ -60,9 +60,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     }
     let candidates = Vec::from_iter(turns.iter().map(UpdateCandidate::to_bake_candidate));
     let mut bake = hold_for_bake_time(context, &candidates, &mut plan);
-    draft.gates.report.baking = bake.message;
+    draft.report.baking = bake.message;
     let waiting = turns.iter().map(UpdateCandidate::to_turn_candidate);
-    draft.gates.report.turn = TurnWait::of(observed, waiting, &plan);
+    draft.report.turn = TurnWait::of(observed, waiting, &plan);
     draft.wake_at = sooner(draft.wake_at, plan.wake_at);
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -353,7 +353,7 @@ fn is_revert(
 ) -> bool {
     let Some(has) = cluster
         .version_after_plan()
-        .filter(|_| !context.gates.is_empty())
+        .filter(|_| context.observed.has_gates())
     else {
         return false;
     };

@@ -98,10 +98,9 @@ pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
     };
     for step in &draft.runs.steps {
         apply_step_to_clusters(context, step, &mut draft.clusters);
-        let (status, report) = (&step.plan.status, &mut draft.gates.report);
+        let (status, report) = (&step.plan.status, &mut draft.report);
         let gated = GatedRun::of(context, &step.run);
         draft
-            .gates
             .checks
             .extend(gated.iter().flat_map(|it| it.missing_checks(status)));
         if step.run.metadata.name != draft.runs.rolling {
@@ -213,7 +212,7 @@ pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'
     // A run that takes over waits until the superseded run has ended.
     if !observed.runs.iter().any(must_yield) {
         // A rollback starts after the pause is written, so that no crash lets an automatic run undo it.
-        let is_writable = planner.context.gates.write_error.is_none();
+        let is_writable = planner.context.observed.gate_write_error.is_none();
         for open in last
             .into_iter()
             .filter(|it| !(is_writable && needs_pause(planner.context, &it.run)))

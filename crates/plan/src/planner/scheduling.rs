@@ -33,10 +33,10 @@ pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
             context.observed,
             context.whole,
             &context.policy,
-            &context.gates.orphans,
+            &context.observed.orphans,
         );
         draft.schedule = chosen.schedule;
-        if let Some(others) = context.others {
+        if let Some(others) = &context.observed.other_clusters {
             others.add_to_schedule(&mut draft.schedule);
         }
         set_roles_from_schedule(context, &draft.schedule.selected, &mut draft.clusters);
@@ -83,7 +83,7 @@ pub(crate) fn set_roles_from_schedule(
         let (spec, record) = (&stored.binding.spec, &mut cluster.record);
         let was_deselected = spec.state == BindingState::Unscheduled;
         let uid = stored.binding.metadata.uid.as_ref();
-        let is_evicting = uid.is_some_and(|uid| context.gates.evicting.contains(uid));
+        let is_evicting = uid.is_some_and(|uid| context.observed.evicting.contains(uid));
         cluster.role = match decisions.get(stored.cluster) {
             None if stored.is_deleting() && context.are_replicas_still_needed(stored) => {
                 RoleInPlacement::Draining

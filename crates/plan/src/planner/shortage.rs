@@ -19,21 +19,12 @@ use windlass_api::{LabelSelector, text};
 use windlass_scheduler::Schedule;
 use windlass_scheduler::selector::matches;
 
-use super::observed_state::ObservedState;
+use super::observed_state::{ClusterShortage, ObservedState};
 
 /// How many labels of a selector a message explains.
 const EXPLAINED: usize = 3;
 /// How many values, labels or clusters it lists.
 const LISTED: usize = 8;
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ClusterShortage {
-    pub message: String,
-    /// The message without its advice, for a preview.
-    pub cause: String,
-    /// Only another policy, another label or a new cluster ends the shortage.
-    pub needs_change: bool,
-}
 
 impl ClusterShortage {
     /// None if the policy has what it asks for. The observed state must have the whole fleet.

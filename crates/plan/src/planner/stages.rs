@@ -29,14 +29,14 @@ impl<'a> StageSelectors<'a> {
 
     /// Those of automatic runs.
     pub fn of_class(context: &'a PlanContext<'a>) -> Self {
-        let strategy = context.gates.strategy.iter();
+        let strategy = context.observed.auto_run_strategy.iter();
         Self::new(context, strategy.flat_map(|it| &it.spec.stages))
     }
 
     /// Those that decide for which clusters a run's success counts. A tenant may write the strategy of a run, so that
     /// of the class comes first.
     pub fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
-        match context.gates.auto_run_settings() {
+        match context.observed.auto_run_settings() {
             Some(_) => Self::of_class(context),
             None => Self::new(context, configured_stages(run).map(|(config, _)| config)),
         }

@@ -22,7 +22,6 @@ use self::aggregation::aggregate;
 use self::conditions::{set_deletion_held, set_from_bindings, set_retained};
 use self::notes::scheduling_notes;
 use super::bindings::behind;
-use super::gates::report::Report;
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use super::policy::{decided_generation, verdict};
@@ -76,11 +75,7 @@ fn shared_snapshot<'a>(
 
 /// The status after a decision, from the bindings in the observed state.
 #[must_use]
-pub(super) fn status_after_decision(
-    observed: &ObservedState,
-    plan: &PlacementPlan,
-    gates: &Report,
-) -> StatusDraft {
+pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPlan) -> StatusDraft {
     let (schedule, latest) = (&plan.schedule, &plan.latest);
     let mut contents = SnapshotResourceLookup::of(observed);
     let resources = match observed.snapshot_waits {
@@ -100,7 +95,7 @@ pub(super) fn status_after_decision(
     replicas::append_counts_to_reasons(&observed.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
     message.extend(scheduling_notes(observed));
-    message.extend(gates.last_copy.iter().map(|it| it.message.clone()));
+    message.extend(plan.report.last_copy.iter().map(|it| it.message.clone()));
     message.extend(schedule.trouble.iter().cloned());
     message.extend(observed.overrides.notes(&observed.bindings));
     let refused = observed.refused.as_ref();
@@ -121,11 +116,11 @@ pub(super) fn status_after_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome, &gates.versions).status;
+    let mut status = aggregate(observed, &outcome, &plan.report.versions).status;
     set_from_bindings(observed, &mut status);
     set_deletion_held(observed, &mut status);
-    set_retained(observed, gates, &mut status);
-    readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
+    set_retained(observed, &plan.report, &mut status);
+    readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,
@@ -146,14 +141,13 @@ pub(super) fn status_without_decision(
     observed: &ObservedState,
     scheduling: Scheduling<'_>,
     plan: &PlacementPlan,
-    gates: &Report,
 ) -> StatusDraft {
     let (placement, latest) = (&observed.placement, &plan.latest);
     let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status = standing(placement, scheduling, observed.status_form, observed.now);
-        set_retained(observed, gates, &mut status);
-        readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
+        set_retained(observed, &plan.report, &mut status);
+        readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
         return StatusDraft {
             status,
             missing: None,
@@ -182,14 +176,14 @@ pub(super) fn status_without_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome, &gates.versions).status;
+    let mut status = aggregate(observed, &outcome, &plan.report.versions).status;
     set_from_bindings(observed, &mut status);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if observed.kept.is_some() {
         set_deletion_held(observed, &mut status);
     }
-    set_retained(observed, gates, &mut status);
-    readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
+    set_retained(observed, &plan.report, &mut status);
+    readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,

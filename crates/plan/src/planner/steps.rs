@@ -50,6 +50,6 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     ],
 ];
 
-/// The first part, which chooses clusters and rolls out without update runs. A released wrapper and the first round of
-/// a forecast use only this.
+/// The first part, which chooses clusters and rolls out without update runs. The first round of a forecast uses
+/// only this.
 pub(crate) const ROLLOUT: &[&[PlannerStep]] = &[STEPS[0]];

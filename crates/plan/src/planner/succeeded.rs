@@ -122,7 +122,7 @@ impl<'a> LastSucceededVersion<'a> {
     pub fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {
         let (context, record) = (self.context, &stored.record);
         let is_on_trial = || {
-            let mut runs = context.gates.runs.iter();
+            let mut runs = context.observed.all_runs.iter();
             context.auto_runs.catch_up.is_some()
                 && record.update_run.is_some()
                 && !runs.any(|run| stored.is_updated_by(run) && has_succeeded(run))
@@ -234,7 +234,7 @@ impl<'a> LastSucceededVersion<'a> {
 
     /// The stages that a catch-up run has failed to update to this version. That was the version's one run there.
     fn failed_stages(&self) -> StageIds {
-        let runs = || self.context.gates.runs.iter();
+        let runs = || self.context.observed.all_runs.iter();
         let successes = runs().filter(|run| has_succeeded(run) && !is_catch_up(run));
         let since = successes.filter_map(|run| run.creation_timestamp()).max();
         let failed = runs().filter(|run| {
@@ -313,7 +313,7 @@ fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Ve
     let recorded = keys.filter_map(|key| {
         let parent = parent_of_named(&key);
         let newer = || current.iter().find(|it| Some(it.parent()) == parent);
-        context.gates.earlier_overrides.get(&key).or_else(newer)
+        context.observed.earlier_overrides.get(&key).or_else(newer)
     });
     let others = current
         .iter()

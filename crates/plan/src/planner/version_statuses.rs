@@ -15,7 +15,6 @@ use windlass_api::placement::{ImageSet, VersionStatus};
 use windlass_api::raw::stored_size;
 use windlass_api::version::VersionName;
 
-use super::gates::Gates;
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use crate::binding_status::workloads::running_of;
@@ -72,13 +71,13 @@ impl VersionTally {
     }
 
     /// Lists the sets that most clusters have first, as far as there is room.
-    fn add_image_sets(&mut self, observed: &ObservedState, gates: &Gates) {
+    fn add_image_sets(&mut self, observed: &ObservedState) {
         let stored = observed
             .placement
             .versions()
             .iter()
             .flat_map(|it| &it.image_sets);
-        let delivered = gates.image_sets.iter().map(|it| &**it);
+        let delivered = observed.image_sets.iter().map(|it| &**it);
         let mut known: BTreeMap<&str, &ImageSet> = BTreeMap::new();
         known.extend(stored.chain(delivered).map(|it| (&*it.id, it)));
         let mut uses = Vec::from_iter(std::mem::take(&mut self.uses));
@@ -98,14 +97,10 @@ impl VersionTally {
 }
 
 /// The versions after the writes of a plan. `observed` has the bindings as they are then.
-pub(super) fn versions_after(
-    observed: &ObservedState,
-    gates: &Gates,
-    plan: &PlacementPlan,
-) -> Vec<VersionStatus> {
+pub(super) fn versions_after(observed: &ObservedState, plan: &PlacementPlan) -> Vec<VersionStatus> {
     let mut tally = VersionTally::default();
     tally.count_clusters(observed);
-    tally.add_image_sets(observed, gates);
+    tally.add_image_sets(observed);
     let assigned = observed
         .bindings
         .iter()

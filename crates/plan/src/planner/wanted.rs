@@ -42,7 +42,7 @@ pub(super) enum RunDisposition {
 
 /// Whether the version on the hub will get an automatic run that it has not had yet.
 pub(super) fn is_latest_due_for_run(context: &PlanContext<'_>) -> bool {
-    context.gates.auto_run_settings().is_some()
+    context.observed.auto_run_settings().is_some()
         && context.is_latest_known()
         && context.selected_bindings().next().is_some()
         && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
@@ -62,7 +62,7 @@ pub(super) fn newer_version_message(context: &PlanContext<'_>) -> String {
 /// Whether a run's rollback gives way to a fix before it is stuck. With `Replace`, it does once all its bindings are
 /// written, because then no cluster stays on the failed version.
 pub(super) fn rollback_yields_early(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
-    let settings = context.gates.auto_run_settings();
+    let settings = context.observed.auto_run_settings();
     let Some(stages) = run
         .status
         .as_ref()
@@ -132,7 +132,7 @@ fn has_changed_cluster(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
 }
 
 pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
-    let (observed, settings) = (context.observed, context.gates.auto_run_settings());
+    let (observed, settings) = (context.observed, context.observed.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
     let Some(settings) = settings
         .filter(|_| is_ours && !has_started_rollback(run) && run.spec.state == Some(RunState::Run))
@@ -142,7 +142,7 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
     if has_successor(context, run) {
         return RunDisposition::Replaced;
     }
-    if is_catch_up(run) && !context.gates.allows_change(RolloutChange::NewTarget) {
+    if is_catch_up(run) && !context.observed.allows_change(RolloutChange::NewTarget) {
         return RunDisposition::Finishes;
     }
     let is_replaceable = || {

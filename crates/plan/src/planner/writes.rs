@@ -194,7 +194,7 @@ impl<'a> NextBinding<'a> {
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
         match &update.origin {
-            VersionOrigin::RollingUpdate(_) if self.context.gates.is_empty() => {
+            VersionOrigin::RollingUpdate(_) if !self.context.observed.has_gates() => {
                 self.record.last_good_version = None;
             }
             // If only the names of the snapshots change, the cluster keeps the version that it can return to.
@@ -205,7 +205,7 @@ impl<'a> NextBinding<'a> {
                 self.record.update_run = None;
                 if is_rolling
                     && self.cluster.version_before_plan().is_none()
-                    && !self.context.gates.is_empty()
+                    && self.context.observed.has_gates()
                 {
                     self.record_last_good_version(RolloutChange::Replacement);
                 }

@@ -14,8 +14,7 @@ use windlass_api::scoped::Placement;
 use windlass_client::objects;
 use windlass_cluster::clock::{self, Instant};
 use windlass_plan::planner::DesiredPlacement;
-use windlass_plan::planner::observed_state::ObservedState;
-use windlass_plan::planner::shortage::ClusterShortage;
+use windlass_plan::planner::observed_state::{ClusterShortage, ObservedState};
 use windlass_status::conditions::find;
 
 /// The next step of a script, or of the same apply, may bring what is missing.

@@ -30,6 +30,7 @@ use super::dropped::{
 };
 use super::{Deletions, Manifests, OtherPlacement, decide_deletions};
 use crate::caches::scoped::api_in;
+use crate::preview::UserReadScope;
 
 /// Other placements that are read at the same time.
 const AT_ONCE: usize = 8;
@@ -296,7 +297,9 @@ async fn desired_objects_by_cluster(
     client: &Client,
     proposal: Proposal,
 ) -> Result<Option<BTreeMap<String, Manifests>>, ApiError> {
-    let Some(state) = none_if_refused_or_missing(live::read(client, proposal).await)? else {
+    let Some(state) =
+        none_if_refused_or_missing(live::read(client, proposal, UserReadScope::Fleet).await)?
+    else {
         return Ok(None);
     };
     if reports_diff(&state) {

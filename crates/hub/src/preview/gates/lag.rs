@@ -11,10 +11,9 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::resolve;
-use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::gates::lag::RolloutLag;
+use windlass_plan::planner::observed_state::RolloutLag;
 use windlass_plan::planner::readiness::SNAPSHOT_REJECTED;
-use windlass_plan::planner::{self, DesiredPlacement, PlannerInput};
+use windlass_plan::planner::{self, DesiredPlacement};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
 
@@ -101,9 +100,8 @@ async fn lag_of(
     live.picture.refused = snapshot_rejection_reason(&live);
     live.picture.snapshot_waits = live.picture.refused.is_some();
     live.picture.status_waits = true;
-    let gates = Gates::from_source(&live.picture, &state);
-    let plan = planner::plan(PlannerInput::new(&live.picture, &gates));
-    Ok(plan.gates.lag.unwrap_or_default())
+    live.picture.read_gates(&state);
+    Ok(planner::plan(&live.picture).lag.unwrap_or_default())
 }
 
 const fn concerns_other_placements(item: &GateInputKey) -> bool {

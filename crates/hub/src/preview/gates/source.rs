@@ -11,9 +11,8 @@ use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GateSource, PreviousPlan};
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::observed_state::{ObservedState, RolloutLag};
 use windlass_plan::workloads::Workloads;
 
 use super::{GateInputKey, GateState};
@@ -115,9 +114,5 @@ impl GateSource for GateState {
 
     fn clusters_with_orphan(&self) -> BTreeSet<String> {
         BTreeSet::new()
-    }
-
-    fn is_edit_held(&self) -> bool {
-        self.is_edit_held
     }
 }

@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::UpdateRun;
-use windlass_plan::placement::plan;
+use windlass_plan::planner;
 use windlass_plan::planner::open::OpenRun;
 
 use super::super::gates::{GateState, validate};
-use super::super::{Decided, HubState, preview_gated};
+use super::super::{Decided, HubState, preview};
 use super::hub::{Hub, NOW, cluster, placement};
 
 /// A hub on which version 0 runs on three clusters, and version 1 is new.
@@ -60,7 +60,7 @@ fn freeze() -> Value {
 }
 
 fn look(live: &HubState, state: &GateState) -> (Decided, Value) {
-    let (preview, forecast) = preview_gated(live, state, NOW);
+    let (preview, forecast, _) = preview(live, state, NOW);
     (preview.decided.unwrap(), json!(forecast))
 }
 
@@ -89,7 +89,12 @@ fn with_run(hub: &mut Hub, state: &GateState) -> HubState {
         overrides: None,
         is_stuck: false,
     }];
-    let status = plan::plan(&live.picture).runs.steps.remove(0).plan.status;
+    let status = planner::plan(&live.picture)
+        .runs
+        .steps
+        .remove(0)
+        .plan
+        .status;
     Arc::make_mut(&mut live.picture.runs[0].run).status = Some(status);
     live
 }

@@ -14,17 +14,18 @@ use windlass_api::{Condition, ObjectKey, Time};
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::placement::plan;
 use windlass_plan::planner::bindings::digest_of;
 use windlass_plan::planner::observed_state::ObservedState;
-use windlass_plan::render;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
+use windlass_plan::{planner, render};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use super::super::{Change, HubState, Kind, variants};
+use crate::preview::Preview;
+use crate::preview::gates::GateState;
 
 pub(in crate::preview) const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 pub(super) const NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
@@ -169,7 +170,7 @@ impl Hub {
     pub(super) fn look(&mut self) -> (Vec<Change>, LatestSnapshot, bool, Option<Timestamp>) {
         let before = self.reported();
         let live = self.live();
-        let plan = plan::plan(&live.picture);
+        let plan = planner::plan(&live.picture);
         if let Some(snapshots) = &plan.snapshots {
             for new in &snapshots.create {
                 let meta = Arc::new(meta_of(new.metadata.clone()));
@@ -419,4 +420,9 @@ pub(super) fn any_hub() -> impl Strategy<Value = Hub> {
                 hub
             },
         )
+}
+
+/// The preview of a placement that has neither a class nor dependencies.
+pub fn preview(live: &HubState, now: Timestamp) -> Preview {
+    crate::preview::preview(live, &GateState::default(), now).0
 }

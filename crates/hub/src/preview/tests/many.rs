@@ -10,15 +10,15 @@ use windlass_api::conditions::Stage;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, Time};
-use windlass_plan::placement::plan::{PlacementPlan, plan, plan_with};
 use windlass_plan::planner::bindings::Digests;
-use windlass_plan::planner::observed_state::ObservedState;
-use windlass_plan::planner::other_clusters::OtherClusters;
+use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
+use windlass_plan::planner::output::PlacementPlan;
+use windlass_plan::planner::plan;
 use windlass_plan::planner::policy::verdict;
 use windlass_plan::planner::status::{Outcome, roll_up};
 use windlass_scheduler::MAX_DECISIONS;
 
-use super::super::{End, Fate, Kind, preview};
+use super::super::{End, Fate, Kind};
 use super::hub::*;
 
 const MANY: usize = 1500;
@@ -141,7 +141,8 @@ fn a_plan_for_the_bound_clusters_equals_one_for_the_whole_fleet() {
         narrow
             .clusters
             .retain(|cluster| needed.contains(cluster.metadata.name.as_deref().unwrap()));
-        let (expected, found) = (plan(&whole), plan_with(&narrow, Some(&others)));
+        narrow.other_clusters = Some(Arc::new(others.clone()));
+        let (expected, found) = (plan(&whole), plan(&narrow));
         assert!(found.bindings.is_empty() && found.status.is_some());
         assert_eq!(
             (found.status, found.policy.status),

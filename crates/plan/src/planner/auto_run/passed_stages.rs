@@ -23,7 +23,7 @@ pub(super) fn of_run(context: &PlanContext<'_>, run: &UpdateRun) -> StageIds {
     let evidence = has_skipped_gates(run).then(|| Evidence::new(context));
     for (config, stage) in configured_stages(run) {
         let id = StageId::of(config);
-        let mut checks = context.gates.class().into_iter().flat_map(Class::checks);
+        let mut checks = context.observed.class().into_iter().flat_map(Class::checks);
         let is_checked = checks.any(|it| it.applies_to(&config.name));
         for entry in stage
             .clusters
@@ -69,7 +69,7 @@ pub(super) fn in_use(context: &PlanContext<'_>) -> StageIds {
 pub(super) fn with_stages(context: &PlanContext<'_>, record: &AutoRunRecord) -> AutoRunRecord {
     let mut next = record.clone();
     if let Some(success) = next.success.as_mut().filter(|it| it.stages.is_none())
-        && context.gates.strategy.is_some()
+        && context.observed.auto_run_strategy.is_some()
     {
         let version = record.last_succeeded_version();
         let succeeded = version.and_then(|it| LastSucceededVersion::from_record(context, it, None));

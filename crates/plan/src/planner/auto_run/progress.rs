@@ -56,7 +56,7 @@ impl<'a> AutoRunProgress<'a> {
             }
         }
         let created = observed.placement.creation_timestamp().map(|time| time.0);
-        for run in &context.gates.runs {
+        for run in &context.observed.all_runs {
             // The runs of an earlier placement of the same name don't count.
             if run.metadata.deletion_timestamp.is_none()
                 && grace(run) >= created

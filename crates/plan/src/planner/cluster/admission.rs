@@ -123,7 +123,7 @@ impl<'a> Admission<'a> {
             _ => {
                 hold.scope() != HoldScope::Run
                     && hold
-                        .to_run_wait(self.context.gates, &cluster.name)
+                        .to_run_wait(self.context.observed, &cluster.name)
                         .is_some()
             }
         };
@@ -248,7 +248,7 @@ pub(in crate::planner) fn is_paused_for_other_target(
     context: &PlanContext<'_>,
     run: &UpdateRun,
 ) -> bool {
-    let decided = &context.gates.decided;
+    let decided = &context.observed.decided;
     let reason = decided.get(keys::PAUSE_REASON).unwrap_or_default();
     let named = reason.rsplit(' ').next().and_then(|it| it.parse().ok());
     decided.is_paused()
@@ -267,7 +267,7 @@ fn is_paused_for(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         .and_then(|it| runs::find(&it.conditions, RunCondition::Initialized));
     let times = paused_condition(&context.observed.placement).zip(initialized);
     let earlier = crate::legacy::rollback_reason(runs::index_used(run).unwrap_or_default());
-    let reason = context.gates.decided.get(keys::PAUSE_REASON);
+    let reason = context.observed.decided.get(keys::PAUSE_REASON);
     reason.is_some_and(|it| it == pause_reason(run) || it == earlier)
         && times
             .is_none_or(|(pause, run)| pause.last_transition_time.0 >= run.last_transition_time.0)

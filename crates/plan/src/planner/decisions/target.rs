@@ -14,8 +14,7 @@ use std::collections::{HashMap, HashSet};
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
-use windlass_api::placement::UndoneVersion;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{UndoneVersion, VersionStatus};
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{has_nothing_to_go_back_to, is_initialized, is_over};
@@ -47,7 +46,7 @@ pub(in crate::planner) fn report_current_target<'a>(
         return;
     }
     let finder = TargetFinder { context, draft };
-    draft.gates.report.target = match context.observed.is_external() {
+    draft.report.target = match context.observed.is_external() {
         true => finder.of_runs(),
         false => finder.of_rolling_update(),
     };
@@ -61,7 +60,7 @@ struct TargetFinder<'a, 'b> {
 /// All known runs, with the statuses that this plan gives them.
 fn runs_after_steps<'a>(context: &PlanContext<'a>, plan: &RunsPlan) -> Vec<Cow<'a, UpdateRun>> {
     let open = &context.observed.runs;
-    let ended = context.gates.runs.iter().filter(|run| {
+    let ended = context.observed.all_runs.iter().filter(|run| {
         open.iter()
             .all(|it| it.run.metadata.uid != run.metadata.uid)
     });
@@ -120,7 +119,7 @@ impl<'a> TargetFinder<'a, '_> {
     }
 
     fn of_rolling_update(&self) -> Option<CurrentTarget> {
-        let target = self.context.gates.decided.rollback_target()?;
+        let target = self.context.observed.decided.rollback_target()?;
         let paused = PausedRollout::of(self.context)?;
         let driver = match paused.has_rollback_target() {
             true => RollbackDriver::RollingUpdate,

@@ -238,7 +238,7 @@ fn drain_rebalance_sources(
         .collect();
     let started = request.moves.iter().filter(|it| copies.contains(&*it.to));
     // A copy that a dependent needs keeps its share.
-    let started = started.filter(|it| !context.gates.dependents.contains_key(&it.from));
+    let started = started.filter(|it| !context.observed.dependents.contains_key(&it.from));
     let sources: HashSet<&str> = started.map(|route| &*route.from).collect();
     for party in parties {
         let is_ill = party.role == DivisionRole::Ill;

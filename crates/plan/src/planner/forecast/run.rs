@@ -80,7 +80,10 @@ pub(super) fn initialized(
     context: &PlanContext<'_>,
     schedule: &Schedule,
 ) -> UpdateRun {
-    let (observed, strategy) = (context.observed, context.gates.strategy.as_deref());
+    let (observed, strategy) = (
+        context.observed,
+        context.observed.auto_run_strategy.as_deref(),
+    );
     let facts = RunFacts::decided(observed, schedule, context.policy_snapshot, context.latest);
     let result = RunPlanner::new(context, &facts).initialize(run, strategy, &observed.overrides);
     let mut run = run.clone();
@@ -94,7 +97,10 @@ impl Run {
         context: &PlanContext<'_>,
         schedule: &Schedule,
     ) -> Option<Self> {
-        let (class, strategy) = (context.gates.class()?, context.gates.strategy.as_deref());
+        let (class, strategy) = (
+            context.observed.class()?,
+            context.observed.auto_run_strategy.as_deref(),
+        );
         let run = &initialized(run, context, schedule);
         let status = run.status.as_ref()?;
         let is_gated = !is_rollback(run, &[]) || !unproven_clusters(context, run).is_empty();

@@ -8,13 +8,13 @@ use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
 use windlass_rollout::run::Wait;
 
-use super::Gates;
+use crate::planner::observed_state::ObservedState;
 
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RolloutChange {
     /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
-    /// version, or the rolling update heads for it. See [`Gates::allows_change`].
+    /// version, or the rolling update heads for it. See [`ObservedState::allows_change`].
     NewTarget,
     /// It gets a new version.
     Update,
@@ -179,17 +179,17 @@ impl RolloutHold {
 
     /// What an update run reports while it waits for this hold on a cluster; none if runs don't wait for it.
     #[allow(clippy::match_same_arms, reason = "the reasons differ")]
-    pub fn to_run_wait(&self, gates: &Gates, cluster: &str) -> Option<Wait> {
+    pub fn to_run_wait(&self, observed: &ObservedState, cluster: &str) -> Option<Wait> {
         let stuck = |problem: Option<&Problem>| {
             let why = problem.map_or("its gates are unknown", |it| &it.message);
             Wait::stuck(format!("because {why}"))
         };
         Some(match self {
-            Self::ClassProblem => stuck(gates.class_problem()),
-            Self::DependencyProblem => stuck(gates.dependency_problem()),
+            Self::ClassProblem => stuck(observed.class_problem()),
+            Self::DependencyProblem => stuck(observed.dependency_problem()),
             Self::Paused => Wait::expected(format!(
                 "because the placement is {}",
-                gates.decided.pause_description()
+                observed.decided.pause_description()
             )),
             Self::Window(closed) => Wait::on_cluster(&format!("{},", closed.awaited()), cluster),
             Self::TimeZone(what) => Wait::on_cluster(&format!("for {what}"), cluster),

@@ -19,110 +19,104 @@ use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify, pending_status};
 
 use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
-use super::decided::Decided;
 use super::runs::is_rollback;
 use super::source::{GateSource, PreviousPlan};
-use super::{Dependency, Gates};
 use crate::cluster::is_cordoned;
 use crate::overrides::plan::HISTORY;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
-use crate::planner::observed_state::ObservedState;
+use crate::planner::observed_state::decided::Decided;
+use crate::planner::observed_state::{Dependency, ObservedState};
 use crate::planner::scheduled_copies;
 use crate::record::{
     EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PAUSED_SINCE, PREVIOUS_VERSION, REPLACES,
 };
 use crate::removal::selected;
 
-impl Gates {
-    /// Reads the gates of an observed state. It asks only for the objects that the placement needs, because each costs
-    /// a preview a request.
-    #[must_use]
-    pub fn from_source(observed: &ObservedState, source: &dyn GateSource) -> Self {
-        let (placement, key) = (&*observed.placement, observed.key());
-        let (decided, has_dependents) = (Decided::of(observed), source.has_dependents());
-        let dependencies = read_dependencies(observed, source);
-        let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
-        let class = class_of(placement).map(|name| source.class(name).and_then(admitted));
-        let is_invalid = matches!(&class, Some(Err(it)) if it.reason == GateReason::ClassInvalid);
-        let invalid = class_of(placement).filter(|_| is_invalid);
-        let last_valid = invalid.and_then(|name| admitted(source.last_valid_class(name)?).ok());
-        let usable = class.iter().flatten().next().or(last_valid.as_ref());
-        let auto_run = usable.and_then(|it| it.spec().auto_run.as_ref());
-        let has_failover = usable.is_some_and(|it| it.failover().is_some());
-        let mut open = observed.runs.iter();
-        let goes_back = open.any(|it| is_rollback(&it.run, &observed.bindings));
-        let was_paused = observed.bindings.iter().any(|it| PAUSED_SINCE.is_set(it));
-        let needs_runs = observed.is_external()
-            && (has_dependents
-                || was_paused
-                || goes_back
-                || has_rolled_back(observed)
-                || auto_run.is_some()
-                || has_failover
-                || is_moving(observed));
-        let runs = match needs_runs {
-            true => source.runs(&key),
-            false => Vec::new(),
-        };
-        let record = auto_run
-            .filter(|_| observed.is_external())
-            .map(|_| AutoRunRecord::of(placement));
-        let succeeded = record
-            .iter()
-            .filter_map(AutoRunRecord::last_succeeded_version);
-        let succeeded_overrides =
-            existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
-        let mut earlier = rollback_override_keys(observed, &decided, record.as_ref());
-        if has_failover || observed.bindings.iter().any(|it| EVICTING.is_set(it)) {
-            earlier.extend(failover_override_keys(observed));
-        }
-        if record.is_some() || usable.is_some_and(|it| !it.windows().is_empty()) {
-            earlier.extend(replacement_override_keys(observed));
-        }
-        if was_paused {
-            earlier.extend(missed_override_keys(&runs));
-        }
-        let mut earlier_overrides = existing_override_snapshots(earlier, source);
-        earlier_overrides.extend(succeeded_overrides.clone());
-        let checked = observed.runs.iter().filter(|_| class.is_some());
-        let evictions = source.open_evictions(observed);
+impl ObservedState {
+    /// Reads the class, the dependencies and what they refer to. It asks only for the objects that the placement needs,
+    /// because each costs a preview a request.
+    pub fn read_gates(&mut self, source: &dyn GateSource) {
+        self.decided = Decided::of(self);
+        self.has_dependents = source.has_dependents();
+        self.dependencies = read_dependencies(self, source);
+        self.read_class(source);
+        self.read_history(source);
+        let evictions = source.open_evictions(self);
         let evicting = evictions
             .iter()
             .filter_map(|it| it.status.as_ref()?.evicting.clone());
-        let PreviousPlan { due, write_error } = source.previous_plan();
-        // This names every field, so that a new one needs a source.
-        let mut gates = Self {
-            is_external: class.is_some() && observed.is_external(),
-            checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
-            strategy: auto_run.and_then(|it| find_update_strategy(it, &key, source)),
-            dependents: dependents_by_cluster(observed, source),
-
-            image_sets: source.image_sets(),
-            is_edit_held: source.is_edit_held(),
-            orphans: clusters_with_orphan(observed, source),
-            skips_delay: source.skips_delay(),
-            workloads: source.workloads(),
-            brake: source.failover_limit(observed),
-            confirmed: source.confirmed_failovers(),
-            omits_evictions: observed.evictions.all.is_empty() && !evictions.is_empty(),
-            evicting: evicting.collect(),
-            runs,
-            class,
-            last_valid,
-            decided,
-            has_dependents,
-            dependencies,
-            earlier_overrides,
-            succeeded_overrides,
-            due,
-            write_error,
-        };
+        let checked = self.runs.iter().filter(|_| self.class.is_some());
+        self.checks = checked.flat_map(|open| source.checks(&open.run)).collect();
+        let auto_run = self.class().and_then(|it| it.spec().auto_run.as_ref());
+        self.auto_run_strategy =
+            auto_run.and_then(|it| find_update_strategy(it, &self.key(), source));
+        self.dependents = dependents_by_cluster(self, source);
+        self.image_sets = source.image_sets();
+        self.orphans = clusters_with_orphan(self, source);
+        self.skips_delay = source.skips_delay();
+        self.workloads = source.workloads();
+        self.brake = source.failover_limit(self);
+        self.confirmed_failovers = source.confirmed_failovers();
+        self.omits_evictions = self.evictions.all.is_empty() && !evictions.is_empty();
+        self.evicting = evicting.collect();
         // The previous plan may have had a class that is now removed.
-        if gates.is_empty() {
-            (gates.due, gates.write_error) = (None, None);
+        let previous = match self.has_gates() {
+            true => source.previous_plan(),
+            false => PreviousPlan::default(),
+        };
+        (self.due, self.gate_write_error) = (previous.due, previous.write_error);
+    }
+
+    fn read_class(&mut self, source: &dyn GateSource) {
+        let (name, key) = (class_of(&*self.placement), self.key());
+        let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
+        self.class = name.map(|name| source.class(name).and_then(admitted));
+        let problem = self.class_problem();
+        let invalid =
+            name.filter(|_| problem.is_some_and(|it| it.reason == GateReason::ClassInvalid));
+        self.last_valid_class =
+            invalid.and_then(|name| admitted(source.last_valid_class(name)?).ok());
+    }
+
+    /// Reads the runs that have ended and the earlier override snapshots, as far as a plan may need them.
+    fn read_history(&mut self, source: &dyn GateSource) {
+        let has_auto_runs = self.auto_run_settings().is_some();
+        let has_failover = self.class().is_some_and(|it| it.failover().is_some());
+        let mut open = self.runs.iter();
+        let goes_back = open.any(|it| is_rollback(&it.run, &self.bindings));
+        let was_paused = self.bindings.iter().any(|it| PAUSED_SINCE.is_set(it));
+        let needs_runs = self.is_external()
+            && (self.has_dependents
+                || was_paused
+                || goes_back
+                || has_rolled_back(self)
+                || has_auto_runs
+                || has_failover
+                || is_moving(self));
+        self.all_runs = match needs_runs {
+            true => source.runs(&self.key()),
+            false => Vec::new(),
+        };
+        let record = has_auto_runs.then(|| AutoRunRecord::of(&self.placement));
+        let succeeded = record
+            .iter()
+            .filter_map(AutoRunRecord::last_succeeded_version);
+        self.succeeded_overrides =
+            existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
+        let mut earlier = rollback_override_keys(self, record.as_ref());
+        if has_failover || self.bindings.iter().any(|it| EVICTING.is_set(it)) {
+            earlier.extend(failover_override_keys(self));
         }
-        gates
+        if has_auto_runs || self.has_windows() {
+            earlier.extend(replacement_override_keys(self));
+        }
+        if was_paused {
+            earlier.extend(missed_override_keys(&self.all_runs));
+        }
+        self.earlier_overrides = existing_override_snapshots(earlier, source);
+        self.earlier_overrides
+            .extend(self.succeeded_overrides.clone());
     }
 }
 
@@ -182,10 +176,9 @@ fn is_moving(observed: &ObservedState) -> bool {
 /// The override snapshots that a rollback, the open runs and the record's preceding version name.
 fn rollback_override_keys(
     observed: &ObservedState,
-    decided: &Decided,
     record: Option<&AutoRunRecord>,
 ) -> BTreeSet<ObjectKey> {
-    let target = decided.rollback_target().unwrap_or_default();
+    let target = observed.decided.rollback_target().unwrap_or_default();
     let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
     let runs = observed.runs.iter();
     for entry in runs.flat_map(|open| windlass_status::runs::clusters(&open.run)) {

@@ -8,8 +8,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::by_user_suffix;
 use windlass_api::moves::MoveCondition;
-use windlass_api::placement::PlacementStatus;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{PlacementStatus, VersionStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, text};
@@ -17,13 +16,11 @@ use windlass_gates::Problem;
 use windlass_status::conditions::{NewCondition, remove, set};
 
 use self::target::CurrentTarget;
-use super::Gates;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
 use super::move_report::MoveReport;
 use super::unused::{UnusedClassParts, class_applies_message};
-use crate::planner::observed_state::ObservedState;
-use crate::planner::shortage::ClusterShortage;
+use crate::planner::observed_state::{ClusterShortage, ObservedState};
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
@@ -105,8 +102,6 @@ pub struct Report {
     pub(crate) turn: Option<TurnWait>,
     /// Why the policy finds too few clusters.
     pub(crate) shortage: Option<ClusterShortage>,
-    /// The hub can't write an automatic run, and retries.
-    pub(crate) is_write_failing: bool,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
     /// Resumed clusters get the version of a run that has ended.
@@ -125,24 +120,22 @@ pub struct Report {
     pub division: DivisionReport,
     pub moves: MoveReport,
     pub(crate) last_copy: Option<LastCopyNote>,
-    /// The selectors find nothing, and that edit is held.
-    pub is_edit_held: bool,
     /// The message about retained objects.
     pub retained: Option<String>,
 }
 
 impl Report {
     /// Adds the notes about the class, a pause, the windows and the dependencies.
-    pub fn add_gate_notes(&mut self, observed: &ObservedState, gates: &Gates, held: BlockingGates) {
-        self.class = gates.class.as_ref().map(|class| match class {
+    pub fn add_gate_notes(&mut self, observed: &ObservedState, held: BlockingGates) {
+        self.class = observed.class.as_ref().map(|class| match class {
             Ok(class) => GateNote::new(
                 GateReason::ClassValid,
                 &class_applies_message(class, observed),
             ),
             Err(problem) => GateNote::of_problem(problem),
         });
-        self.unused = UnusedClassParts::of(observed, gates);
-        let decided = &gates.decided;
+        self.unused = UnusedClassParts::of(observed);
+        let decided = &observed.decided;
         if decided.is_paused() {
             let message = format!(
                 "The placement is {}; to continue: windlass resume {}",
@@ -161,11 +154,11 @@ impl Report {
             .map(|it| format!("The rollout waits {}", it.awaited()));
         let closed = held.by_time_zone.clone().or(closed);
         self.window = closed.map(|message| GateNote::new(GateReason::WindowClosed, &message));
-        self.dependencies = gates.dependencies.as_ref().map(|all| match all {
+        self.dependencies = observed.dependencies.as_ref().map(|all| match all {
             Ok(_) => dependencies_note(observed, &held),
             Err(problem) => GateNote::of_problem(problem),
         });
-        if observed.unselected.is_some() && !gates.is_empty() {
+        if observed.unselected.is_some() && observed.has_gates() {
             self.kept = vec![GateCondition::WindowOpen, GateCondition::AutoRun];
         }
         self.held = held;

@@ -10,11 +10,9 @@ use windlass_api::scoped::{Binding, MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
-use super::Due;
-use super::lag::RolloutLag;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
-use crate::planner::observed_state::ObservedState;
+use crate::planner::observed_state::{Due, ObservedState, RolloutLag};
 use crate::workloads::Workloads;
 
 /// All inputs of the gates of one placement. No method has a default, so that no source can forget one.
@@ -37,7 +35,7 @@ pub trait GateSource: Placements {
     fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>>;
     /// The override snapshot with this key.
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version>;
-    /// The value of [`super::Gates::workloads`].
+    /// The value of [`ObservedState::workloads`].
     fn workloads(&self) -> Option<Arc<Workloads>>;
     /// The last valid form of a class that is invalid now.
     fn last_valid_class(&self, name: &str) -> Option<Arc<Class>>;
@@ -49,7 +47,7 @@ pub trait GateSource: Placements {
     fn has_dependents(&self) -> bool;
     /// The fleet's failover rate limit.
     fn failover_limit(&self, observed: &ObservedState) -> Brake;
-    /// The value of [`super::Gates::confirmed`].
+    /// The value of [`ObservedState::confirmed_failovers`].
     fn confirmed_failovers(&self) -> BTreeSet<String>;
     /// The unfinished evictions, including those that the observed state leaves out.
     fn open_evictions(&self, observed: &ObservedState) -> Vec<Arc<Eviction>>;
@@ -58,10 +56,8 @@ pub trait GateSource: Placements {
     fn clusters_with_orphan(&self) -> BTreeSet<String>;
     /// What the previous plan has left for this one.
     fn previous_plan(&self) -> PreviousPlan;
-    /// The value of [`super::Gates::skips_delay`].
+    /// The value of [`ObservedState::skips_delay`].
     fn skips_delay(&self) -> bool;
-    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
-    fn is_edit_held(&self) -> bool;
 }
 
 /// What the hub remembers of a placement's previous plan. By default, there was none.

@@ -7,7 +7,6 @@ use windlass_gates::Class;
 use windlass_status::conditions::NewCondition;
 use windlass_status::defaults::EffectiveApply;
 
-use super::Gates;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::scheduled_copies::is_pick_n;
 
@@ -64,8 +63,8 @@ pub(super) struct UnusedClassParts {
 
 impl UnusedClassParts {
     /// None if the whole class applies.
-    pub fn of(observed: &ObservedState, gates: &Gates) -> Option<Self> {
-        let class = gates.class()?;
+    pub fn of(observed: &ObservedState) -> Option<Self> {
+        let class = observed.class()?;
         let name = class.name();
         let runs = unused_by_strategy(class, observed).map(|unused| Self {
             reason: GateReason::StrategyNotExternal.as_str(),

@@ -9,7 +9,6 @@ use windlass_gates::Class;
 use windlass_gates::windows::{ApplicableWindows, Closed, ClusterStageAndLabels, Windows};
 use windlass_scheduler::selector::Selector;
 
-use super::Gates;
 use super::hold::RolloutHold;
 use crate::planner::observed_state::ObservedState;
 use crate::record::Labels;
@@ -25,8 +24,8 @@ pub struct WindowStates<'a> {
 }
 
 impl<'a> WindowStates<'a> {
-    pub fn new(observed: &'a ObservedState, gates: &'a Gates) -> Self {
-        let windows = gates
+    pub fn new(observed: &'a ObservedState) -> Self {
+        let windows = observed
             .class()
             .map(Class::windows)
             .filter(|it| !it.is_empty());
@@ -49,7 +48,10 @@ impl<'a> WindowStates<'a> {
                     .in_runs
                     .extend(clusters.map(|it| (&*it.cluster_name, &*stage.stage_name)));
             }
-            let stages = gates.strategy.iter().flat_map(|it| &it.spec.stages);
+            let stages = observed
+                .auto_run_strategy
+                .iter()
+                .flat_map(|it| &it.spec.stages);
             let stages = stages.filter_map(|it| {
                 Some((&*it.name, Selector::new(it.label_selector.as_ref()?).ok()?))
             });

@@ -41,10 +41,10 @@ pub(super) struct NewCopyRequirements<'a> {
 
 impl<'a> NewCopyRequirements<'a> {
     pub fn of(context: &'a PlanContext<'a>) -> Self {
-        let divides =
-            replicas::workloads_to_divide(context.gates).is_some_and(|it| !it.divided.is_empty());
+        let divides = replicas::workloads_to_divide(context.observed)
+            .is_some_and(|it| !it.divided.is_empty());
         let spec = context
-            .gates
+            .observed
             .class()
             .and_then(|it| it.spec().replicas.as_ref());
         let rules = spec.filter(|_| divides).and_then(|it| Rules::new(it).ok());
@@ -88,7 +88,7 @@ impl<'a> NewCopyRequirements<'a> {
         } else if self.replica_capacity(cluster) == 0 {
             return Some("the rules of the class give it no replicas".to_owned());
         }
-        let dependency = self.context.gates.dependency_wait_message(cluster)?;
+        let dependency = self.context.observed.dependency_wait_message(cluster)?;
         Some(format!("it waits {dependency}"))
     }
 }

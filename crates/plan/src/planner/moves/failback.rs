@@ -386,7 +386,7 @@ impl CopyPair<'_, '_, '_> {
             let sentence = format!("{stay}, because {name} is {pause}; {}", pause.advice(name));
             return Some((MoveState::Waiting, sentence));
         }
-        if let Some(dependent) = context.gates.dependents.get(other) {
+        if let Some(dependent) = context.observed.dependents.get(other) {
             let sentence = format!(
                 "{stay}, because placement {dependent} depends on the one on {other}; move that placement, too"
             );

@@ -170,7 +170,8 @@ fn is_lost(
     let unhealthy = unhealthy_cluster_message(copy);
     if !is_pick_n(context.observed) && !copy.is_divided() {
         // A new binding gets its counts in this plan.
-        if replicas::workloads_to_divide(context.gates).is_some_and(|it| !it.divided.is_empty()) {
+        if replicas::workloads_to_divide(context.observed).is_some_and(|it| !it.divided.is_empty())
+        {
             moves.report_failover(
                 MoveState::Waiting,
                 format!("{unhealthy}, and has no share of the replicas"),

@@ -112,7 +112,7 @@ pub(super) fn start_requested_moves(
             // It ends by itself when the dependent has left.
             Some(to)
                 if !to.is_pending_replacement()
-                    && context.gates.dependents.contains_key(from.name) =>
+                    && context.observed.dependents.contains_key(from.name) =>
             {
                 is_waiting = true;
             }

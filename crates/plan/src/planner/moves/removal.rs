@@ -194,7 +194,7 @@ fn why_keeper_is_unproven(
     }
     let contact = observed.heartbeats.get(to);
     let is_recent = contact.is_some_and(|at| saturating_add_duration(*at, RECENT) >= observed.now);
-    if !is_recent && !context.gates.skips_delay {
+    if !is_recent && !context.observed.skips_delay {
         moves.plan.awaits_contact.insert(to.to_owned());
         return Some(format!("after the next heartbeat of {to}"));
     }

@@ -14,7 +14,7 @@ pub(super) fn are_replicas_covered(context: &PlanContext<'_>) -> bool {
     let working = context.stored.iter().filter(|it| {
         it.record.failed_over.is_none() && !it.is_deleting() && context.is_healthy(it.cluster)
     });
-    let mut all = replicas::workloads_to_divide(context.gates)
+    let mut all = replicas::workloads_to_divide(context.observed)
         .into_iter()
         .flat_map(|it| &it.divided);
     all.all(|workload| {
@@ -37,7 +37,7 @@ pub(in crate::planner) fn verify_failovers<'a>(
     context: &'a PlanContext<'a>,
     draft: &mut PlanDraft<'a>,
 ) {
-    let report = &mut draft.gates.report;
+    let report = &mut draft.report;
     if context.failover_settings().is_none() || !report.moves.has_condition(MoveCondition::Failover)
     {
         return;
@@ -63,7 +63,7 @@ pub(in crate::planner) fn verify_failovers<'a>(
         .iter()
         .filter(|it| !it.is_deleting())
         .filter(answers);
-    let divided = replicas::workloads_to_divide(context.gates).map_or(&[][..], |it| &it.divided);
+    let divided = replicas::workloads_to_divide(context.observed).map_or(&[][..], |it| &it.divided);
     let is_scaled_to_zero = !divided.is_empty() && divided.iter().all(|it| it.total == 0);
     report.moves.serves_nothing =
         !is_scaled_to_zero && !copies.any(|it| it.is_serving(context.observed));

@@ -41,7 +41,7 @@ pub(super) fn failover_timing(
     settings: &Failover,
     copy: &ClusterCopy<'_, '_>,
 ) -> FailoverTiming {
-    let failover_limit = &context.gates.brake;
+    let failover_limit = &context.observed.brake;
     if is_declared_lost(copy.member) {
         return FailoverTiming::Now;
     } else if failover_limit.is_engaged() {
@@ -68,7 +68,7 @@ pub(super) fn failover_timing(
         None => FailoverTiming::Queued,
         Some(at)
             if is_before(at, failover_limit.since)
-                && !context.gates.confirmed.contains(copy.name) =>
+                && !context.observed.confirmed_failovers.contains(copy.name) =>
         {
             FailoverTiming::Unconfirmed
         }
@@ -92,7 +92,7 @@ pub(super) fn cluster_recovery_state(
     context: &PlanContext<'_>,
     copy: &ClusterCopy<'_, '_>,
 ) -> ClusterRecoveryState {
-    let failover_limit = &context.gates.brake;
+    let failover_limit = &context.observed.brake;
     let Some(since) = healthy_since(copy.member) else {
         return ClusterRecoveryState::Unhealthy;
     };
@@ -111,7 +111,7 @@ pub(super) fn cluster_recovery_state(
 
 /// The sentence about an engaged failover rate limit.
 pub(super) fn failover_limit_message(context: &PlanContext<'_>) -> String {
-    let failover_limit = &context.gates.brake;
+    let failover_limit = &context.observed.brake;
     format!(
         "{} unhealthy, so the hub may be the one that is cut off, and moves nothing. If a cluster is really lost, set \
          the annotation {LOST} of its MemberCluster to true {LASTING_HINT}",

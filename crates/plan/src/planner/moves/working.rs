@@ -73,12 +73,12 @@ pub(in crate::planner) fn version_for_vacancy(
         .as_ref()
         .is_some_and(|it| it.version.is_none());
     if is_going_back
-        || context.gates.auto_run_settings().is_none()
+        || context.observed.auto_run_settings().is_none()
         || !context.observed.is_external()
     {
         return None;
     }
-    let mut runs = context.gates.runs.iter();
+    let mut runs = context.observed.all_runs.iter();
     let is_unproven = runs.any(|run| lost.is_updated_by(run) && !has_succeeded(run))
         || is_from_deleted_run(context, lost);
     let served = match is_unproven && lost.record.rolled_back.is_none() {
@@ -107,12 +107,15 @@ pub(in crate::planner) fn version_for_vacancy(
 /// When the last successful run of a version was created, if approvals or checks guard the stages. Without those, a
 /// standby would lack a later override for no benefit.
 fn last_guarded_run_start(context: &PlanContext<'_>) -> Option<Timestamp> {
-    let gates = context.gates;
-    let mut stages = gates.strategy.iter().flat_map(|it| &it.spec.stages);
-    let is_guarded = !gates.class()?.checks().is_empty()
+    let observed = context.observed;
+    let mut stages = observed
+        .auto_run_strategy
+        .iter()
+        .flat_map(|it| &it.spec.stages);
+    let is_guarded = !observed.class()?.checks().is_empty()
         || stages.any(|it| it.before_stage_tasks.iter().flatten().next().is_some());
-    let runs = gates
-        .runs
+    let runs = observed
+        .all_runs
         .iter()
         .filter(|run| is_guarded && has_succeeded(run) && !is_catch_up(run));
     runs.filter_map(|run| Some(run.creation_timestamp()?.0))
@@ -154,7 +157,11 @@ fn earlier_versions<'a>(
         LastSucceededVersion::of(context)
             .map(|it| it.version_for_cluster(spec))
             .or_else(|| {
-                let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
+                let runs = context
+                    .observed
+                    .all_runs
+                    .iter()
+                    .filter(|run| has_succeeded(run));
                 let own = runs.filter_map(|run| {
                     let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
                     Some((
@@ -209,7 +216,7 @@ fn has_only_unsuccessful_runs(
     cluster: &str,
     version: &ResolvedVersion,
 ) -> bool {
-    let runs = context.gates.runs.iter();
+    let runs = context.observed.all_runs.iter();
     let mut own = runs
         .filter(|run| rolls_out(context, run, cluster, version))
         .peekable();
@@ -242,8 +249,8 @@ pub(super) fn has_failed(
         })
     };
     let runs = context
-        .gates
-        .runs
+        .observed
+        .all_runs
         .iter()
         .map(|run| &**run)
         .filter(|run| rolls_out(context, run, cluster, version));
@@ -270,10 +277,14 @@ pub(super) fn is_from_deleted_run(context: &PlanContext<'_>, copy: &StoredBindin
         .groups
         .by_name(snapshot)
         .map(|(index, _)| index);
-    context.gates.auto_run_settings().is_some()
+    context.observed.auto_run_settings().is_some()
         && context.observed.is_external()
         && copy.record.update_run.is_some()
-        && !context.gates.runs.iter().any(|run| copy.is_updated_by(run))
+        && !context
+            .observed
+            .all_runs
+            .iter()
+            .any(|run| copy.is_updated_by(run))
         && LastSucceededVersion::of(context)
             .is_none_or(|it| index >= Some(it.version.index) && !it.has_same_content(copy))
 }

@@ -28,7 +28,6 @@ use windlass_status::freshness::lag;
 
 use super::{addon_of, cluster_shortage};
 use crate::binding_status::refused::{self, is_refused};
-use crate::planner::gates::report::Report;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::PlacementPlan;
 use crate::planner::summary::outdated_clusters;
@@ -37,7 +36,6 @@ use crate::removal::selected;
 pub(super) fn is_reached(
     observed: &ObservedState,
     plan: &PlacementPlan,
-    gates: &Report,
     readiness: &Readiness,
 ) -> bool {
     let is_changing = observed.unselected.is_some()
@@ -58,10 +56,10 @@ pub(super) fn is_reached(
     }
     match (GateReason::parse(&readiness.reason), &*readiness.reason) {
         (Some(GateReason::ClassNotFound), _) => true,
-        (Some(GateReason::RunNotStarted), _) => !gates.is_write_failing,
+        (Some(GateReason::RunNotStarted), _) => observed.gate_write_error.is_none(),
         (_, reasons::NO_RESOURCE_SELECTED) => addon_of(&observed.placement).is_none(),
-        (_, reasons::PROGRESSING) => gates.turn.as_ref().is_some_and(|it| it.is_endless),
-        _ => cluster_shortage(gates, readiness).is_some_and(|it| it.needs_change),
+        (_, reasons::PROGRESSING) => plan.report.turn.as_ref().is_some_and(|it| it.is_endless),
+        _ => cluster_shortage(&plan.report, readiness).is_some_and(|it| it.needs_change),
     }
 }
 

@@ -55,9 +55,9 @@ impl<'a> RolloutAttempt<'a> {
 
 /// Whether a placement with automatic runs has had no success yet.
 fn is_installing(context: &PlanContext<'_>) -> bool {
-    context.gates.auto_run_settings().is_some()
+    context.observed.auto_run_settings().is_some()
         && context.auto_runs.success.is_none()
-        && !context.gates.runs.iter().any(|it| has_succeeded(it))
+        && !context.observed.all_runs.iter().any(|it| has_succeeded(it))
 }
 
 /// Whether a snapshot has no image, except in hooks. Only its content shows which those are.
@@ -106,7 +106,7 @@ pub fn note_partial_installs<'a>(
             .iter()
             .filter_map(|(_, it)| it.master.as_deref()),
         observed.bindings.iter().map(|it| &**it),
-        context.gates.runs.iter().map(|it| &**it),
+        context.observed.all_runs.iter().map(|it| &**it),
     );
     for stored in context.selected_bindings() {
         // The binding knows better if the version before the run never arrived.
@@ -140,7 +140,7 @@ pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunIn
     let is_new_version =
         |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.observed.bindings);
     let succeeded = context
-        .gates
+        .observed
         .auto_run_settings()
         .and_then(|_| LastSucceededVersion::of(context));
     let Some((own, succeeded)) = RolloutAttempt::of(run)
@@ -149,7 +149,7 @@ pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunIn
     else {
         return;
     };
-    let failed = context.gates.runs.iter().filter(|other| {
+    let failed = context.observed.all_runs.iter().filter(|other| {
         other.metadata.uid != run.metadata.uid
             && is_over(other)
             && !has_succeeded(other)

@@ -74,7 +74,7 @@ impl<'a> GatedRun<'a> {
         };
         let mut paused = BTreeSet::new();
         if asked == RolloutChange::CatchUp
-            && context.gates.decided.is_paused()
+            && context.observed.decided.is_paused()
             && let Some(last) = LastSucceededVersion::of(context)
         {
             let updated = context
@@ -122,7 +122,7 @@ impl<'a> GatedRun<'a> {
                         && (self.asks_for_rollback() || change != self.asked)
             })
             .filter(|it| !(self.closed.is_some() && it.is_window()))
-            .find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))
+            .find_map(|it| it.to_run_wait(self.context.observed, &cluster.name))
     }
 
     /// The holds that stop a change of the run on a cluster.
@@ -148,7 +148,7 @@ impl<'a> GatedRun<'a> {
                 let mut holds = self
                     .blocking_holds(cluster, change)
                     .filter(|it| it.scope() == scope && counts(cluster));
-                holds.find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))
+                holds.find_map(|it| it.to_run_wait(self.context.observed, &cluster.name))
             })
         };
         let started = LazyCell::new(|| {
@@ -171,20 +171,23 @@ impl<'a> GatedRun<'a> {
     ) -> (RunGates, Option<Timestamp>) {
         let (context, mut gates) = (self.context, RunGates::default());
         let strategy = &self.run.spec.staged_rollout_strategy_name;
-        let unknown = context.gates.class().zip(status.strategy_snapshot.as_ref());
+        let unknown = context
+            .observed
+            .class()
+            .zip(status.strategy_snapshot.as_ref());
         let unknown =
             unknown.and_then(|(class, stages)| unknown_stage_error(class, strategy, stages));
         let because = |why: &String| Wait::stuck(format!("because {why}"));
         // The checks are unknown, so no stage may end either.
-        let broken = context.gates.class_problem().map(|it| &it.message);
+        let broken = context.observed.class_problem().map(|it| &it.message);
         let broken = broken.or(unknown.as_ref()).map(because);
         gates.all = broken
             .clone()
-            .filter(|_| !self.asks_for_rollback() || context.gates.class_problem().is_none())
+            .filter(|_| !self.asks_for_rollback() || context.observed.class_problem().is_none())
             .or_else(|| self.common_wait(status, clusters));
         gates.failed = self.failed_check();
         let stages = status.stages_status.iter().flatten();
-        for stage in stages.filter(|_| !context.gates.is_empty()) {
+        for stage in stages.filter(|_| context.observed.has_gates()) {
             gates
                 .checks
                 .insert(stage.stage_name.clone(), Vec::from_iter(broken.clone()));
@@ -265,7 +268,7 @@ impl<'a> GatedRun<'a> {
         let placed = MeasuredPlacement {
             placement: &context.observed.placement,
             bindings: &context.observed.bindings,
-            checks: &context.gates.checks,
+            checks: &context.observed.checks,
             health: &|cluster| context.health(cluster),
             is_unchanged: &|cluster| unchanged.contains(cluster),
         };
@@ -274,7 +277,7 @@ impl<'a> GatedRun<'a> {
 
     fn class_checks(&self) -> impl Iterator<Item = &'a Check> + use<'a> {
         self.context
-            .gates
+            .observed
             .class()
             .into_iter()
             .flat_map(Class::checks)
@@ -291,12 +294,12 @@ impl<'a> GatedRun<'a> {
     }
 
     fn metric_check_objects(&self) -> impl Iterator<Item = &'a Arc<MetricCheck>> {
-        let all = self.context.gates.checks.iter();
+        let all = self.context.observed.checks.iter();
         all.filter(|object| self.run.metadata.uid.as_ref() == Some(&object.spec.run_uid))
     }
 
     fn find_metric_check(&self, stage: &str, check: &Check) -> Option<&'a MetricCheck> {
-        find_metric_check(&self.context.gates.checks, self.run, stage, check)
+        find_metric_check(&self.context.observed.checks, self.run, stage, check)
     }
 
     /// A recorded failure counts even if the class has changed or disappeared since.
@@ -333,8 +336,8 @@ impl<'a> GatedRun<'a> {
         };
         let unwritten = self
             .context
-            .gates
-            .write_error
+            .observed
+            .gate_write_error
             .clone()
             .filter(|_| object.is_none());
         if unwritten.is_some() {
@@ -416,7 +419,7 @@ impl<'a> GatedRun<'a> {
     /// A note about a run whose checks measure, so that it may still fail.
     pub fn measuring_note(&self, status: &UpdateRunStatus) -> Option<GateNote> {
         // The checks of a class that can't be used are unknown, and hold the run, too.
-        let is_checked = self.context.gates.class_problem().is_some()
+        let is_checked = self.context.observed.class_problem().is_some()
             || self
                 .active_checks(status)
                 .iter()

@@ -26,13 +26,12 @@ use crate::binding_status::kept::kept_record;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::division;
 use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::last_copy::LastCopy;
 use crate::planner::stored::StoredBinding;
-use crate::planner::summary;
 use crate::planner::wanted::{self, RunDisposition};
+use crate::planner::{division, summary};
 use crate::record::Labels;
 
 /// The bindings of `view` are those of the context, in the same order. `gated` is none for a proven rollback.
@@ -46,7 +45,7 @@ pub(super) fn build_run_input<'a>(
     // A run that a user has written as a manifest does what it says, as in KubeFleet.
     let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
     let of_class = context
-        .gates
+        .observed
         .auto_run_settings()
         .filter(|_| gated.is_some());
     let mut input = RunInput {
@@ -59,7 +58,7 @@ pub(super) fn build_run_input<'a>(
         threshold: of_class.and_then(|it| it.failure_threshold.clone()),
         ..RunInput::default()
     };
-    let compares_content = input.is_rollback || context.gates.class().is_some();
+    let compares_content = input.is_rollback || context.observed.class().is_some();
     let needs_all = compares_content || plans.iter().any(|it| it.pause().is_some());
     let entries = clusters(run).filter(|it| needs_all || it.previous.is_some());
     let reader = RunClusterReader {

@@ -34,7 +34,7 @@ pub(super) fn skip_earlier_clusters(
     let target = used.and_then(|it| it.parse::<u64>().ok());
     // A run that empties clusters needs the new ones. Otherwise a catch-up run follows, with their stage's gates.
     let succeeded = LastSucceededVersion::of(context).filter(|_| {
-        context.gates.auto_run_settings().is_some() && emptied_clusters(status).next().is_none()
+        context.observed.auto_run_settings().is_some() && emptied_clusters(status).next().is_none()
     });
     let earlier = context.selected_bindings().filter(|it| {
         let has = it

@@ -66,10 +66,14 @@ impl<'a> RunPlanner<'a> {
 
     /// The ClusterStagedUpdateStrategy of the class, if a namespaced run names it. It comes before a tenant's own.
     pub(super) fn shared_strategy(&self, run: &UpdateRun) -> Option<&'a UpdateStrategy> {
-        self.context.gates.strategy.as_deref().filter(|strategy| {
-            Scope::of(*strategy) != Scope::of(run)
-                && strategy.name_any() == run.spec.staged_rollout_strategy_name
-        })
+        self.context
+            .observed
+            .auto_run_strategy
+            .as_deref()
+            .filter(|strategy| {
+                Scope::of(*strategy) != Scope::of(run)
+                    && strategy.name_any() == run.spec.staged_rollout_strategy_name
+            })
     }
 
     /// The version of a catch-up run, and the clusters that it updates; none for any other run.
@@ -155,7 +159,7 @@ impl<'a> RunPlanner<'a> {
         let mut run = Cow::Borrowed(run);
         let threshold = self
             .context
-            .gates
+            .observed
             .auto_run_settings()
             .and_then(|it| it.failure_threshold.as_ref());
         if threshold.is_some() && run.spec.failure_threshold.is_none() {

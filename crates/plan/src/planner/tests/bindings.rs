@@ -19,8 +19,11 @@ use windlass_api::{Condition, IntOrString, Time, labels};
 use super::overrides::say_refused;
 use crate::binding_status::kept::VERSION_KEPT;
 use crate::overrides::resolved::Resolved;
-use crate::placement::bindings::{BindingPlan, Desired, digest_of, of_leaving, plan, staying};
+use crate::planner::bindings::{BindingPlan, digest_of, of_leaving, staying};
+use crate::planner::context::PlanContext;
+use crate::planner::draft::PlanDraft;
 use crate::planner::observed_state::ObservedState;
+use crate::planner::{holds, rolling, scheduling, writes};
 use crate::render::Refusal;
 use crate::snapshots::{Groups, LatestSnapshot};
 
@@ -78,12 +81,13 @@ impl Fleet {
             overrides: self.overrides.clone(),
             ..ObservedState::of(Arc::new(placement), NOW)
         };
-        let desired = Desired {
-            selected: &selected,
-            policy_snapshot: "p-0",
-            latest: &self.latest,
-        };
-        plan(&observed, &desired)
+        let active = observed.with_active_bindings_only();
+        let context = &PlanContext::new(&observed, &active, &self.latest, "p-0");
+        let mut draft = PlanDraft::of(context);
+        scheduling::set_roles_from_schedule(context, &selected, &mut draft.clusters);
+        holds::add_cluster_holds(context, &mut draft);
+        rolling::advance_rolling_update(context, &mut draft);
+        writes::plan_binding_writes(context, &draft)
     }
 
     pub fn carry_out(&mut self) -> BindingPlan {

@@ -9,11 +9,10 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_render::deletion::Cause;
 
-use crate::placement::plan::{Missing, PlacementPlan, plan};
-use crate::planner::PlannerInput;
-use crate::planner::gates::Gates;
 use crate::planner::observed_state::{ObservedState, Writes};
 use crate::planner::open::OpenRun;
+use crate::planner::output::{Missing, PlacementPlan};
+use crate::planner::plan;
 use crate::planner::runs::is_initialized_by;
 use crate::record::EVICTED;
 use crate::removal::{give_up, mark_for_removal};
@@ -135,11 +134,10 @@ fn binding_that_an_eviction_has_marked_is_left_to_that_eviction() {
         ("b", BindingState::Unscheduled),
         ("other", BindingState::Bound),
     ] {
-        let mut gates = Gates::default();
-        gates.evicting.insert(evicting.to_owned());
-        let planned = crate::planner::plan(PlannerInput::new(&observed, &gates));
-        assert!(planned.placement.bindings.delete.is_empty(), "{evicting}");
-        let after = planned.placement.bindings.after(&observed.bindings, NOW);
+        observed.evicting = [evicting.to_owned()].into();
+        let planned = plan(&observed);
+        assert!(planned.bindings.delete.is_empty(), "{evicting}");
+        let after = planned.bindings.after(&observed.bindings, NOW);
         let states = Vec::from_iter(after.iter().map(|it| it.spec.state.clone()));
         assert_eq!(states, [expected], "{evicting}");
     }
@@ -163,12 +161,11 @@ fn marked_and_deselected(mut observed: ObservedState) -> ObservedState {
 fn run_does_not_remove_a_binding_that_an_eviction_has_marked() {
     for (evicting, deletions) in [("b", 0), ("other", 1)] {
         let mut observed = marked_and_deselected(with_run(Some("1")));
-        let mut gates = Gates::default();
-        gates.evicting.insert(evicting.to_owned());
+        observed.evicting = [evicting.to_owned()].into();
         let mut most = 0;
         // The run is initialized, passes its empty stage, and begins to remove.
         for _ in 0..3 {
-            let planned = crate::planner::plan(PlannerInput::new(&observed, &gates)).placement;
+            let planned = plan(&observed);
             most = most.max(planned.bindings.delete.len());
             let status = planned.runs.steps[0].plan.status.clone();
             Arc::make_mut(&mut observed.runs[0].run).status = Some(status);
@@ -195,13 +192,12 @@ fn binding_that_an_eviction_has_marked_counts_against_the_surge() {
     let mut west = (*observed.clusters[0]).clone();
     west.metadata.name = Some("west".to_owned());
     observed.clusters.push(Arc::new(west));
-    let mut gates = Gates::default();
-    gates.evicting.insert("b".to_owned());
+    observed.evicting.insert("b".to_owned());
     for (surge, expected) in [(0, BindingState::Scheduled), (1, BindingState::Bound)] {
         Arc::make_mut(&mut observed.placement).spec = parse(json!({"resourceSelectors": [],
             "policy": {"placementType": "PickFixed", "clusterNames": ["west"]},
             "strategy": {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 1}}}));
-        let planned = crate::planner::plan(PlannerInput::new(&observed, &gates)).placement;
+        let planned = plan(&observed);
         assert_eq!(planned.bindings.create[0].spec.state, expected, "{surge}");
         assert!(planned.bindings.delete.is_empty(), "{surge}");
     }

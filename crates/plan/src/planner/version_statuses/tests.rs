@@ -37,16 +37,13 @@ fn tally(
     });
     let mut placement = Placement::new("web", Default::default());
     placement.status.get_or_insert_default().versions = previous.to_vec();
-    let (mut observed, mut gates) = (
-        ObservedState::of(Arc::new(placement), Timestamp::UNIX_EPOCH),
-        Gates::default(),
-    );
+    let mut observed = ObservedState::of(Arc::new(placement), Timestamp::UNIX_EPOCH);
     observed.bindings = bindings.collect();
-    gates.image_sets = delivered.iter().map(|it| Arc::new(set(it))).collect();
+    observed.image_sets = delivered.iter().map(|it| Arc::new(set(it))).collect();
 
     let mut tally = VersionTally::default();
     tally.count_clusters(&observed);
-    tally.add_image_sets(&observed, &gates);
+    tally.add_image_sets(&observed);
     tally.versions.into_values().collect()
 }
 

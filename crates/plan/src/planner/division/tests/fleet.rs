@@ -18,10 +18,9 @@ use windlass_status::digest::Digest;
 use crate::content::{Content, hashes_of};
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
-use crate::planner::gates::Gates;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::{Missing, PlacementPlan};
-use crate::planner::{PlannerInput, plan};
+use crate::planner::plan;
 use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
@@ -135,7 +134,7 @@ impl Fleet {
         annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
     }
 
-    fn gates(&mut self) -> Gates {
+    fn observe(&mut self) {
         let metadata = json!({"namespace": "shop", "name": "web", "annotations": {DIVIDE_REPLICAS: self.annotation}});
         let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata,
             "spec": {"replicas": self.total, "image": self.image}});
@@ -154,21 +153,18 @@ impl Fleet {
                 json!({"metadata": {"name": "c"}, "spec": spec}),
             ))),
         };
-        Gates {
-            class: Some(class.map(Arc::new)),
-            workloads: self.knows_workloads.then(|| Arc::new(workloads)),
-            omits_evictions: self.omits_evictions,
-            ..Gates::default()
-        }
+        observed.class = Some(class.map(Arc::new));
+        observed.workloads = self.knows_workloads.then(|| Arc::new(workloads));
+        observed.omits_evictions = self.omits_evictions;
     }
 
     /// Carries out one plan. Deleted bindings disappear at once.
     pub fn step(&mut self) -> PlacementPlan {
-        let gates = self.gates();
+        self.observe();
         let observed = &mut self.observed;
         observed.contents.clear();
         let plan = loop {
-            let plan = plan(PlannerInput::new(observed, &gates)).placement;
+            let plan = plan(observed);
             let Some(Missing::Content(name)) = plan.missing else {
                 break plan;
             };

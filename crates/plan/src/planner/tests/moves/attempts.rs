@@ -190,13 +190,13 @@ fn edit_of_the_policy_leaves_the_app_on_a_silent_cluster() {
 fn no_move_removes_a_copy_under_a_dependent() {
     let mut returning = World::failed_over(1, json!({}));
     returning
-        .gates
+        .observed
         .dependents
         .insert("d".to_owned(), ObjectKey::cluster("shop"));
     returning.recover("e");
     let mut rebalanced = World::running(1, json!({}));
     rebalanced
-        .gates
+        .observed
         .dependents
         .insert("e".to_owned(), ObjectKey::cluster("shop"));
     rebalanced.annotate(REBALANCE, r#"{"moves": [{"from": "e", "to": "d"}]}"#);
@@ -210,7 +210,7 @@ fn no_move_removes_a_copy_under_a_dependent() {
             ("d0 e0", "False RemovalBlocked")
         );
         world.says("because placement shop depends on the one on");
-        world.gates.dependents.clear();
+        world.observed.dependents.clear();
         world.converge();
         assert_eq!(world.copies(), left);
     }

@@ -171,7 +171,7 @@ fn without_policy_snapshots_only_an_edit_drops_a_relabelled_cluster() {
 fn an_upgrade_adds_no_record_of_the_choice() {
     let mut world = placed(pick(1));
     CHOSEN_BY.set(binding_mut(&mut world, "e"), None);
-    assert!(world.plan().0.bindings.is_empty());
+    assert!(world.plan().bindings.is_empty());
 }
 
 #[test]

@@ -115,7 +115,7 @@ fn removal_waits_for_a_recent_heartbeat_of_the_cluster_that_stays() {
     world.silent.insert("e".to_owned());
     world.pass(11);
     world.expect("d0 e0", "True Moving");
-    assert!(world.plan().1.moves.awaits_contact.contains("e"));
+    assert!(world.plan().moves.awaits_contact.contains("e"));
     world.silent.clear();
     world.settle();
     world.expect("e0", "True NotNeeded");
@@ -153,13 +153,13 @@ fn removal_waits_for_an_interrupted_eviction_of_the_copy() {
     let mut bindings = world.observed.bindings.iter_mut();
     let binding = bindings.find(|it| it.spec.target_cluster == "d").unwrap();
     give_up(std::sync::Arc::make_mut(binding));
-    world.gates.evicting.extend(binding.uid());
+    world.observed.evicting.extend(binding.uid());
     world.set_budget(None);
     world.settle();
     world.expect("d0 e0", "True Moving");
     world.says("when its eviction has ended");
 
-    world.gates.evicting.clear();
+    world.observed.evicting.clear();
     world.settle();
     world.expect("e0", "True NotNeeded");
 }
@@ -217,9 +217,9 @@ fn failover_limit_delays_the_return_and_a_new_hub_does_not() {
     world.recover("e");
     world.expect("d0 e0", "False FleetUnhealthy");
     world.set_health("a", true);
-    world.gates.brake.released = Some(world.observed.now);
+    world.observed.brake.released = Some(world.observed.now);
     world.pass(AFTER);
-    world.gates.brake.since = Some(world.observed.now);
+    world.observed.brake.since = Some(world.observed.now);
     world.expect("d0 e0", "True FailedOver");
     world.pass(RETURN_AFTER - AFTER);
     world.expect("e0", "True NotNeeded");

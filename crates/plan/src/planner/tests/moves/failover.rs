@@ -9,7 +9,7 @@ use windlass_api::{Condition, Time};
 
 use super::super::overrides::{cro, rule};
 use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among, selector};
-use crate::planner::other_clusters::OtherClusters;
+use crate::planner::observed_state::OtherClusters;
 
 #[test]
 fn replacement_is_added_after_the_delay_and_the_old_copy_stays_bound() {
@@ -53,7 +53,7 @@ fn entry_of_each_cluster_names_its_part_in_the_move() {
 fn plan_wakes_when_the_delay_ends() {
     let mut world = World::running(1, json!({"after": "90s"}));
     world.set_health("e", false);
-    let wake_at = world.plan().1.wake_at.unwrap();
+    let wake_at = world.plan().recheck_at.unwrap();
     assert_eq!(wake_at.duration_since(world.observed.now).as_secs(), 90);
 }
 
@@ -199,7 +199,7 @@ fn only_a_permission_from_this_outage_and_since_the_failover_limit_starts_the_de
         ),
         (
             "the brake was engaged in between",
-            |world| world.gates.brake.released = Some(world.observed.now),
+            |world| world.observed.brake.released = Some(world.observed.now),
             "e0",
         ),
         (
@@ -232,12 +232,12 @@ fn new_hub_continues_the_timer_once_it_has_seen_the_failure() {
     let mut world = World::running(1, json!({}));
     world.set_health("e", false);
     world.pass(10);
-    world.gates.brake.since = Some(world.observed.now);
+    world.observed.brake.since = Some(world.observed.now);
     world.pass(AFTER - 10);
     world.expect("e0", "False Waiting");
     world.says("the hub has restarted");
     assert!(world.asked.contains("e"));
-    world.gates.confirmed.insert("e".to_owned());
+    world.observed.confirmed_failovers.insert("e".to_owned());
     world.settle();
     world.expect("d0 e0", "False Moving");
 }
@@ -363,7 +363,7 @@ fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
 #[test]
 fn hub_reads_the_whole_fleet_only_while_a_scheduled_copy_has_no_working_binding() {
     let needs_fleet = |world: &mut World| {
-        let (plan, _) = world.plan();
+        let plan = world.plan();
         OtherClusters::of(&world.observed, &plan, &[].into()).is_none()
     };
     let mut world = World::running(1, json!({}));
@@ -507,7 +507,7 @@ fn recovered_cluster_counts_at_once_if_the_policy_needs_it() {
             world.set_health("e", true);
             world.settle();
             world.expect("a0 b0 c0 d0 e0", "True NotNeeded");
-            assert!(world.plan().0.schedule.fulfilled, "{mode}");
+            assert!(world.plan().schedule.fulfilled, "{mode}");
         }
     }
 }

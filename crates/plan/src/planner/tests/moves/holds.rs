@@ -11,11 +11,11 @@ use super::world::{World, frozen, pick};
 use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
 use crate::planner::draft::PlanDraft;
-use crate::planner::gates::Gates;
+use crate::planner::entry::execute_steps;
 use crate::planner::gates::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 use crate::planner::gates::windows::WindowStates;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::steps::{PlannerStep, STEPS};
-use crate::planner::{PlannerInput, execute_steps};
 use crate::record::Labels;
 
 fn hold_e<'a>(_: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
@@ -40,15 +40,21 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
             world.start_run(&[&["e"]], json!({}));
         }
         let updated = |steps: &[&[PlannerStep]]| {
-            let gates = Gates::default();
-            let plan = execute_steps(&PlannerInput::new(&world.observed, &gates), steps);
-            plan.placement.bindings.replace.len()
+            let plan = execute_steps(&without_class(&world), steps);
+            plan.bindings.replace.len()
         };
         assert_eq!(
             (updated(STEPS), updated(&[&with_rule])),
             (1, 0),
             "{strategy}"
         );
+    }
+}
+
+fn without_class(world: &World) -> ObservedState {
+    ObservedState {
+        class: None,
+        ..world.observed.clone()
     }
 }
 
@@ -71,13 +77,12 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
     // A closed window lets the run initialize, and nothing else.
     world.set_class(frozen());
     world.start_run(&[&["d", "e"]], json!({}));
-    let window =
-        WindowStates::new(&world.observed, &world.gates).hold_for_cluster("d", &Labels::new());
+    let window = WindowStates::new(&world.observed).hold_for_cluster("d", &Labels::new());
     let upgrade = DependencyUpgrade {
         dependency: "db".to_owned(),
         has_failed: false,
     };
-    let (gates, mut steps) = (Gates::default(), STEPS.concat());
+    let mut steps = STEPS.concat();
     steps.insert(2, hold_d);
     for hold in [
         RolloutHold::ClassProblem,
@@ -115,8 +120,8 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
             | RolloutHold::Count => "d",
         };
         HOLD.set(Some(hold.clone()));
-        let plan = execute_steps(&PlannerInput::new(&world.observed, &gates), &[&steps]);
-        let written = plan.placement.bindings.replace.iter().map(|it| &it.spec);
+        let plan = execute_steps(&without_class(&world), &[&steps]);
+        let written = plan.bindings.replace.iter().map(|it| &it.spec);
         let updated = written.filter(|it| !it.resource_snapshot_name.is_empty());
         let updated: String = updated.map(|it| &*it.target_cluster).collect();
         assert_eq!(updated, expected, "{hold:?}");
@@ -139,9 +144,9 @@ fn a_rolling_update_removes_no_deselected_cluster_during_a_freeze() {
 #[test]
 fn dependents_wait_on_a_cluster_until_its_binding_has_the_latest_version() {
     let mut world = World::running(2, json!({}));
-    world.gates.has_dependents = true;
+    world.observed.has_dependents = true;
     let behind = |world: &mut World| {
-        let lag = world.plan().1.lag.unwrap();
+        let lag = world.plan().lag.unwrap();
         assert!(!lag.is_unknown && !lag.has_failed);
         Vec::from_iter(lag.clusters).join(" ")
     };
@@ -161,10 +166,10 @@ fn dependents_wait_on_a_cluster_until_its_binding_has_the_latest_version() {
 fn dependents_wait_everywhere_while_the_latest_version_has_no_snapshot() {
     for refused in [None, Some("it is too large".to_owned())] {
         let mut world = World::running(2, json!({}));
-        world.gates.has_dependents = true;
+        world.observed.has_dependents = true;
         let has_failed = refused.is_some();
         (world.observed.snapshot_waits, world.observed.refused) = (true, refused);
-        let lag = world.plan().1.lag.unwrap();
+        let lag = world.plan().lag.unwrap();
         assert_eq!((lag.is_unknown, lag.has_failed), (true, has_failed));
     }
 }
@@ -208,10 +213,7 @@ fn a_shortcut_passes_a_freeze_only_with_its_proof() {
     assert_eq!(world.copies(), "e1");
     let mut steps = STEPS.concat();
     steps.push(ask_for_each_shortcut);
-    drop(execute_steps(
-        &PlannerInput::new(&world.observed, &world.gates),
-        &[&steps],
-    ));
+    drop(execute_steps(&world.observed, &[&steps]));
 }
 
 /// Cluster d has index 1 with the override `both-0`, and e has index 0. Index 2 and `both-1` have never left the hub.
@@ -262,6 +264,5 @@ fn a_copy_follows_during_a_pause_only_with_the_version_and_overrides_of_another(
     assert_eq!(world.copies(), "d1 e0");
     let mut steps = STEPS.concat();
     steps.push(ask_to_follow);
-    let input = PlannerInput::new(&world.observed, &world.gates);
-    drop(execute_steps(&input, &[&steps]));
+    drop(execute_steps(&world.observed, &[&steps]));
 }

@@ -46,7 +46,7 @@ fn drain(world: &mut World, cluster: &str) {
 /// Carries out plans and their evictions until nothing changes.
 fn evicted(world: &mut World) -> String {
     for _ in 0..10 {
-        let verdicts = world.plan().0.evictions.verdicts;
+        let verdicts = world.plan().evictions.verdicts;
         world.step(&mut || true);
         for verdict in verdicts.iter().filter(|it| it.outcome != Outcome::Waiting) {
             let observed = &mut world.observed;
@@ -283,7 +283,7 @@ fn a_drain_brings_the_version_that_serves_despite_a_freeze_and_tight_budgets() {
     world.settle();
     drain(&mut world, "e");
     assert_eq!(evicted(&mut world), "d0 e0");
-    let why = world.plan().0.evictions.verdicts.remove(0).why;
+    let why = world.plan().evictions.verdicts.remove(0).why;
     assert!(why.message.contains("replacement on d"), "{why}");
     world.converge();
     assert_eq!(evicted(&mut world), "d0");

@@ -48,7 +48,7 @@ fn is_available(world: &World, cluster: &str) -> bool {
 
 /// Carries out a plan, and checks each deletion.
 fn checked_step(world: &mut World, mut written: u8) {
-    let (plan, _) = world.plan();
+    let plan = world.plan();
     let deleted = plan
         .bindings
         .delete

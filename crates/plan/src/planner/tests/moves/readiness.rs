@@ -88,8 +88,8 @@ fn change_that_cannot_be_written_to_a_binding_ends_ready() {
         ),
         (
             |world| {
-                world.gates.workloads = divided(json!({"policy": pick(1)}), Value::Null, 8)
-                    .gates
+                world.observed.workloads = divided(json!({"policy": pick(1)}), Value::Null, 8)
+                    .observed
                     .workloads;
             },
             "False ReplicaCountsKept",

@@ -30,7 +30,7 @@ fn request(world: &mut World, allow_volumes: bool) -> Result<String, String> {
     bindings
         .iter()
         .for_each(|it| world.load(&it.spec.resource_snapshot_name));
-    let moves = rebalance(&world.observed, &world.gates, allow_volumes)?;
+    let moves = rebalance(&world.observed, allow_volumes)?;
     world.annotate(
         REBALANCE,
         &json!({"moves": moves, "allowVolumes": allow_volumes}).to_string(),

@@ -23,7 +23,7 @@ pub fn divided(spec: Value, failover: Value, total: u32) -> World {
         "metadata": {"name": "web", "namespace": "web", "annotations": {"windlass.dev/divide-replicas": "true"}}}));
     let observed = &world.observed;
     let workloads = Workloads::of(&observed.placement, &observed.manifests, &|_| Scale::Absent);
-    world.gates.workloads = Some(Arc::new(workloads));
+    world.observed.workloads = Some(Arc::new(workloads));
     world.converge();
     world
 }
@@ -172,10 +172,10 @@ fn run_gives_no_cluster_a_divided_workload_while_its_count_is_unknown() {
         10,
     );
     world.start_run(&[&["d"], &["e"]], json!({}));
-    let workloads = world.gates.workloads.take();
+    let workloads = world.observed.workloads.take();
     world.converge();
     assert_eq!(world.copies(), "d0 e-");
-    world.gates.workloads = workloads;
+    world.observed.workloads = workloads;
     world.converge();
     assert_eq!(counts(&world), "d4 e6");
 }
@@ -188,7 +188,7 @@ fn rollback_to_a_workload_that_is_gone_divides_the_count_in_its_snapshot() {
         10,
     );
     world.edit();
-    world.gates.workloads = Some(Arc::default());
+    world.observed.workloads = Some(Arc::default());
     for (index, expected) in [("1", "d0 e0"), ("0", "d4 e6")] {
         world.settle();
         world.start_run(&[&["d"], &["e"]], json!({"resourceSnapshotIndex": index}));

@@ -11,7 +11,7 @@ use windlass_status::runs::clusters;
 
 use super::world::{RETURN_AFTER, World, parse, pick, pick_among};
 use crate::planner::moves::rebalance;
-use crate::planner::other_clusters::OtherClusters;
+use crate::planner::observed_state::OtherClusters;
 use crate::planner::retention::message;
 
 const RETAINED: &str = "ClusterResourcePlacementDataRetained";
@@ -146,9 +146,9 @@ fn a_rebalance_of_a_reported_claim_needs_consent() {
     let labels = world.cluster("a").labels_mut();
     labels.insert("best".to_owned(), "yes".to_owned());
     world.load("web-0-snapshot");
-    assert!(rebalance(&world.observed, &world.gates, false).is_ok());
+    assert!(rebalance(&world.observed, false).is_ok());
     report_claim(&mut world, "e");
-    let error = rebalance(&world.observed, &world.gates, false).unwrap_err();
+    let error = rebalance(&world.observed, false).unwrap_err();
     assert!(error.contains("--allow-volumes"), "{error}");
 }
 
@@ -167,7 +167,7 @@ fn a_retention_is_reported_and_the_placement_is_ready() {
     assert!(world.condition("Ready").0.starts_with("True"));
     let (_, scheduled) = world.condition("ClusterResourcePlacementScheduled");
     assert!(!scheduled.contains("removed"), "{scheduled}");
-    let (plan, _) = world.plan();
+    let plan = world.plan();
     assert_eq!(plan.status, world.observed.placement.status);
     let others = OtherClusters::of(&world.observed, &plan, &Default::default()).unwrap();
     assert_eq!(others.needed(&world.observed), Some(["d"].into()));
@@ -209,7 +209,7 @@ fn a_retaining_cluster_takes_no_surge_and_pins_no_snapshot() {
         .revision_history_limit = Some(1);
     world.edit();
     world.converge();
-    let expired = world.plan().0.snapshots.unwrap().expired;
+    let expired = world.plan().snapshots.unwrap().expired;
     assert_eq!(
         Vec::from_iter(expired.iter().map(|it| it.name_any())),
         ["web-0-snapshot"]
@@ -305,7 +305,7 @@ fn a_budget_does_not_count_a_retaining_cluster() {
     let verdict = |world: &mut World, cluster: &str| {
         let eviction = json!({"metadata": {"name": "x"}, "spec": {"placementName": "web", "clusterName": cluster}});
         world.observed.evictions.all = vec![Arc::new(parse(eviction))];
-        format!("{:?}", world.plan().0.evictions.verdicts[0].outcome)
+        format!("{:?}", world.plan().evictions.verdicts[0].outcome)
     };
     assert!(verdict(&mut world, "e").starts_with("Evict"));
     assert_eq!(verdict(&mut world, "c"), "Invalid");

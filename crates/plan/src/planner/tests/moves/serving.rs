@@ -26,7 +26,7 @@ impl World {
     }
 
     fn scale(&mut self, total: u32) {
-        Arc::make_mut(self.gates.workloads.as_mut().unwrap()).divided[0].total = total;
+        Arc::make_mut(self.observed.workloads.as_mut().unwrap()).divided[0].total = total;
         self.settle();
     }
 

@@ -23,13 +23,12 @@ use crate::brake::Brake;
 use crate::content::{Content, hashes_of};
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
+use crate::planner;
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
-use crate::planner::gates::{GatePlan, Gates};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::open::OpenRun;
 use crate::planner::output::{Missing, PlacementPlan};
-use crate::planner::{self, PlannerInput};
 use crate::record::PAUSED_SINCE;
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
@@ -48,7 +47,6 @@ fn condition(type_: &str, is_true: bool, at: Timestamp) -> Value {
 
 pub struct World {
     pub observed: ObservedState,
-    pub gates: Gates,
     /// The steps so far, such as `Started Failover e>d`.
     pub steps: Vec<String>,
     /// The update runs that have ended.
@@ -70,7 +68,6 @@ impl World {
         placement["spec"]["resourceSelectors"] = json!([]);
         let mut world = Self {
             observed: ObservedState::of(Arc::new(parse(placement)), START),
-            gates: Gates::default(),
             steps: Vec::new(),
             ended: Vec::new(),
             silent: BTreeSet::new(),
@@ -111,7 +108,7 @@ impl World {
 
     pub fn set_class(&mut self, spec: Value) {
         let class = parse(json!({"metadata": {"name": "c"}, "spec": spec}));
-        self.gates.class = Some(Class::new(Arc::new(class)).map(Arc::new));
+        self.observed.class = Some(Class::new(Arc::new(class)).map(Arc::new));
     }
 
     pub fn set_policy(&mut self, policy: Value) {
@@ -176,8 +173,8 @@ impl World {
         };
         let Brake {
             since, released, ..
-        } = self.gates.brake;
-        self.gates.brake = Brake {
+        } = self.observed.brake;
+        self.observed.brake = Brake {
             since,
             released,
             ..Brake::of(&self.observed.clusters)
@@ -205,10 +202,10 @@ impl World {
     }
 
     /// One plan, with the contents and heartbeats that it needs.
-    pub fn plan(&mut self) -> (PlacementPlan, GatePlan) {
+    pub fn plan(&mut self) -> PlacementPlan {
         let observed = &mut self.observed;
         if observed.bindings.iter().any(|it| PAUSED_SINCE.is_set(it)) {
-            self.gates.runs.clone_from(&self.ended);
+            observed.all_runs.clone_from(&self.ended);
         }
         let names = observed.clusters.iter().map(|it| it.name_any());
         let heard =
@@ -218,9 +215,9 @@ impl World {
         observed.is_current = Some(true);
         observed.contents.clear();
         loop {
-            let plan = planner::plan(PlannerInput::new(&self.observed, &self.gates));
-            let Some(Missing::Content(name)) = plan.placement.missing.clone() else {
-                return (plan.placement, plan.gates);
+            let plan = planner::plan(&self.observed);
+            let Some(Missing::Content(name)) = plan.missing.clone() else {
+                return plan;
             };
             self.load(&name);
         }
@@ -247,9 +244,9 @@ impl World {
     /// Carries out one plan. `is_written` says for each write of a binding whether it succeeds. Returns whether the
     /// plan has writes.
     pub fn step(&mut self, is_written: &mut dyn FnMut() -> bool) -> bool {
-        let (mut plan, gated) = self.plan();
+        let mut plan = self.plan();
         let now = self.observed.now;
-        let mut has_writes = !plan.bindings.is_empty() || gated.moves.ends_rebalance;
+        let mut has_writes = !plan.bindings.is_empty() || plan.moves.ends_rebalance;
         for snapshot in plan.snapshots.iter_mut().flat_map(|it| &mut it.create) {
             snapshot.metadata.creation_timestamp = Some(Time(now));
         }
@@ -287,10 +284,10 @@ impl World {
             .retain(|it| it.metadata.deletion_timestamp.is_none() || is_only_retaining_data(it));
         let placement = Arc::make_mut(&mut self.observed.placement);
         placement.status = plan.status;
-        if gated.moves.ends_rebalance {
+        if plan.moves.ends_rebalance {
             placement.annotations_mut().remove(REBALANCE);
         }
-        for step in gated.moves.steps {
+        for step in plan.moves.steps {
             assert!(step.binding.starts_with("web-"), "{step:?}");
             let to = step.to.unwrap_or_default();
             self.steps.push(format!(
@@ -298,7 +295,7 @@ impl World {
                 step.phase, step.reason, step.from
             ));
         }
-        self.asked = gated.moves.unhealthy;
+        self.asked = plan.moves.unhealthy;
         has_writes
     }
 

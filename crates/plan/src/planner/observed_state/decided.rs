@@ -11,8 +11,7 @@ use windlass_api::decisions::{
 };
 use windlass_api::registry::keys;
 
-use super::auto_run_record::digest;
-use crate::planner::observed_state::ObservedState;
+use super::ObservedState;
 use crate::snapshots::policy_index;
 
 /// The annotations that are in force.
@@ -71,12 +70,6 @@ impl Decided {
     /// The version that a paused rolling update goes back to.
     pub fn rollback_target(&self) -> Option<RollbackTarget> {
         serde_json::from_str(self.get(keys::ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
-    }
-
-    /// Stands for the target of that rollback in a skip.
-    pub fn rollback_digest(&self) -> Option<String> {
-        self.rollback_target()
-            .map(|it| digest(&serde_json::json!(it)))
     }
 
     /// Whether the version with this digest passes a gate.

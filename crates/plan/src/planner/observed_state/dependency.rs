@@ -1,6 +1,20 @@
-//! What a placement tells those that depend on it.
+//! What a placement knows about those that it depends on.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+
+/// A placement that another one depends on.
+#[derive(Clone, Debug)]
+pub struct Dependency {
+    pub(in crate::planner) key: ObjectKey,
+    /// The clusters that it selects.
+    pub(in crate::planner) placed: BTreeSet<String>,
+    /// The clusters on which its assigned version is available.
+    pub(in crate::planner) ready: BTreeSet<String>,
+    pub(in crate::planner) lag: Arc<RolloutLag>,
+}
 
 /// Where a placement has an earlier version than the one on the hub, or has not passed its checks. By default, nowhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,7 +36,7 @@ impl RolloutLag {
         }
     }
 
-    pub(super) fn includes(&self, cluster: &str) -> bool {
+    pub(in crate::planner) fn includes(&self, cluster: &str) -> bool {
         self.is_unknown || self.clusters.contains(cluster)
     }
 }
