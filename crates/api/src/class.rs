@@ -21,6 +21,7 @@ pub use self::metric_check::{
     Outcome,
 };
 pub use self::replicas::{ReplicaRule, Replicas};
+use self::status::ClassStatus;
 use crate::addon::SecretReference;
 use crate::registry::keys;
 use crate::run::{DURATION_PATTERN, FailureThreshold};
@@ -66,6 +67,7 @@ pub fn dependencies_of<K: Resource>(object: &K) -> impl Iterator<Item = &str> {
     kind = "PlacementClass",
     plural = "placementclasses",
     shortname = "pclass",
+    status = "ClassStatus",
     category = "windlass",
     derive = "PartialEq",
     derive = "Default",

@@ -169,16 +169,8 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
 }
 
 /// Ends a pause, and the rollback of a rolling update.
-pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
-    resume_because(hub, placement, "").await
-}
-
-/// As [`resume`], with a reason for the log.
-pub async fn resume_because(
-    hub: &Writer,
-    placement: &Placement,
-    reason: &str,
-) -> Result<(), Failure> {
+/// The reason is for the log.
+pub async fn resume(hub: &Writer, placement: &Placement, reason: &str) -> Result<(), Failure> {
     let user = user_name_or_default(hub).await;
     let values = [
         (keys::PAUSE, "false"),

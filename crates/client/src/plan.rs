@@ -105,17 +105,8 @@ impl SchedulingProblems {
 
 impl View {
     /// Reads the hub's state and computes the plan. `set` lists changes as `PATH=VALUE`.
+    /// `own` has the user's own credentials for member clusters.
     pub async fn read(
-        client: &Client,
-        input: Input,
-        set: &[String],
-        filter: ApiFilter,
-    ) -> Result<Self, Failure> {
-        Self::read_with(client, input, set, filter, Credentials::default()).await
-    }
-
-    /// Like [`Self::read`], with the user's own credentials for member clusters.
-    pub async fn read_with(
         client: &Client,
         input: Input,
         set: &[String],

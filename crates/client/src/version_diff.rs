@@ -44,7 +44,7 @@ pub async fn read_content(
     }
     let hashes = hashes_of(&objects);
     let opened = render::open_stored(group, objects, &[], filter);
-    Ok(opened.into_content(placement.clone(), (index, group), hashes))
+    Ok(opened.into_content(placement.clone(), index, group, hashes))
 }
 
 /// An object that differs between two versions.

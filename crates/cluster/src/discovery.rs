@@ -40,6 +40,8 @@ pub struct KnownKind {
     pub watchable: bool,
     /// Whether this is the version that the server prefers for the kind.
     pub preferred: bool,
+    /// Whether the kind has a status subresource.
+    pub has_status: bool,
 }
 
 /// All kinds of a server, from one answer.
@@ -64,14 +66,7 @@ pub struct Discovery {
     fetch: Arc<Mutex<LastDiscoveryRequest>>,
 }
 
-/// A kind, with what the released [`KnownKind`] has no field for.
-#[derive(Clone, PartialEq)]
-struct ServedKind {
-    kind: KnownKind,
-    has_status: bool,
-}
-
-type KnownKinds = HashMap<GroupVersionKind, ServedKind>;
+type KnownKinds = HashMap<GroupVersionKind, KnownKind>;
 
 #[derive(Clone, Default)]
 struct DiscoveredKinds {
@@ -92,19 +87,15 @@ struct LastDiscoveryRequest {
 }
 
 /// The kinds of one group version.
-type GroupVersionKinds = Result<Vec<ServedKind>, ApiError>;
+type GroupVersionKinds = Result<Vec<KnownKind>, ApiError>;
 
 impl DiscoveredKinds {
     fn get(&self, kind: &GroupVersionKind) -> Option<KnownKind> {
-        self.known.get(kind).map(|it| it.kind.clone())
+        self.known.get(kind).cloned()
     }
 
     fn all(&self) -> AllKinds {
-        let known = self
-            .known
-            .values()
-            .map(|it| &it.kind)
-            .filter(|kind| kind.preferred);
+        let known = self.known.values().filter(|kind| kind.preferred);
         let mut preferred: Vec<KnownKind> = known.cloned().collect();
         preferred.stable_sort_by(|a, b| {
             (&a.resource.group, &a.resource.kind).cmp(&(&b.resource.group, &b.resource.kind))
@@ -164,9 +155,7 @@ impl Discovery {
             .fetch_version(&mut asked, &kind.group, &kind.version)
             .await?;
         let of_kind = |known: &KnownKind| known.resource.kind == kind.kind;
-        Ok(self
-            .known(kind)
-            .or_else(|| kinds.into_iter().map(|it| it.kind).find(of_kind)))
+        Ok(self.known(kind).or_else(|| kinds.into_iter().find(of_kind)))
     }
 
     /// Whether a known kind has a status subresource. This sends no request once the kinds are fetched.
@@ -312,7 +301,7 @@ impl Discovery {
             .insert(key, (clock::monotonic(), answer.clone()));
         for served in answer.iter().flatten() {
             self.write(|kinds| {
-                if !kinds.known.contains_key(&gvk(&served.kind.resource)) {
+                if !kinds.known.contains_key(&gvk(&served.resource)) {
                     // This answer does not show which of its versions is preferred.
                     kinds.complete = false;
                     insert(Arc::make_mut(&mut kinds.known), served.clone());
@@ -333,14 +322,14 @@ impl Discovery {
     }
 }
 
-fn kinds_of_group_version(gv: &GroupVersion, list: &APIResourceList) -> Vec<ServedKind> {
+fn kinds_of_group_version(gv: &GroupVersion, list: &APIResourceList) -> Vec<KnownKind> {
     let resources = || list.resources.iter();
     resources()
         .filter(|resource| !resource.name.contains('/'))
-        .map(|of| ServedKind {
-            kind: known_kind(gv, &of.kind, &of.name, of.namespaced, &of.verbs),
+        .map(|of| KnownKind {
             has_status: resources()
                 .any(|it| it.name.strip_suffix("/status") == Some(of.name.as_str())),
+            ..known_kind(gv, &of.kind, &of.name, of.namespaced, &of.verbs)
         })
         .collect()
 }
@@ -361,6 +350,7 @@ fn known_kind(
         namespaced,
         watchable: can("list") && can("watch"),
         preferred: false,
+        has_status: false,
     }
 }
 
@@ -369,9 +359,9 @@ fn gvk(resource: &ApiResource) -> GroupVersionKind {
 }
 
 /// If there are two resources of one kind, the one that can be watched is the main one.
-fn insert(known: &mut KnownKinds, served: ServedKind) {
-    let key = gvk(&served.kind.resource);
-    if served.kind.watchable || !known.contains_key(&key) {
+fn insert(known: &mut KnownKinds, served: KnownKind) {
+    let key = gvk(&served.resource);
+    if served.watchable || !known.contains_key(&key) {
         known.insert(key, served);
     }
 }

@@ -233,7 +233,7 @@ impl PlacementWrite {
         match self {
             Self::Pause => decisions::pause(hub, placement, reason, None).await?,
             Self::RollBack(target) => decisions::roll_back(hub, placement, target, reason).await?,
-            Self::Resume => decisions::resume_because(hub, placement, reason).await?,
+            Self::Resume => decisions::resume(hub, placement, reason).await?,
         }
         // The placement's page warns if no hub is running, so an unconfirmed decision needs no message.
         let is_paused = !matches!(self, Self::Resume);

@@ -9,8 +9,7 @@ use kube::{Api, Client};
 use serde_json::json;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::values;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, values};
 use windlass_client::comparison::{Compared, Comparison, Objects, reported};
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::objects::existing;
@@ -209,9 +208,16 @@ pub async fn plan(
         .await
         .map_err(|_| Problem::internal_error())?;
     let parsed = parsed.map_err(unusable)?;
-    let input = input::Input::change(&client, parsed.placements, (None, None), &namespace).await;
+    let input = input::Input::change(&client, parsed.placements, None, None, &namespace).await;
     let input = input.map_err(|why| unusable(why.to_string()))?;
-    let view = plan::View::read(&client, input.with(parsed.others), &[], filter).await;
+    let view = plan::View::read(
+        &client,
+        input.with(parsed.others),
+        &[],
+        filter,
+        Default::default(),
+    )
+    .await;
     let mut view = view.map_err(Problem::failed)?;
     view.leave_out_manifests();
     Ok(view)

@@ -14,7 +14,7 @@ use windlass_api::class::{self, CheckLimits, OnWarnings, Prometheus};
 use windlass_status::digest::Digest;
 use windlass_status::duration;
 
-pub use self::answer::{NanSeriesCount, QueryResult, values_of};
+pub use self::answer::{NanSeriesCount, QueryResult};
 pub use self::measure::{Answer, Reading, skipped};
 pub use self::question::MetricQueryRequest;
 use self::server::MetricsEndpoint;

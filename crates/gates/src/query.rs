@@ -3,10 +3,6 @@
 //! A variable must be inside a quoted string, and its value is escaped for that string. After `=~` and `!~`, it is
 //! also escaped as a regular expression. So no value can change the structure of a query. `$${` is the text `${`.
 
-use std::collections::BTreeMap;
-
-use windlass_api::ObjectKey;
-
 use crate::variables::{CheckVariable, CheckVariableValues};
 
 /// A query with variables.
@@ -14,9 +10,6 @@ use crate::variables::{CheckVariable, CheckVariableValues};
 pub struct Query {
     parts: Vec<QuerySegment>,
 }
-
-/// A cluster's name and labels.
-pub type Cluster<'a> = (&'a str, &'a BTreeMap<String, String>);
 
 #[derive(Debug)]
 enum QuerySegment {
@@ -129,29 +122,11 @@ impl Query {
         parts.any(|part| matches!(part, QuerySegment::Variable(it, _) if it.is_per_cluster()))
     }
 
-    /// The query for one cluster of a stage, for a placement without labels.
+    /// The query for one cluster of a stage.
     ///
     /// # Errors
     /// A label is missing, or a value can't be written in a string with backticks.
-    pub fn expand(
-        &self,
-        placement: &ObjectKey,
-        stage: &str,
-        cluster: Cluster<'_>,
-    ) -> Result<String, String> {
-        self.expand_variables(&CheckVariableValues {
-            placement,
-            placement_labels: &BTreeMap::new(),
-            stage,
-            cluster: cluster.0,
-            cluster_labels: cluster.1,
-        })
-    }
-
-    pub(crate) fn expand_variables(
-        &self,
-        values: &CheckVariableValues<'_>,
-    ) -> Result<String, String> {
+    pub(crate) fn expand(&self, values: &CheckVariableValues<'_>) -> Result<String, String> {
         let mut text = String::new();
         for part in &self.parts {
             match part {

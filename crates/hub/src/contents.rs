@@ -191,7 +191,7 @@ impl Contents {
         opened
             .selected
             .stable_sort_by_key(|object| order::key(&id_of(object)));
-        let content = Arc::new(opened.into_content(placement, (index, group), hashes));
+        let content = Arc::new(opened.into_content(placement, index, group, hashes));
         self.register_shared(uid, &content);
         Ok(Some(content))
     }

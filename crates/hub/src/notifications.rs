@@ -131,8 +131,15 @@ impl Notifier {
             Phase::Cancelled => NotificationEvent::MoveCancelled,
             _ => NotificationEvent::MoveFinished,
         };
-        let route = (step.reason, &*step.from, step.to.as_deref());
-        let notice = Notice::moved(placement, event, route, &step.message, clock::now());
+        let notice = Notice::moved(
+            placement,
+            event,
+            step.reason,
+            &step.from,
+            step.to.as_deref(),
+            &step.message,
+            clock::now(),
+        );
         self.enqueue(&class, &notice);
     }
 

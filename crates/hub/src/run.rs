@@ -11,7 +11,6 @@ use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_api::quantity;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::lease::unused;
@@ -19,7 +18,6 @@ use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Se
 use windlass_cluster::providers::Providers;
 use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
 use windlass_plan::selection::rules::{ApiFilter, FilterError};
-use windlass_render::data::DEFAULT_RETENTION;
 
 use crate::addons::addon::AddonActor;
 use crate::addons::repository::RepositoryActor;
@@ -35,7 +33,7 @@ use crate::observe::{Observer, REPORTER};
 use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
-use crate::select::Resources;
+use crate::select::{Resources, SelectionCaller};
 use crate::storage::StorageMetricSource;
 use crate::world::World;
 
@@ -68,6 +66,8 @@ pub struct HubOptions {
     /// Kubeconfig of the hub's API server. If there is none, the process uses the cluster in which it runs, or
     /// outside a cluster the user's kubeconfig.
     pub kubeconfig: Option<PathBuf>,
+    /// A context of the kubeconfig other than the current one.
+    pub context: Option<String>,
     /// Address for metrics and probes; none: they are not served.
     pub metrics_bind_address: Option<SocketAddr>,
     /// A second address for metrics and probes.
@@ -92,6 +92,12 @@ pub struct HubOptions {
     pub helm_binary: Option<PathBuf>,
     /// Times of the leader election; none: this process leads without an election.
     pub leader_election: Option<Timing>,
+    /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
+    pub data_retention: Duration,
+    /// The programs that may supply the credentials of member clusters.
+    pub providers: Providers,
+    /// How many bytes the etcd of the hub's cluster may hold.
+    pub etcd_quota: u64,
 }
 
 /// Why the hub could not run.
@@ -132,6 +138,9 @@ impl From<ProcessError> for HubError {
     }
 }
 
+/// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
+pub const DEFAULT_ETCD_QUOTA: &str = "2Gi";
+
 /// Runs the hub until `shutdown` is done.
 ///
 /// # Errors
@@ -140,61 +149,7 @@ pub async fn run(
     options: HubOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), HubError> {
-    run_in_context(options, None, shutdown).await
-}
-
-/// As [`run`], with a context of the kubeconfig other than the current one.
-///
-/// # Errors
-/// As [`run`].
-pub async fn run_in_context(
-    options: HubOptions,
-    context: Option<&str>,
-    shutdown: impl Future<Output = ()> + Send,
-) -> Result<(), HubError> {
-    let settings = ExtraHubOptions {
-        context: context.map(str::to_owned),
-        ..ExtraHubOptions::default()
-    };
-    run_with_settings(options, settings, shutdown).await
-}
-
-/// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
-pub const DEFAULT_ETCD_QUOTA: &str = "2Gi";
-
-/// The options that [`HubOptions`] can't get without breaking its users.
-#[derive(Clone, Debug)]
-pub struct ExtraHubOptions {
-    /// A context of the kubeconfig other than the current one.
-    pub context: Option<String>,
-    /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
-    pub data_retention: Duration,
-    pub providers: Providers,
-    /// How many bytes the etcd of the hub's cluster may hold.
-    pub etcd_quota: u64,
-}
-
-impl Default for ExtraHubOptions {
-    fn default() -> Self {
-        Self {
-            context: None,
-            data_retention: DEFAULT_RETENTION,
-            providers: Providers::default(),
-            etcd_quota: quantity::parse_byte_size(DEFAULT_ETCD_QUOTA).unwrap_or_default(),
-        }
-    }
-}
-
-/// As [`run`], with more options.
-///
-/// # Errors
-/// As [`run`].
-pub async fn run_with_settings(
-    options: HubOptions,
-    settings: ExtraHubOptions,
-    shutdown: impl Future<Output = ()> + Send,
-) -> Result<(), HubError> {
-    run_boxed(options, settings, Box::pin(shutdown)).await
+    run_boxed(options, Box::pin(shutdown)).await
 }
 
 /// The body of [`run`]. It has no type parameters and is not inlined, so that a crate that starts a hub does not
@@ -202,18 +157,16 @@ pub async fn run_with_settings(
 #[inline(never)]
 fn run_boxed(
     options: HubOptions,
-    settings: ExtraHubOptions,
     shutdown: BoxFuture<'_, ()>,
 ) -> BoxFuture<'_, Result<(), HubError>> {
-    Box::pin(run_until_shutdown(options, settings, shutdown))
+    Box::pin(run_until_shutdown(options, shutdown))
 }
 
 async fn run_until_shutdown(
     options: HubOptions,
-    settings: ExtraHubOptions,
     shutdown: BoxFuture<'_, ()>,
 ) -> Result<(), HubError> {
-    let files = Files::of_process(options.kubeconfig.as_deref(), settings.context.as_deref());
+    let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let identity = Identity {
         field_manager: FIELD_MANAGER,
         reporter: REPORTER,
@@ -248,7 +201,7 @@ async fn run_until_shutdown(
         .leader_election
         .is_none()
         .then(|| world.restores.clone());
-    let hub = HubControllers::new(options, &settings, &process, world)?;
+    let hub = HubControllers::new(options, &process, world)?;
     let mut is_restored = false;
     let end = async {
         let Some(restores) = restores else {
@@ -288,12 +241,7 @@ struct HubControllers {
 
 impl HubControllers {
     /// Creates the actors and wires them together, without starting them.
-    fn new(
-        options: HubOptions,
-        settings: &ExtraHubOptions,
-        process: &Process,
-        world: World,
-    ) -> Result<Self, HubError> {
+    fn new(options: HubOptions, process: &Process, world: World) -> Result<Self, HubError> {
         let (setup, writer) = (
             &process.setup,
             process.writer.clone().skipping_managed_fields(),
@@ -311,8 +259,8 @@ impl HubControllers {
             policy,
             &setup.registry,
         )?
-        .with_providers(settings.providers.clone());
-        settings.providers.register_metrics(&setup.registry)?;
+        .with_providers(options.providers.clone());
+        options.providers.register_metrics(&setup.registry)?;
         let confinement = options.filter.confinement().clone();
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
@@ -323,10 +271,11 @@ impl HubControllers {
             contents: contents.clone(),
             members: members.clone(),
         };
-        storage.register(&setup.registry, settings.etcd_quota)?;
+        storage.register(&setup.registry, options.etcd_quota)?;
         let triggers = world.triggers.clone();
         let discovery = Discovery::new(client.clone());
-        let resources = Resources::with_filter(
+        let resources = Resources::new(
+            SelectionCaller::Hub,
             client,
             discovery.clone(),
             (*filter).clone(),
@@ -367,7 +316,7 @@ impl HubControllers {
                 world.clone(),
                 members.clone(),
                 writer.clone(),
-                settings.providers.clone(),
+                options.providers.clone(),
                 &setup.registry,
             )?,
             delivery: Arc::new(
@@ -379,7 +328,7 @@ impl HubControllers {
                     report_back,
                     confinement,
                 )
-                .with_retention(settings.data_retention, discovery),
+                .with_retention(options.data_retention, discovery),
             ),
             world,
             members,

@@ -23,7 +23,6 @@ use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::snapshots::Groups;
 
 use crate::awaited::UnwrittenStatuses;
-use crate::caches::BY_NAME;
 use crate::caches::addons::AddonCaches;
 use crate::caches::classes::{BY_CLASS, ClassCaches};
 use crate::caches::evictions::Evictions;
@@ -31,8 +30,10 @@ use crate::caches::overrides::Overrides;
 use crate::caches::runs::Runs;
 use crate::caches::scoped::ScopedCache;
 use crate::caches::works::PullCaches;
-use crate::caches::{BY_CLUSTER, indexed_options, unindexed_options};
-use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, BY_WORKING_SNAPSHOT, target_index_key};
+use crate::caches::{
+    BY_CLUSTER, BY_NAME, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, BY_WORKING_SNAPSHOT,
+    indexed_options, target_index_key, unindexed_options,
+};
 use crate::confirmed::ConfirmedStatuses;
 use crate::decisions::DecisionStore;
 use crate::history::ObjectHistory;
@@ -177,7 +178,7 @@ impl World {
             ),
             placements,
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
-            pull: PullCaches::start_with_work_handler(
+            pull: PullCaches::start(
                 client,
                 caches,
                 triggers,

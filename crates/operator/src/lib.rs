@@ -23,4 +23,4 @@ mod run;
 mod world;
 
 pub use controller::FIELD_MANAGER;
-pub use run::{OperatorError, OperatorOptions, run, run_in_context};
+pub use run::{OperatorError, OperatorOptions, run};

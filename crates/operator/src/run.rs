@@ -27,6 +27,8 @@ const WORKERS: usize = 8;
 pub struct OperatorOptions {
     /// Path of the kubeconfig. Defaults to the in-cluster configuration, or to the user's kubeconfig outside a cluster.
     pub kubeconfig: Option<PathBuf>,
+    /// A context of the kubeconfig other than the current one.
+    pub context: Option<String>,
     /// The namespace to watch for Runtimes. `None` means all.
     pub namespace: Option<String>,
     /// Address for metrics and probes. `None` disables them.
@@ -77,19 +79,7 @@ pub async fn run(
     options: OperatorOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), OperatorError> {
-    run_in_context(options, None, shutdown).await
-}
-
-/// As [`run`], with a context of the kubeconfig other than the current one.
-///
-/// # Errors
-/// As [`run`].
-pub async fn run_in_context(
-    options: OperatorOptions,
-    context: Option<&str>,
-    shutdown: impl Future<Output = ()> + Send,
-) -> Result<(), OperatorError> {
-    let files = Files::of_process(options.kubeconfig.as_deref(), context);
+    let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let connection = ConnectOptions::new("cluster");
     let setup = Setup::connect_to(IDENTITY, &files, connection).await?;
     let metrics = Metrics::new(&setup.registry)?;

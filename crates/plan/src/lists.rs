@@ -53,12 +53,8 @@ pub struct Lists<'a> {
 impl Lists<'_> {
     /// Shortens messages, then values, then omits differences and objects, but only as much as [`BUDGET`] requires.
     /// Returns a text about what was omitted, if anything was. The result does not depend on the times in the lists.
-    pub fn fit(self) -> Option<String> {
-        self.fit_after_truncation(OmittedCounts::default())
-    }
-
-    /// As [`Self::fit`], for lists that were already truncated.
-    pub(crate) fn fit_after_truncation(self, before: OmittedCounts) -> Option<String> {
+    /// `before` counts what was already left out.
+    pub(crate) fn fit(self, before: OmittedCounts) -> Option<String> {
         let surplus = truncate(self.failed) + truncate(self.drifted) + truncate(self.diffed);
         let more = self.shrink().unwrap_or_default();
         let counts = [

@@ -8,14 +8,12 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
-use windlass_migrate::snapshot::Edition;
-use windlass_migrate::snapshot::ResourceHashes;
+use windlass_migrate::snapshot::{Edition, ResourceHashes};
 use windlass_render::app_overrides::{AppOverride, without_overrides};
-use windlass_render::is_divisible_envelope;
 use windlass_render::manifest::{Manifest, Problem, Source};
 use windlass_render::{
-    Cluster, Confinement, Override, Part, RenderError, Rendered, Scope, View, is_confined, render,
-    variants,
+    Cluster, Confinement, Override, Part, RenderError, Rendered, Scope, View, is_confined,
+    is_divisible_envelope, render, variants,
 };
 
 use crate::content::Content;
@@ -48,7 +46,8 @@ impl Opened {
     pub fn into_content(
         self,
         placement: ObjectKey,
-        (index, group): (u64, &Group),
+        index: u64,
+        group: &Group,
         hashes: ResourceHashes,
     ) -> Content {
         Content {

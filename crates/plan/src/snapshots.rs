@@ -13,7 +13,6 @@ use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
-use windlass_api::version::AddonRenderName;
 use windlass_render::cluster_rules::ClusterRules;
 
 /// One version of a placement's resources.
@@ -70,8 +69,6 @@ impl Group {
 #[derive(Clone, Debug, Default)]
 pub struct Groups {
     by_index: BTreeMap<u64, Group>,
-    /// What names the next group. The observed state was released, and so can't have this field.
-    addon_names: Vec<AddonRenderName>,
 }
 
 impl Groups {
@@ -91,19 +88,7 @@ impl Groups {
                 None => group.master = Some(Arc::clone(snapshot)),
             }
         }
-        Self {
-            by_index: groups,
-            addon_names: Vec::new(),
-        }
-    }
-
-    /// Adds what the placement's Addons say about their renders.
-    pub fn set_addon_names(&mut self, names: Vec<AddonRenderName>) {
-        self.addon_names = names;
-    }
-
-    pub(crate) fn addon_names(&self) -> &[AddonRenderName] {
-        &self.addon_names
+        Self { by_index: groups }
     }
 
     /// The highest complete group.

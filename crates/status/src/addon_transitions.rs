@@ -11,6 +11,7 @@
 //! | Addon | Rendered becomes True, or is about another version or render | Normal, that of the condition |
 
 use windlass_api::Condition;
+use windlass_api::addon::AddonStatus;
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
 
@@ -40,33 +41,32 @@ pub fn of_repository(old: &[Condition], new: &[Condition]) -> Vec<Transition> {
     events
 }
 
-/// The events after a change of an Addon. `render` identifies the render that the status is about.
+/// The events after a change of an Addon.
 #[must_use]
-pub fn of_addon(
-    old: (&[Condition], Option<&str>),
-    new: (&[Condition], Option<&str>),
-) -> Vec<Transition> {
+pub fn of_addon(before: &AddonStatus, after: &AddonStatus) -> Vec<Transition> {
+    let [old, new] = [before, after].map(|it| it.conditions.as_deref().unwrap_or_default());
+    let has_new_render = before.render_digest != after.render_digest;
     let mut events = Vec::new();
-    let rendered = find(new.0, condition_types::RENDERED);
-    let before = find(old.0, condition_types::RENDERED);
+    let rendered = find(new, condition_types::RENDERED);
+    let before = find(old, condition_types::RENDERED);
     if let Some(condition) = rendered {
         let same = before
             .is_some_and(|was| status(was) == status(condition) && was.reason == condition.reason);
         let is_good = status(condition) == Status::True;
-        if (!same && status(condition) != Status::Unknown) || (is_good && old.1 != new.1) {
+        if (!same && status(condition) != Status::Unknown) || (is_good && has_new_render) {
             let mut event = to_event(condition, !is_good, "Render");
-            event.index = new.1.unwrap_or_default().to_owned();
+            event.index = after.render_digest.clone().unwrap_or_default();
             events.push(event);
         }
     }
-    let ready = condition_change_event(old.0, new.0, condition_types::READY, "Place", false);
+    let ready = condition_change_event(old, new, condition_types::READY, "Place", false);
     let reported = |ready: &Transition| events.iter().any(|event| event.reason == ready.reason);
-    let reconciling = find(new.0, condition_types::RECONCILING);
+    let reconciling = find(new, condition_types::RECONCILING);
     let on_its_way =
         reconciling.is_some_and(|condition| condition.reason != reasons::PROGRESSING_WITH_RETRY);
     let ready = ready.filter(|ready| !(reported(ready) || ready.is_warning && on_its_way));
     events.extend(ready);
-    events.extend(stalled_event(old.0, new.0, &events, "Place"));
+    events.extend(stalled_event(old, new, &events, "Place"));
     events
 }
 
@@ -187,7 +187,13 @@ mod tests {
             ("Stalled", "True", "RenderFailed"),
         ]);
         let new = |old: (&[Condition], _), new: (&[Condition], _)| {
-            let events = of_addon(old, new);
+            let [old, new] =
+                [old, new].map(|(conditions, render): (_, Option<&str>)| AddonStatus {
+                    conditions: Some(conditions.to_vec()),
+                    render_digest: render.map(str::to_owned),
+                    ..AddonStatus::default()
+                });
+            let events = of_addon(&old, &new);
             reasons(&events)
                 .iter()
                 .map(|(warns, reason)| (*warns, (*reason).to_owned()))

@@ -79,16 +79,8 @@ pub fn clock(addon: &Addon) -> Option<Running> {
 }
 
 /// The status of one Addon as text, with the command that shows its clusters.
-///
-/// # Errors
-/// The Addon can't be serialized.
-pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
-    Ok(text_of_summary(addon, &summary(addon, now)?, now))
-}
-
-/// As [`text`], for a summary that the caller has.
 #[must_use]
-pub fn text_of_summary(addon: &Addon, summary: &Summary, now: Timestamp) -> String {
+pub fn text(addon: &Addon, summary: &Summary, now: Timestamp) -> String {
     let text = summary.text(now);
     let status = addon.status.as_ref();
     match status.and_then(|status| status.placement.as_deref()) {
@@ -253,7 +245,14 @@ Addon web: InProgress; Ready=False (PlacementProgressing) for 3m
 
 To see its clusters: windlass status crp/addon-web
 ";
-        assert_eq!(text(&progressing(), now()).unwrap(), expected);
+        assert_eq!(
+            text(
+                &progressing(),
+                &summary(&progressing(), now()).unwrap(),
+                now()
+            ),
+            expected
+        );
     }
 
     #[test]

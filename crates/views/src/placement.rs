@@ -38,17 +38,6 @@ use crate::timeouts::{self, Clocks};
 
 const UNREACHABLE: &str = "Unreachable";
 
-/// Formats a table with one row per placement.
-pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> String {
-    if placements.is_empty() {
-        return "there are no placements\n".to_owned();
-    }
-    let mut placements: Vec<&Placement> = placements.iter().collect();
-    placements.stable_sort_by_key(|placement| table::by_key(&ObjectKey::of(*placement)));
-    let rows = placements.iter().map(|one| list_row(one, wide, now));
-    table(&Vec::from_iter(once(heading(wide)).chain(rows)))
-}
-
 /// The heading of the table of placements.
 pub fn heading(wide: bool) -> Vec<String> {
     let mut row = cells([
@@ -138,18 +127,9 @@ pub fn resources(placement: &Placement) -> String {
 
 /// One line about the placement, then one per cluster. With a limit, unfinished clusters come first. Without `clocks`,
 /// the columns WAITING and TIMES OUT are omitted.
-pub fn of_clusters(
-    placement: &Placement,
-    now: Timestamp,
-    limit: Option<usize>,
-    clocks: Option<&Clocks>,
-) -> String {
-    of_clusters_with(placement, now, limit, clocks, &Replicas::default())
-}
-
-/// As [`of_clusters`], with the sums of divided replicas and the column REPLICAS, if there are any.
+/// Divided replicas add their sums and the column REPLICAS.
 #[must_use]
-pub fn of_clusters_with(
+pub fn of_clusters(
     placement: &Placement,
     now: Timestamp,
     limit: Option<usize>,

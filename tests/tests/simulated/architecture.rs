@@ -57,10 +57,10 @@ pub(crate) fn tests() -> Vec<Group> {
         modules::cycles_through_reexports_and_submodules_are_found,
         registry::only_the_registry_spells_keys_conditions_and_reasons,
         registry::spelled_names_are_found_and_other_strings_are_not,
-        tuples::only_released_functions_have_tuples_as_parameters,
+        tuples::no_function_has_a_tuple_as_a_parameter,
         tuples::tuple_parameters_are_found_and_other_tuples_are_not,
         type_names::no_three_private_types_share_a_name,
-        type_names::only_unreleased_types_of_the_product_count,
+        type_names::only_private_types_of_the_product_count,
     };
     vec![list.build()]
 }

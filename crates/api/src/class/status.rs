@@ -1,8 +1,5 @@
-//! The status of a class. [`PlacementClass`] is public and has no field for it, so the hub reads it with this type.
+//! The status of a class.
 
-use std::borrow::Cow;
-
-use kube_core::{ClusterResourceScope, ObjectMeta, Resource};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -29,60 +26,15 @@ fn any_object_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true })
 }
 
-/// A class with its status.
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
-pub struct StoredClass {
-    pub metadata: ObjectMeta,
-    pub spec: ClassSpec,
-    #[serde(default)]
-    pub status: ClassStatus,
-}
-
-impl StoredClass {
-    /// The class as its author wrote it.
-    #[must_use]
-    pub fn class(&self) -> PlacementClass {
-        PlacementClass {
-            metadata: self.metadata.clone(),
-            spec: self.spec.clone(),
-        }
-    }
-
+impl PlacementClass {
     /// The class with the last valid spec that its status has.
     #[must_use]
-    pub fn last_valid(&self) -> Option<PlacementClass> {
-        Some(PlacementClass {
+    pub fn last_valid(&self) -> Option<Self> {
+        let spec = self.status.as_ref()?.last_valid_spec.as_ref()?;
+        Some(Self {
             metadata: self.metadata.clone(),
-            spec: ClassSpec::deserialize(self.status.last_valid_spec.as_ref()?).ok()?,
+            spec: ClassSpec::deserialize(spec).ok()?,
+            status: None,
         })
-    }
-}
-
-impl Resource for StoredClass {
-    type DynamicType = ();
-    type Scope = ClusterResourceScope;
-
-    fn kind((): &()) -> Cow<'_, str> {
-        PlacementClass::kind(&())
-    }
-
-    fn group((): &()) -> Cow<'_, str> {
-        PlacementClass::group(&())
-    }
-
-    fn version((): &()) -> Cow<'_, str> {
-        PlacementClass::version(&())
-    }
-
-    fn plural((): &()) -> Cow<'_, str> {
-        PlacementClass::plural(&())
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
     }
 }

@@ -1,11 +1,10 @@
 //! Placement classes, and metric checks and logs in both scopes.
 
 use kube_core::CustomResourceExt;
-use serde_json::{Value, json, to_value};
+use serde_json::{Value, to_value};
 
 use super::finish_with_storage_version;
 use super::twin::NamespacedTwin;
-use crate::class::status::ClassStatus;
 use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
 use crate::log::ClusterPlacementLog;
 
@@ -30,7 +29,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     };
     let namespaced_log = twin.convert_crd(log.clone());
     [
-        placement_class_crd()?,
+        to_value(PlacementClass::crd())?,
         check,
         namespaced,
         log,
@@ -39,18 +38,4 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     .into_iter()
     .map(|crd| finish_with_storage_version(crd, &[VERSION], VERSION))
     .collect()
-}
-
-/// The type [`PlacementClass`] has no field for the status.
-fn placement_class_crd() -> Result<Value, serde_json::Error> {
-    let mut crd = to_value(PlacementClass::crd())?;
-    let mut settings = schemars::generate::SchemaSettings::openapi3();
-    (settings.inline_subschemas, settings.meta_schema) = (true, None);
-    let status = settings
-        .into_generator()
-        .into_root_schema_for::<ClassStatus>();
-    let version = &mut crd["spec"]["versions"][0];
-    version["schema"]["openAPIV3Schema"]["properties"]["status"] = to_value(status)?;
-    version["subresources"] = json!({ "status": {} });
-    Ok(crd)
 }

@@ -8,7 +8,7 @@ use windlass_api::scoped::UpdateStrategy;
 use windlass_api::{PLACEMENT_GROUP, addon, class, crd};
 use windlass_hub::preview::gates::Proposed;
 
-use super::proposal::{is_placement, placements, read_files_with};
+use super::proposal::{is_placement, placements, read_files};
 use crate::Failure;
 
 /// The maximum number of classes, strategies and Addons in the input.
@@ -34,7 +34,7 @@ pub struct Others {
 impl Files {
     /// Reads files, folders, or the standard input (`-`). `is_named`: the arguments name a placement.
     pub fn read(paths: &[PathBuf], is_named: bool) -> Result<Self, Failure> {
-        read_files_with(paths, |objects| Self::of(objects, is_named))
+        read_files(paths, |objects| Self::of(objects, is_named))
     }
 
     /// Sorts objects. Fails if there is no placement, unless one `is_named` and there is something for its gates.

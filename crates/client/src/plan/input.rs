@@ -42,7 +42,8 @@ impl Input {
     pub async fn change(
         client: &Client,
         mut manifests: Vec<Value>,
-        (name, namespace): (Option<&str>, Option<&str>),
+        name: Option<&str>,
+        namespace: Option<&str>,
         default_namespace: &str,
     ) -> Result<Self, Failure> {
         // The placements of rendered Addons may be among the manifests.
@@ -104,7 +105,8 @@ impl Input {
     /// Creates the input for deleting the named placement after the manifests are applied.
     pub fn deletion(
         manifests: Vec<Value>,
-        (name, namespace): (Option<&str>, Option<&str>),
+        name: Option<&str>,
+        namespace: Option<&str>,
         default_namespace: &str,
     ) -> Result<Self, Failure> {
         let mut subject = identify_placement(None, name, namespace, default_namespace)?;

@@ -14,10 +14,10 @@ const SUMMARY_ROWS: usize = 8;
 /// How many rows the clusters of one workload may have there, apart from the unhealthy ones.
 const ROWS_PER_WORKLOAD: usize = 4;
 
-/// The bake time, and the sections MOVES and REPLICAS. `all` shows every cluster.
+/// The sections MOVES and REPLICAS. `all` shows every cluster.
 #[must_use]
 pub fn text(moves: &Moves, all: bool) -> String {
-    let mut text = bake_sentence(moves).map_or_else(String::new, |it| it + "\n");
+    let mut text = String::new();
     if !moves.moves.is_empty() {
         text += "\nMOVES\n";
         text.extend(moves.moves.iter().map(|step| describe_move(step) + "\n"));
@@ -29,14 +29,6 @@ pub fn text(moves: &Moves, all: bool) -> String {
         text += &table(&Vec::from_iter([heading].into_iter().chain(rows)));
     }
     text
-}
-
-pub(super) fn bake_sentence(moves: &Moves) -> Option<String> {
-    Some(format!(
-        "The first clusters with new Pods must stay available for {} s before the others follow \
-         (unavailablePeriodSeconds).",
-        moves.bake_seconds?
-    ))
 }
 
 /// The first moves, and the replicas of each group of clusters.

@@ -36,13 +36,8 @@ pub(crate) struct AdmittedPlacement {
     pub warnings: Vec<String>,
 }
 
-/// Reads the placements from files, folders, or the standard input (`-`). Empty if there is no path.
-pub fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    read_files_with(paths, placements)
-}
-
 /// Reads the objects of files, and passes them to `pick`. Its error gets the names of the files.
-pub(super) fn read_files_with<T: Default>(
+pub(super) fn read_files<T: Default>(
     paths: &[PathBuf],
     pick: impl FnOnce(Vec<Value>) -> Result<T, String>,
 ) -> Result<T, Failure> {

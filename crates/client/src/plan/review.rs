@@ -220,7 +220,7 @@ impl ProposedFiles {
         filter: &ApiFilter,
         own: &Credentials,
     ) -> Result<Plan, Failure> {
-        let input = Input::change(client, self.files.placements.clone(), (None, None), "").await?;
+        let input = Input::change(client, self.files.placements.clone(), None, None, "").await?;
         Plan::read(client, input, &[], filter, own).await
     }
 
@@ -353,7 +353,7 @@ impl Plan {
         filter: &ApiFilter,
         own: &Credentials,
     ) -> Result<Self, Failure> {
-        let mut view = View::read_with(client, input, set, filter.clone(), own.clone()).await?;
+        let mut view = View::read(client, input, set, filter.clone(), own.clone()).await?;
         let left_out = view.read_left_out(client, filter.clone()).await;
         Ok(Self { view, left_out })
     }

@@ -50,7 +50,7 @@ impl View {
         text += &objects::hooks(&self.hooks);
         text += &self.clusters_section(deletes);
         text += &moves::summary(&self.moves);
-        text += &rollout::section(preview.decided.as_ref(), self.gates.as_ref(), &self.moves);
+        text += &rollout::section(preview.decided.as_ref(), self.gates.as_ref());
         if deletes {
             text += &removals::outcome(self);
         }

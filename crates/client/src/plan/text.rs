@@ -237,12 +237,7 @@ pub(super) fn format_rollout(rollout: &Rollout, gates: Option<&Gates>) -> String
     for (number, step) in rollout.steps.iter().enumerate() {
         let _ = writeln!(text, "{}. {}", number + 1, of_step(step));
     }
-    text + &gated_end(rollout, gates)
-}
-
-/// Describes how a rollout ends, in one or more lines.
-pub fn end(rollout: &Rollout) -> String {
-    describe_end(rollout, names)
+    text + &end(rollout, gates)
 }
 
 fn describe_end(rollout: &Rollout, names: fn(&[String]) -> String) -> String {
@@ -286,9 +281,19 @@ fn describe_end(rollout: &Rollout, names: fn(&[String]) -> String) -> String {
     text
 }
 
-/// As [`end`], for a placement that may have gates.
-pub fn gated_end(rollout: &Rollout, gates: Option<&Gates>) -> String {
-    describe_gated_end(rollout, gates, names)
+/// Describes how a rollout ends, and its bake time, in one or more lines.
+pub fn end(rollout: &Rollout, gates: Option<&Gates>) -> String {
+    let mut text = describe_gated_end(rollout, gates, names);
+    text.extend(bake_sentence(rollout).map(|it| it + "\n"));
+    text
+}
+
+pub(super) fn bake_sentence(rollout: &Rollout) -> Option<String> {
+    Some(format!(
+        "The first clusters with new Pods must stay available for {} s before the others follow \
+         (unavailablePeriodSeconds).",
+        rollout.bake_seconds?
+    ))
 }
 
 pub(super) fn describe_gated_end(
@@ -429,6 +434,7 @@ mod tests {
                 pending: Vec::new(),
                 idle_overrides: vec!["ResourceOverride web/o has no effect: why".to_owned()],
                 rollout: Rollout {
+                    bake_seconds: None,
                     steps: vec![
                         vec![change("new", Kind::Add), change("gone", Kind::Remove)],
                         vec![change("old", Kind::Update)],
@@ -550,6 +556,7 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
     #[test]
     fn stuck_and_empty_rollouts_are_explained() {
         let stuck = Rollout {
+            bake_seconds: None,
             steps: Vec::new(),
             end: End::Stuck {
                 waiting: vec!["a".to_owned()],

@@ -433,7 +433,7 @@ impl OutageSimulator<'_> {
             .iter()
             .map(|text| format!("placement {key}: {text}"));
         let (warnings, outage) = (warnings.collect(), Arc::clone(&self.outage));
-        let simulate = move || outage.simulate_end_state(live, &gates, is_changed);
+        let simulate = move || outage.simulate(live, &gates, is_changed);
         Ok((clock::spawn_blocking("plan", simulate).await?, warnings))
     }
 }

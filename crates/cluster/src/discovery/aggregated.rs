@@ -9,7 +9,7 @@ use kube::core::GroupVersion;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use super::{DiscoveredKinds, KnownKinds, ServedKind, insert, known_kind};
+use super::{DiscoveredKinds, KnownKind, KnownKinds, insert, known_kind};
 use crate::error::ApiError;
 use crate::exchange::decode;
 
@@ -87,9 +87,9 @@ fn decode_kinds(answers: &[String; 2]) -> Result<(KnownKinds, Vec<GroupVersion>)
             }
             for mut served in version.resources.iter().filter_map(|it| kind_of(&gv, it)) {
                 let preferred = version_of
-                    .entry(served.kind.resource.kind.clone())
+                    .entry(served.resource.kind.clone())
                     .or_insert_with(|| gv.version.clone());
-                served.kind.preferred = *preferred == gv.version;
+                served.preferred = *preferred == gv.version;
                 insert(&mut known, served);
             }
         }
@@ -108,14 +108,14 @@ fn decode_groups(answer: &str) -> Result<APIGroupDiscoveryList, ApiError> {
     decode(answer)
 }
 
-fn kind_of(gv: &GroupVersion, resource: &APIResourceDiscovery) -> Option<ServedKind> {
+fn kind_of(gv: &GroupVersion, resource: &APIResourceDiscovery) -> Option<KnownKind> {
     let kind = resource.response_kind.as_ref()?.kind.as_deref()?;
     let namespaced = resource.scope.as_deref() == Some("Namespaced");
     let plural = resource.resource.as_deref()?;
     let mut subresources = resource.subresources.iter();
-    Some(ServedKind {
-        kind: known_kind(gv, kind, plural, namespaced, &resource.verbs),
+    Some(KnownKind {
         has_status: subresources.any(|it| it.subresource.as_deref() == Some("status")),
+        ..known_kind(gv, kind, plural, namespaced, &resource.verbs)
     })
 }
 

@@ -147,7 +147,7 @@ fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
         @for idle in &decided.idle_overrides { p.notice { (truncate_long(idle)) } }
         @for pending in &decided.pending { p.notice { "The hub has not processed " (pending) " yet. This preview includes it." } }
         @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
-        @for line in text::gated_end(rollout, gates).lines() { p { (line) } }
+        @for line in text::end(rollout, gates).lines() { p { (line) } }
         @for run in &decided.update_runs {
             p {
                 "Update run " (run.name) ": " (truncate_long(&run.message))

@@ -35,17 +35,6 @@ struct PrometheusSeries {
 /// A time and a value.
 type Sample = (IgnoredAny, String);
 
-/// The values of an answer that can decide a measurement: the lowest, the highest, and NaN if a series has it.
-///
-/// # Errors
-/// The answer is not a complete vector or scalar. The reason never quotes the answer.
-pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
-    let result = QueryResult::read(body)?;
-    (!result.has_warnings)
-        .then_some(result.values)
-        .ok_or(WARNINGS)
-}
-
 /// How many series of a result are NaN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NanSeriesCount {

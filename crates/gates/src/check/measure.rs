@@ -45,20 +45,10 @@ struct ReadingAssessment<'a> {
 }
 
 impl Check {
-    /// The status of a check whose stage became available at `available`, with the current limits. If the meaning of
-    /// the measurements has changed, they restart. A failure is final.
+    /// The status of a check, with the current limits. If the meaning of the measurements has changed, they restart. A
+    /// failure is final. Passes count only for the coverage that they were measured with, and failures for both.
     #[must_use]
     pub fn prepared(
-        &self,
-        stored: Option<&MetricCheckStatus>,
-        available: Timestamp,
-    ) -> MetricCheckStatus {
-        self.prepare_status_for_coverage(stored, StageCoverage::Complete(available))
-    }
-
-    /// As [`Self::prepared`]. Passes count only for the coverage that they were measured with, and failures for both.
-    #[must_use]
-    pub fn prepare_status_for_coverage(
         &self,
         stored: Option<&MetricCheckStatus>,
         coverage: StageCoverage,

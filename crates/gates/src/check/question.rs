@@ -40,14 +40,11 @@ impl Check {
         &self,
         values: &CheckVariableValues<'_>,
     ) -> Result<MetricQueryRequest, String> {
-        let required_query = self
-            .required_query
-            .as_ref()
-            .map(|it| it.expand_variables(values));
+        let required_query = self.required_query.as_ref().map(|it| it.expand(values));
         Ok(MetricQueryRequest {
             url: self.server.url(values)?,
             headers: self.server.headers(values)?,
-            query: self.query.expand_variables(values)?,
+            query: self.query.expand(values)?,
             required_query: required_query.transpose()?,
         })
     }
@@ -138,7 +135,10 @@ mod tests {
                 doubt.and_then(|it| check.required_query_problem(result(it))),
             );
             let readings: Vec<_> = answers.into_iter().map(|answer| (None, answer)).collect();
-            let mut status = check.prepared(None, Timestamp::UNIX_EPOCH);
+            let mut status = check.prepared(
+                None,
+                crate::check::StageCoverage::Complete(Timestamp::UNIX_EPOCH),
+            );
             check.record(&mut status, &readings, Timestamp::UNIX_EPOCH);
             assert_eq!(
                 format!("{:?}", status.measurements[0].outcome),

@@ -29,20 +29,9 @@ pub enum Standing {
 }
 
 impl Check {
-    /// What the check means for a stage whose clusters became available at `available`.
+    /// What the check means for a stage, which may have unfinished clusters.
     #[must_use]
     pub fn standing(
-        &self,
-        object: Option<&MetricCheck>,
-        available: Timestamp,
-        now: Timestamp,
-    ) -> Standing {
-        self.gate_state_for_coverage(object, StageCoverage::Complete(available), now)
-    }
-
-    /// As [`Self::standing`], also for a stage that has unfinished clusters.
-    #[must_use]
-    pub fn gate_state_for_coverage(
         &self,
         object: Option<&MetricCheck>,
         coverage: StageCoverage,
@@ -51,7 +40,7 @@ impl Check {
         let available = coverage.since();
         let stored = object.and_then(|object| object.status.as_ref());
         let is_skipped = object.is_some_and(|object| object.spec.skipped_by.is_some());
-        let status = self.prepare_status_for_coverage(stored, coverage);
+        let status = self.prepared(stored, coverage);
         let due = status.next_measurement_time.map_or(available, |due| due.0);
         let since = status.inconclusive_since.map(|since| since.0);
         match status.phase {

@@ -5,7 +5,8 @@ use windlass_api::class::CheckPhase::{self, Failed, Measuring, Passed};
 use windlass_api::class::{MetricCheckSpec, MetricCheckStatus, Outcome};
 use windlass_api::scoped::MetricCheck;
 
-use super::{Answer, Check, Reading, StageCoverage, Standing, skipped, values_of};
+use super::answer::{QueryResult, WARNINGS};
+use super::{Answer, Check, Reading, StageCoverage, Standing, skipped};
 
 /// A check with `max: 0.01`, `passes: 3` and `maxFailures: 1`, unless `changes` has other values.
 fn try_check(changes: &Value) -> Result<Check, String> {
@@ -41,7 +42,7 @@ fn answer(text: &str) -> Answer {
 fn statuses(check: &Check, samples: &str) -> Vec<MetricCheckStatus> {
     let mut all = Vec::new();
     for (minute, sample) in (0..).zip(samples.split(' ')) {
-        let mut status = check.prepared(all.last(), at(0));
+        let mut status = check.prepared(all.last(), StageCoverage::Complete(at(0)));
         check.record(&mut status, &[(None, answer(sample))], at(minute * 60));
         all.push(status);
     }
@@ -149,7 +150,7 @@ fn the_worst_cluster_decides_a_measurement() {
         let clusters = ["a", "b", "c"].map(|name| Some(name.to_owned()));
         let answers = answers.split_whitespace().map(answer);
         let readings: Vec<Reading> = clusters.into_iter().zip(answers).collect();
-        let mut status = check.prepared(None, at(0));
+        let mut status = check.prepared(None, StageCoverage::Complete(at(0)));
         check.record(&mut status, &readings, at(0));
         assert_eq!(
             (status.measurements[0].outcome, status.message),
@@ -201,20 +202,24 @@ fn counts_restart_only_if_the_meaning_of_a_measurement_changes() {
         (json!({"maxFailures": 0}), (Failed, 2, 1)),
     ];
     for (changes, expected) in rows {
-        let status = check(&changes).prepared(Some(&stored), at(0));
+        let status = check(&changes).prepared(Some(&stored), StageCoverage::Complete(at(0)));
         assert_eq!(
             (status.phase, status.passes, status.failures),
             expected,
             "{changes}"
         );
     }
-    let failed = check(&json!({"maxFailures": 0})).prepared(Some(&stored), at(0));
+    let failed =
+        check(&json!({"maxFailures": 0})).prepared(Some(&stored), StageCoverage::Complete(at(0)));
     assert_eq!(
         failed.message,
         "1 measurement failed, and at most 0 may fail"
     );
     let other = check(&json!({"query": "other"}));
-    assert_eq!(other.prepared(Some(&failed), at(0)), failed);
+    assert_eq!(
+        other.prepared(Some(&failed), StageCoverage::Complete(at(0))),
+        failed
+    );
 }
 
 #[test]
@@ -232,7 +237,7 @@ fn waits_are_never_shorter_than_their_settings() {
     ];
     for (delay, sample, ended, expected) in rows {
         let check = check(&json!({"initialDelay": delay}));
-        let mut status = check.prepared(None, at(0));
+        let mut status = check.prepared(None, StageCoverage::Complete(at(0)));
         if let Some(sample) = sample {
             check.record(&mut status, &[(None, answer(sample))], millis(900));
         }
@@ -257,7 +262,7 @@ fn only_a_fresh_pass_or_a_skip_releases_a_stage() {
     ];
     for (samples, user, now, expected) in rows {
         let object = object(after(&check, samples), user);
-        let found = match check.standing(Some(&object), at(0), at(now)) {
+        let found = match check.standing(Some(&object), StageCoverage::Complete(at(0)), at(now)) {
             Standing::Released => "released",
             Standing::Waits { stuck_at, .. } if stuck_at <= at(now) => "stuck",
             Standing::Waits { .. } => "waits",
@@ -276,18 +281,17 @@ fn passes_on_the_first_clusters_do_not_count_for_the_whole_stage_but_failures_do
     );
     let mut status = MetricCheckStatus::default();
     for (minute, sample) in (0..).zip(["1", "0", "0", "0"]) {
-        status = check.prepare_status_for_coverage(Some(&status), early);
+        status = check.prepared(Some(&status), early);
         check.record(&mut status, &[(None, answer(sample))], at(minute * 60));
     }
-    let whole = check.prepare_status_for_coverage(Some(&status), complete);
+    let whole = check.prepared(Some(&status), complete);
     assert_eq!(
         (whole.phase, whole.passes, whole.failures),
         (Measuring, 0, 1)
     );
     let object = object(status, None);
-    let released = [early, complete].map(|coverage| {
-        check.gate_state_for_coverage(Some(&object), coverage, at(182)) == Standing::Released
-    });
+    let released = [early, complete]
+        .map(|coverage| check.standing(Some(&object), coverage, at(182)) == Standing::Released);
     assert_eq!(released, [true, false]);
 }
 
@@ -297,7 +301,7 @@ fn passes_restart_with_the_initial_delay_when_another_cluster_finishes() {
     let status = after(&check, "1 0 0 0 503");
     // Columns: when the last cluster finished, the passes that count, and when the next measurement is due.
     for (finished, passes, due) in [(0, 3, 250), (170, 0, 250), (245, 0, 275)] {
-        let next = check.prepared(Some(&status), at(finished));
+        let next = check.prepared(Some(&status), StageCoverage::Complete(at(finished)));
         assert_eq!((next.passes, next.failures), (passes, 1), "{finished}");
         assert_eq!(next.next_measurement_time.unwrap().0, at(due));
     }
@@ -315,7 +319,7 @@ fn a_skip_keeps_the_counts_and_can_be_withdrawn_but_hides_no_failure() {
         (&status.next_measurement_time, &status.inconclusive_since),
         (&None, &None)
     );
-    let resumed = check.prepared(Some(&status), at(0));
+    let resumed = check.prepared(Some(&status), StageCoverage::Complete(at(0)));
     assert_eq!((resumed.phase, resumed.failures), (Measuring, 1));
     assert_eq!(resumed.message, "the check is no longer skipped");
     let failed = after(&check, "1 1");
@@ -419,6 +423,13 @@ proptest! {
         prop_assert_eq!(status.phase, expected);
         prop_assert!(status.measurements.len() <= 60);
         // Otherwise the actor would write twice for one measurement.
-        prop_assert_eq!(check.prepared(Some(&status), at(0)), status);
+        prop_assert_eq!(check.prepared(Some(&status), StageCoverage::Complete(at(0))), status);
     }
+}
+
+fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
+    let result = QueryResult::read(body)?;
+    (!result.has_warnings)
+        .then_some(result.values)
+        .ok_or(WARNINGS)
 }

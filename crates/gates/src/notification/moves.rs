@@ -15,7 +15,9 @@ impl Notice {
     pub fn moved(
         placement: &Placement,
         event: NotificationEvent,
-        (reason, from, to): (MoveReason, &str, Option<&str>),
+        reason: MoveReason,
+        from: &str,
+        to: Option<&str>,
         message: &str,
         now: Timestamp,
     ) -> Self {

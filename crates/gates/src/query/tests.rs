@@ -1,4 +1,7 @@
+use std::collections::BTreeMap;
+
 use proptest::prelude::*;
+use windlass_api::ObjectKey;
 
 use super::*;
 
@@ -6,11 +9,13 @@ use super::*;
 fn expand(query: &str, value: &str) -> Result<String, String> {
     let query = Query::new(&query.replace("$V", "${MEMBER-CLUSTER-LABEL-KEY-example.com/v}"))?;
     let labels = BTreeMap::from([("example.com/v".to_owned(), value.to_owned())]);
-    query.expand(
-        &ObjectKey::namespaced("team", "shop"),
-        "canary",
-        ("east", &labels),
-    )
+    query.expand(&CheckVariableValues {
+        placement: &ObjectKey::namespaced("team", "shop"),
+        placement_labels: &BTreeMap::new(),
+        stage: "canary",
+        cluster: "east",
+        cluster_labels: &labels,
+    })
 }
 
 #[test]

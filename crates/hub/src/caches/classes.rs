@@ -8,7 +8,6 @@ use dashmap::{DashMap, Entry};
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
-use windlass_api::class::status::StoredClass;
 use windlass_api::class::{GateReason, PlacementClass};
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
@@ -28,7 +27,7 @@ const FIRST_LISTS: Duration = Duration::from_secs(5);
 
 /// The change handlers of the caches.
 pub(crate) struct ClassChangeHandlers {
-    pub class: OnChange<StoredClass>,
+    pub class: OnChange<PlacementClass>,
     pub check: OnChange<MetricCheck>,
     pub strategy: OnChange<UpdateStrategy>,
     /// Called once, when all caches have their first lists.
@@ -37,14 +36,14 @@ pub(crate) struct ClassChangeHandlers {
 
 struct ClassWatches {
     set: CacheSet,
-    classes: Cache<StoredClass>,
+    classes: Cache<PlacementClass>,
     checks: ScopedCache<MetricCheck>,
     strategies: ScopedCache<UpdateStrategy>,
     syncing: tokio::task::JoinHandle<()>,
 }
 
 /// A class object, and the result of its validation.
-type ClassValidation = (Arc<StoredClass>, Result<Arc<Class>, Problem>);
+type ClassValidation = (Arc<PlacementClass>, Result<Arc<Class>, Problem>);
 
 /// A valid class, and its health rules.
 type ClassWithHealthRules = (Arc<Class>, Arc<Rules>);
@@ -216,13 +215,13 @@ impl ClassCaches {
     }
 
     /// Puts a class whose status the hub has written into the cache, without waiting for the watch.
-    pub fn observe(&self, class: StoredClass) {
+    pub fn observe(&self, class: PlacementClass) {
         if let Some(watches) = self.watches.get() {
             watches.classes.observe(class);
         }
     }
 
-    fn validate(&self, name: &str, object: &StoredClass) -> Result<Arc<Class>, Problem> {
+    fn validate(&self, name: &str, object: &PlacementClass) -> Result<Arc<Class>, Problem> {
         let compile = |class: PlacementClass| {
             let rules = Rules::compile(&class.spec.health_rules);
             let class = Arc::new(Class::new(Arc::new(class))?);
@@ -235,7 +234,7 @@ impl ClassCaches {
             last.0.spec() == &object.spec && last.0.object().metadata.uid == object.metadata.uid
         });
         let valid: Result<ClassWithHealthRules, Problem> =
-            same.map_or_else(|| compile(object.class()), Ok);
+            same.map_or_else(|| compile(object.clone()), Ok);
         let stored = || compile(object.last_valid()?).ok();
         if let Some(last) = valid.clone().ok().or(known).or_else(stored) {
             self.last_valid.insert(name.to_owned(), last);

@@ -64,13 +64,7 @@ pub struct PullCaches {
 
 impl PullCaches {
     /// Starts the watches.
-    #[must_use]
-    pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
-        Self::start_with_work_handler(client, caches, triggers, triggers.work())
-    }
-
-    /// Starts the watches, with another handler for changes of Works.
-    pub(crate) fn start_with_work_handler(
+    pub(crate) fn start(
         client: &Client,
         caches: &CacheSet,
         triggers: &impl Triggers,

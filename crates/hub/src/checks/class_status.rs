@@ -2,8 +2,7 @@
 
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::json;
-use windlass_api::class::GateReason;
-use windlass_api::class::status::StoredClass;
+use windlass_api::class::{GateReason, PlacementClass};
 use windlass_api::conditions::Status;
 use windlass_api::registry::condition_types;
 use windlass_api::text;
@@ -21,7 +20,8 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
     let Some((stored, validated)) = world.classes.get_with_validation(name) else {
         return Ok(());
     };
-    let mut next = StoredClass::clone(&stored);
+    let mut next = PlacementClass::clone(&stored);
+    let next_status = next.status.get_or_insert_default();
     let (status, reason, message) = match &validated {
         Ok(_) => (Status::True, GateReason::ClassValid, String::new()),
         Err(problem) => (
@@ -30,7 +30,7 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
             text::shortened(&problem.message, LONGEST),
         ),
     };
-    let is_known = find(&stored.status.conditions, condition_types::VALID)
+    let is_known = find(&next_status.conditions, condition_types::VALID)
         .is_some_and(|it| it.message == message);
     let new = NewCondition {
         type_: condition_types::VALID,
@@ -39,14 +39,14 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
         message: message.clone(),
         observed_generation: stored.metadata.generation,
     };
-    set(&mut next.status.conditions, new, clock::now());
+    set(&mut next_status.conditions, new, clock::now());
     if validated.is_ok() {
-        next.status.last_valid_spec = Some(json!(stored.spec));
+        next_status.last_valid_spec = Some(json!(stored.spec));
     }
     if next.status == stored.status {
         return Ok(());
     }
-    let kind = ApiResource::erase::<StoredClass>(&());
+    let kind = ApiResource::erase::<PlacementClass>(&());
     let mut object =
         DynamicObject::new(name, &kind).data(json!({ "spec": next.spec, "status": next.status }));
     object.metadata = next.metadata.clone();
@@ -66,7 +66,7 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
     }
     if status == Status::False && !is_known {
         let event = Transition::warning(reason.as_str(), "Validate", message);
-        world.observer.record_event(&stored.class(), event);
+        world.observer.record_event(&*stored, event);
     }
     Ok(())
 }

@@ -28,9 +28,8 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{CheckPhase, MetricCheckStatus, Outcome};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
-use windlass_cluster::clock;
 use windlass_cluster::providers::Providers;
-use windlass_cluster::{ApiError, Writer};
+use windlass_cluster::{ApiError, Writer, clock};
 use windlass_gates::check::{Check, CheckVariableValues, Reading, StageCoverage, skipped};
 use windlass_status::conditions::time;
 
@@ -233,8 +232,7 @@ impl CheckActor {
     ) -> Result<Next, ApiError> {
         let (key, check) = (ObjectKey::of(object), subject.check);
         let series = self.metrics.series_for(subject.class.name(), check.name());
-        let prepared =
-            |coverage| check.prepare_status_for_coverage(object.status.as_ref(), coverage);
+        let prepared = |coverage| check.prepared(object.status.as_ref(), coverage);
         // The stage may have finished during the queries. A failure of its first clusters still counts.
         let unwritten = self.rounds.get(&key).map(|round| round.clone());
         let unwritten = unwritten.filter(|round| {

@@ -376,7 +376,7 @@ impl Members {
         let source = connection.map_or(status::MemberCredentialSource::Token, |it| {
             it.credential_source(cluster)
         });
-        let mut next = status::desired_status_with_source(cluster, facts, source, clock::now());
+        let mut next = status::desired_status(cluster, facts, source, clock::now());
         if let Some(PushConnection { collector, .. }) = connection {
             if let Some(custom) = collector.custom() {
                 status::add_custom_properties(cluster, &mut next, &custom, clock::now());

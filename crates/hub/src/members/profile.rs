@@ -82,18 +82,7 @@ pub(super) struct ClusterAccessRoute {
 
 /// The status to write; none if the existing one is up to date. `silent`: the cluster has not sent a heartbeat within
 /// the threshold.
-#[must_use]
-pub fn desired_status(
-    cluster: &MemberCluster,
-    live: &ClusterProfile,
-    silent: bool,
-    now: Timestamp,
-) -> Option<ClusterProfileStatus> {
-    desired_status_with_route(cluster, live, None, silent, now)
-}
-
-/// As [`desired_status`], with what the hub knows about the way to the cluster.
-pub(super) fn desired_status_with_route(
+pub(super) fn desired_status(
     cluster: &MemberCluster,
     live: &ClusterProfile,
     route: Option<&ClusterAccessRoute>,
@@ -415,7 +404,7 @@ mod tests {
         ] {
             let cluster = cluster(&[], &agents, &json!({}));
             let profile = desired(&cluster, None).unwrap();
-            let stated = desired_status(&cluster, &profile, silent, now())
+            let stated = desired_status(&cluster, &profile, None, silent, now())
                 .unwrap()
                 .conditions
                 .unwrap();
@@ -436,9 +425,9 @@ mod tests {
         assert!(is_wanted(&cluster));
         let mut profile = desired(&cluster, None).unwrap();
         assert!(is_ours(&profile));
-        profile.status = desired_status(&cluster, &profile, false, now());
+        profile.status = desired_status(&cluster, &profile, None, false, now());
         assert_eq!(desired(&cluster, Some(&profile)), None);
-        assert_eq!(desired_status(&cluster, &profile, false, now()), None);
+        assert_eq!(desired_status(&cluster, &profile, None, false, now()), None);
         let written = serde_json::to_value(&profile).unwrap();
         assert_eq!(written["metadata"]["namespace"], "fleet-system");
         assert_eq!(
@@ -489,7 +478,7 @@ mod tests {
             .map(|o| &o["uid"])
             .collect();
         assert_eq!(uids, ["x", "u1"]);
-        let status = desired_status(&joined, &theirs, false, now()).unwrap();
+        let status = desired_status(&joined, &theirs, None, false, now()).unwrap();
         let status = serde_json::to_value(status).unwrap();
         assert_eq!(
             status["properties"],
@@ -515,7 +504,7 @@ mod tests {
         );
         let profile = desired(&cluster, None).unwrap();
         assert_eq!(
-            desired_status(&cluster, &profile, false, now())
+            desired_status(&cluster, &profile, None, false, now())
                 .unwrap()
                 .version,
             None
@@ -546,7 +535,7 @@ mod tests {
             let cluster: MemberCluster = serde_json::from_value(cluster).unwrap();
             for _ in 0..2 {
                 live = desired(&cluster, Some(&live)).unwrap_or(live);
-                live.status = desired_status(&cluster, &live, false, now()).or(live.status);
+                live.status = desired_status(&cluster, &live, None, false, now()).or(live.status);
             }
             let shown = |it: &Value| format!("{}={}", it["name"], it["value"]).replace('"', "");
             assert_eq!(

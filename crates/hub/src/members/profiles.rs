@@ -117,13 +117,7 @@ impl Profiles {
         };
         profiles.observe(live.clone());
         let route = self.access_route(cluster);
-        let status = profile::desired_status_with_route(
-            cluster,
-            &live,
-            route.as_ref(),
-            silent,
-            clock::now(),
-        );
+        let status = profile::desired_status(cluster, &live, route.as_ref(), silent, clock::now());
         let Some(status) = status else {
             return Ok(());
         };

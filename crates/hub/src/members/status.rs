@@ -103,19 +103,6 @@ pub struct Facts {
     pub is_settled: bool,
 }
 
-/// The status to write; none if the existing one is up to date.
-#[must_use]
-pub fn desired(
-    cluster: &MemberCluster,
-    facts: &Facts,
-    now: Timestamp,
-) -> Option<MemberClusterStatus> {
-    status_if_changed(
-        cluster,
-        desired_status_with_source(cluster, facts, MemberCredentialSource::Token, now),
-    )
-}
-
 /// A status, unless the cluster has it already.
 pub(super) fn status_if_changed(
     cluster: &MemberCluster,
@@ -124,8 +111,8 @@ pub(super) fn status_if_changed(
     (cluster.status.as_ref() != Some(&next)).then_some(next)
 }
 
-/// The status that the cluster should have, for any source of credentials.
-pub(super) fn desired_status_with_source(
+/// The status that the cluster should have.
+pub(super) fn desired_status(
     cluster: &MemberCluster,
     facts: &Facts,
     source: MemberCredentialSource<'_>,

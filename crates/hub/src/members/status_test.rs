@@ -6,6 +6,14 @@ fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()
 }
 
+/// The status to write; none if the existing one is up to date.
+fn desired(cluster: &MemberCluster, facts: &Facts, now: Timestamp) -> Option<MemberClusterStatus> {
+    status_if_changed(
+        cluster,
+        desired_status(cluster, facts, MemberCredentialSource::Token, now),
+    )
+}
+
 fn facts() -> Facts {
     Facts {
         healthy: Some(true),

@@ -30,6 +30,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
 use parking_lot::Mutex;
 use prometheus::Registry;
+use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
 use windlass_api::decisions::Pause;
 use windlass_api::eviction::ClusterResourcePlacementEviction;
@@ -38,7 +39,6 @@ use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
-use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::events::{Severity, reference_to};
 use windlass_cluster::{Change, Events, KindOf, NewEvent, clock};
 use windlass_plan::owner::placement_of;
@@ -288,14 +288,8 @@ impl Observer {
 
     /// Reports the transitions from an Addon's old status to its new one.
     pub fn addon_status(&self, old: &Addon, new: &AddonStatus) {
-        fn conditions_and_digest(status: &AddonStatus) -> (&[Condition], Option<&str>) {
-            (
-                status.conditions.as_deref().unwrap_or_default(),
-                status.render_digest.as_deref(),
-            )
-        }
         let before = old.status.clone().unwrap_or_default();
-        for transition in of_addon(conditions_and_digest(&before), conditions_and_digest(new)) {
+        for transition in of_addon(&before, new) {
             self.record_event(old, transition);
         }
     }

@@ -18,7 +18,7 @@ use crate::members::{MemberPolicy, Members};
 use crate::observe::Observer;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
-use crate::select::Resources;
+use crate::select::{Resources, SelectionCaller};
 use crate::world::World;
 
 /// An actor whose API server does not answer.
@@ -43,7 +43,8 @@ pub(super) fn actor(server: &str, registry: &Registry, caches: &CacheSet) -> Act
         world.clone(),
         writer,
         Contents::new(world, client.clone(), Arc::clone(&filter)),
-        Resources::with_filter(
+        Resources::new(
+            SelectionCaller::Hub,
             client.clone(),
             Discovery::new(client),
             ApiFilter::default(),

@@ -33,7 +33,7 @@ impl Actor {
         if key.namespace.is_empty() {
             let addons = self.world.addons.of_placement(&key.name);
             let names = addons.iter().map(|it| addon_render_name(it));
-            observed.groups.set_addon_names(names.collect());
+            observed.addon_names = names.collect();
         }
     }
 
@@ -54,8 +54,7 @@ impl Actor {
             return None;
         }
         let master = observed.groups.latest()?.1.master.as_deref()?;
-        let offer = OfferedName::for_latest(&observed.placement, &observed.groups)
-            .filter(|it| !it.is_seen_by(master))?;
+        let offer = OfferedName::for_latest(observed).filter(|it| !it.is_seen_by(master))?;
         let named_at = memory.naming.name_since(&offer.record, now);
         drop(memory);
         time_left((changed_at + WRITTEN).min(named_at + TOGETHER), now)
@@ -73,11 +72,10 @@ impl Actor {
         let Some(master) = latest.and_then(|it| it.master.as_deref()) else {
             return Ok(());
         };
-        let offer = OfferedName::for_latest(&observed.placement, &observed.groups)
-            .filter(|it| !it.is_seen_by(master));
+        let offer = OfferedName::for_latest(observed).filter(|it| !it.is_seen_by(master));
         let (arrival, wait) = self.name_arrival(&observed.key(), offer.as_ref());
         state.timers.extend(wait);
-        if let Some(all) = renamed_latest(&observed.groups, offer.as_ref(), arrival) {
+        if let Some(all) = renamed_latest(observed, offer.as_ref(), arrival) {
             // After another write of this reconcile, the next one continues.
             let cached = self.world.snapshots.get(&ObjectKey::of(master));
             if cached.is_some_and(|it| it.metadata == master.metadata) {

@@ -97,7 +97,7 @@ impl Actor {
         for (parent, snapshot) in &deleted {
             let last = known.states.remove(parent);
             if is_protected && resolved.selects_any(snapshot, &held) {
-                resolved.keep((parent, snapshot), bindings);
+                resolved.keep(parent, snapshot, bindings);
                 continue;
             }
             let state = match is_guarded {
@@ -109,7 +109,7 @@ impl Actor {
             };
             match state {
                 OverrideDeletion::Recent(_) => resolved.defer(parent, bindings),
-                OverrideDeletion::WithNamespace(_) => resolved.keep((parent, snapshot), bindings),
+                OverrideDeletion::WithNamespace(_) => resolved.keep(parent, snapshot, bindings),
                 OverrideDeletion::Alone | OverrideDeletion::Unguarded => {}
             }
             known.states.insert(parent.clone(), state);

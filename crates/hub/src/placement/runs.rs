@@ -59,7 +59,7 @@ impl Actor {
                 let runs = self.world.runs.of(&observed.key());
                 let runs = runs.iter().map(|run| &**run).collect();
                 let find = |key: &ObjectKey| self.world.overrides.version(key);
-                Some(overrides_for(observed, (run, runs), current, &find))
+                Some(overrides_for(observed, run, runs, current, &find))
             }
             None => None,
         };

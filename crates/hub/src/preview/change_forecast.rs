@@ -1,7 +1,6 @@
 //! How a change would proceed: the rollout, the next steps of update runs, the gates, and the status at the end.
 
 use windlass_api::Condition;
-use windlass_plan::planner::bake::bake_time;
 use windlass_plan::planner::forecast::{self, Forecast};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::PlacementPlan;
@@ -37,9 +36,6 @@ impl ChangeForecast {
                 &ended.observed.unreachable,
             ),
             moves: ended.moves,
-            bake_seconds: bake_time(&live.picture)
-                .filter(|_| ended.bakes)
-                .map(|it| it.as_secs()),
         };
         let next = forecast::settle(live.picture.clone(), source);
         let end = forecast::settle(state_without_runs(ended.observed), source);

@@ -11,8 +11,8 @@ use windlass_plan::record::{ParsedShares, REPLICAS};
 use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
-use crate::select::Resources;
 use crate::select::divided::DivisionScope;
+use crate::select::{Resources, SelectionCaller};
 
 /// The counts of each cluster that has any.
 pub(super) type ReplicaCountsByCluster = BTreeMap<String, ParsedShares>;
@@ -31,7 +31,13 @@ pub(super) async fn read_divided_workloads(
         return Ok(Some(Arc::default()));
     }
     let (discovery, observed) = (Discovery::new(client.clone()), &mut live.picture);
-    let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
+    let resources = Resources::new(
+        SelectionCaller::Hub,
+        client.clone(),
+        discovery,
+        Default::default(),
+        Arc::new(|_| {}),
+    );
     let latest = observed.groups.latest().map(|(_, group)| group);
     let found = Arc::new(selection.clone());
     let divided = resources

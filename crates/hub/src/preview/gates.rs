@@ -13,7 +13,6 @@ use std::sync::Arc;
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::addon::Addon;
-use windlass_api::class::status::StoredClass;
 use windlass_api::class::{CLASS, DEPENDS_ON, GateReason, PlacementClass, class_of};
 use windlass_api::names::is_object_name;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
@@ -315,10 +314,10 @@ impl GateState {
             }
             GateInputKey::LastValidClass(name) => {
                 // The class on the hub may be valid, because the mistake may be in a file.
-                let stored = get::<StoredClass>(&Api::all(client), name).await?;
+                let stored = get::<PlacementClass>(&Api::all(client), name).await?;
                 let forms = stored
                     .iter()
-                    .flat_map(|it| [Some(it.class()), it.last_valid()]);
+                    .flat_map(|it| [Some(it.clone()), it.last_valid()]);
                 let valid = forms.flatten().find_map(|it| validate(it).ok());
                 self.last_valid_classes
                     .extend(valid.map(|it| (name.clone(), it)));

@@ -126,7 +126,7 @@ pub async fn read(
                 let all = source.runs.iter().map(|run| &**run).collect();
                 let find = |key: &ObjectKey| overrides.version(key);
                 open.overrides =
-                    current.map(|it| overrides_for(&live.picture, (&open.run, all), it, &find));
+                    current.map(|it| overrides_for(&live.picture, &open.run, all, it, &find));
             }
             live.picture.runs = runs;
         }
@@ -380,7 +380,7 @@ async fn run_selectors(
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
     let namespace = Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty());
-    let resources = Resources::with_reader(
+    let resources = Resources::new(
         SelectionCaller::Command { namespace },
         client.clone(),
         Discovery::new(client.clone()),
@@ -401,7 +401,7 @@ async fn run_selectors(
     let until = clock::monotonic() + LONGEST;
     loop {
         let found = resources
-            .select_with_omissions(key, selectors, &before, groups.renders())
+            .select(key, selectors, &before, groups.renders())
             .await;
         if resources.put_proposed(key) {
             continue;
@@ -473,7 +473,7 @@ fn resolve_overrides(
         let held = placed(held.iter().map(|manifest| &manifest.object));
         for (parent, snapshot) in &overrides.deleted_but_referenced(&resolved, bindings) {
             if resolved.selects_any(snapshot, &held) {
-                resolved.keep((parent, snapshot), bindings);
+                resolved.keep(parent, snapshot, bindings);
             }
         }
     }

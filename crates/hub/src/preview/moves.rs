@@ -26,9 +26,6 @@ pub struct Moves {
     /// The divided workloads, sorted by key.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<Replicas>,
-    /// The bake time, if clusters wait for it. The released type of a rollout has no field for it.
-    #[serde(rename = "bakeSeconds", skip_serializing_if = "Option::is_none")]
-    pub bake_seconds: Option<i64>,
 }
 
 /// The start or the end of a move.

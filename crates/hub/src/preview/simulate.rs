@@ -16,6 +16,7 @@ use windlass_api::scoped::Binding;
 use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
+use windlass_plan::planner::bake::bake_time;
 use windlass_plan::planner::bindings::{BindingPlan, Digests};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{PlacementPlan, sooner};
@@ -47,6 +48,9 @@ pub struct Rollout {
     pub steps: Vec<Vec<Change>>,
     /// How the rollout ends.
     pub end: End,
+    /// The bake time, if clusters wait for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bake_seconds: Option<i64>,
 }
 
 /// A change on a cluster.
@@ -99,8 +103,6 @@ pub enum End {
 pub(crate) struct SimulatedRollout {
     pub rollout: Rollout,
     pub moves: Vec<Move>,
-    /// Whether clusters wait for the bake time.
-    pub bakes: bool,
     pub observed: ObservedState,
 }
 
@@ -117,14 +119,16 @@ pub(super) fn simulate_until(
     limit: Option<Timestamp>,
 ) -> SimulatedRollout {
     let mut simulation = Simulation::of(start);
-    let (mut rollout, mut moves, mut bakes) = (Rollout::default(), Vec::new(), false);
+    let (mut rollout, mut moves) = (Rollout::default(), Vec::new());
     rollout.end = End::Unknown;
     // Each iteration updates or settles a cluster, or passes the end of a waiting period. A move takes several.
     let clusters = start.bindings.len() + start.clusters.len();
     let max_rounds = (4 * clusters + 16) * if simulation.can_move { 3 } else { 1 };
     for _ in 0..max_rounds.min(MAX_DECISIONS / clusters.max(1)) {
         let mut plan = simulation.plan();
-        bakes |= plan.is_baking();
+        if plan.is_baking() {
+            rollout.bake_seconds = bake_time(start).map(|it| it.as_secs());
+        }
         let step = planned_changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
@@ -161,7 +165,6 @@ pub(super) fn simulate_until(
     SimulatedRollout {
         rollout,
         moves,
-        bakes,
         observed,
     }
 }

@@ -116,7 +116,7 @@ pub(super) async fn read_group_content(
     }
     let hashes = hashes_of(&objects);
     let opened = render::open_stored(group, objects, &origins, filter);
-    Ok(opened.into_content(key.clone(), (index, group), hashes))
+    Ok(opened.into_content(key.clone(), index, group, hashes))
 }
 
 /// The selected objects of a placement's latest version; none if it has no version.

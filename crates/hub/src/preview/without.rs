@@ -132,7 +132,6 @@ impl Outage {
             message,
             moves: Moves {
                 moves: Vec::new(),
-                bake_seconds: None,
                 replicas: moves::replica_changes(bindings, bindings, &self.unhealthy),
             },
             copies: self.serving_clusters(bindings),
@@ -142,14 +141,7 @@ impl Outage {
     /// Simulates the outage for a placement; none if it is not on a failing cluster. If it `is_changed`, that change is
     /// rolled out first.
     #[must_use]
-    pub fn simulate(&self, live: HubState, gates: &GateState, is_changed: bool) -> Option<Effect> {
-        self.simulate_end_state(live, gates, is_changed)
-            .map(|it| it.effect)
-    }
-
-    /// As [`Self::simulate`], with what other placements need to know.
-    #[must_use]
-    pub fn simulate_end_state(
+    pub fn simulate(
         &self,
         mut live: HubState,
         gates: &GateState,
@@ -172,7 +164,6 @@ impl Outage {
         effect.moves = Moves {
             replicas: moves::replica_changes(before, after, &self.unhealthy),
             moves: ended.moves,
-            bake_seconds: None,
         };
         let status = planner::plan(&ended.observed).status;
         let conditions = status.and_then(|it| it.conditions).unwrap_or_default();

@@ -117,7 +117,7 @@ impl Resources {
                 true => Sighting::Gone,
                 false => watched.look_up_object(id, &vanished),
             };
-            deselected_objects_on_hub(&Judge::new((&key, &terms), &inner.filter, stored, &look))
+            deselected_objects_on_hub(&Judge::new(&key, &terms, &inner.filter, stored, &look))
         };
         let mut result = judge(&BTreeSet::new());
         if let DeselectedObjectsOnHub::Unknown(objects) = result {

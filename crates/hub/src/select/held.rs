@@ -305,7 +305,7 @@ impl Resources {
             let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
             let vanished = holds.vanished_uids(&key);
             let look = |id: &ManifestId| watched.look_up_object(id, &vanished);
-            let judge = Judge::new((&key, &terms), &self.inner.filter, stored, &look);
+            let judge = Judge::new(&key, &terms, &self.inner.filter, stored, &look);
             missing.iter().map(|object| judge.verdict(object)).collect()
         };
         let (mut kept, mut reasons, mut asked) = (Vec::new(), Vec::new(), HashMap::new());

@@ -164,31 +164,10 @@ struct PendingGroupRechecks {
 }
 
 impl Resources {
-    /// Like [`Self::with_filter`], with the default exclusions.
-    #[must_use]
-    pub fn new(
-        client: Client,
-        discovery: Discovery,
-        on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
-    ) -> Self {
-        Self::with_filter(client, discovery, ApiFilter::default(), on_change)
-    }
-
     /// Creates an instance without starting any watch. `on_change` is called with the placements whose selection may
     /// have changed, and must return quickly. The discovery is refreshed when CRDs and APIServices change, which helps
     /// its other users, too.
-    #[must_use]
-    pub fn with_filter(
-        client: Client,
-        discovery: Discovery,
-        filter: ApiFilter,
-        on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
-    ) -> Self {
-        Self::with_reader(SelectionCaller::Hub, client, discovery, filter, on_change)
-    }
-
-    /// As [`Self::with_filter`], for any reader.
-    pub(crate) fn with_reader(
+    pub(crate) fn new(
         reader: SelectionCaller,
         client: Client,
         discovery: Discovery,
@@ -288,6 +267,7 @@ impl Resources {
         }
         kept.begin_selection(placement);
         let selection = self.select(placement, selectors, remembered, placed).await;
+        let selection = selection.map(|(selection, _)| selection);
         if selection.is_err() {
             // The selection may itself have refreshed the discovery. The placement then selects again anyway.
             basis.discovery_generation = discovery_generation();
@@ -296,26 +276,15 @@ impl Resources {
         kept.store_result(placement, basis, outcome, clock::monotonic())
     }
 
-    /// What a placement selects now. Call it only once at a time for each placement. `remembered`: the earlier
+    /// What a placement selects now, and what the selectors match and the rules omit.
+    /// Call it only once at a time for each placement. `remembered`: the earlier
     /// selection, of which nothing is dropped because of an incomplete answer. `placed`: the renders of Addons in the
     /// latest version, as in the annotation of its master.
     ///
     /// # Errors
     /// See [`SelectError`]. The placement keeps its watches, because they report when the problem is fixed. If the
     /// selectors themselves must be fixed, it keeps only the watches of the kinds that it selects now.
-    pub async fn select(
-        &self,
-        placement: &ObjectKey,
-        selectors: &[ResourceSelectorTerm],
-        remembered: &[ResourceIdentifier],
-        placed: Option<&str>,
-    ) -> Result<Selection, SelectError> {
-        let found = self.select_with_omissions(placement, selectors, remembered, placed);
-        Ok(found.await?.0)
-    }
-
-    /// Like [`Self::select`], but also lists what the selectors match and the rules omit.
-    pub(crate) async fn select_with_omissions(
+    pub(crate) async fn select(
         &self,
         placement: &ObjectKey,
         selectors: &[ResourceSelectorTerm],

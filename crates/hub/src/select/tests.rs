@@ -22,7 +22,7 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 
 use self::server::{Kind, Server};
-use super::Resources;
+use super::{Resources, SelectionCaller};
 
 const KINDS: [Kind; 12] = [
     ("", "v1", "Namespace", "namespaces", false),
@@ -68,7 +68,8 @@ impl Fixture {
         let woken = Arc::<Mutex<Vec<String>>>::default();
         let reported = Arc::clone(&woken);
         let discovery = Discovery::new(server.client.clone());
-        let resources = Resources::with_filter(
+        let resources = Resources::new(
+            SelectionCaller::Hub,
             server.client.clone(),
             discovery,
             filter,
@@ -144,7 +145,7 @@ impl Fixture {
                 .await
             {
                 Err(SelectError::Pending(_)) => self.until_woken(&placement.to_string()).await,
-                other => return other,
+                other => return other.map(|(selection, _)| selection),
             }
         }
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use kube::{Resource, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::class::DEPENDS_ON;
-use windlass_api::class::status::StoredClass;
 use windlass_api::scoped::{Binding, MetricCheck, Placement};
 use windlass_cluster::Change;
 use windlass_plan::owner::{placement_of, placement_of_run};
@@ -47,9 +46,8 @@ impl Triggers {
         ClassChangeHandlers {
             class: Arc::new(move |change| {
                 class_checks.add(CheckQueueKey::OfClass(change.key.name.clone()));
-                let [old, new] =
-                    [&change.old, &change.new].map(|it| it.as_deref().map(StoredClass::class));
-                notifications.class_changed(&change.key.name, old.as_ref(), new.as_ref());
+                let [old, new] = [&change.old, &change.new].map(|it| it.as_deref());
+                notifications.class_changed(&change.key.name, old, new);
                 let is_status = old.zip(new).is_some_and(|(old, new)| old.spec == new.spec);
                 if !is_status {
                     of_class(Some(&change.key.name));

@@ -65,5 +65,5 @@ pub async fn read_content(
     }
     let hashes = ResourceHashes::of(&objects);
     let opened = render::open_stored(group, objects, &origins, filter);
-    Ok(opened.into_content(placement, (index, group), hashes))
+    Ok(opened.into_content(placement, index, group, hashes))
 }

@@ -26,18 +26,17 @@ use windlass_status::kubefleet::manifest_hash;
 
 use crate::client::applier::is_about_object;
 use crate::rules::field_path::FieldSelection;
-use crate::rules::filled;
 use crate::rules::ignored::{self, IgnoredFields};
 use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
-use crate::rules::kept_keys;
 use crate::rules::marks::{annotation, co_owner, has_hash_of, state_of};
 use crate::rules::released::ReleaseRecord;
 use crate::rules::webhooks::{self, FailOpenState};
+use crate::rules::{filled, kept_keys};
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::facts::SyncContext;
 use crate::sync::order::Desired;
-use crate::watch::memory::{CachedComparison, Memory};
+use crate::watch::memory::{CachedComparison, Memory, ObjectFingerprint};
 use crate::watch::placed::Watches;
 use crate::watch::reverts::OngoingFight;
 
@@ -393,12 +392,13 @@ impl SyncItem<'_> {
     }
 
     /// Identifies a state of the object together with its desired content.
-    pub fn state_fingerprint(&self, live: &DynamicObject) -> (String, String) {
+    pub fn state_fingerprint(&self, live: &DynamicObject) -> ObjectFingerprint {
         let (uid, version) = state_of(live);
-        match self.ignored.has_rules() {
-            false => (uid, version),
-            true => (uid, format!("{version} {}", self.digest())),
-        }
+        let version = match self.ignored.has_rules() {
+            false => version,
+            true => format!("{version} {}", self.digest()),
+        };
+        ObjectFingerprint { uid, version }
     }
 
     pub fn id(&self) -> &ManifestId {

@@ -23,7 +23,6 @@ use crate::client::works::AppliedWorkStore;
 use crate::rules::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
 use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
 use crate::rules::jobs::JobState;
-use crate::rules::kept_keys;
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_lost_its_work,
     has_watch_label, is_going, is_ours, is_owned_by, lacks_work, prepared,
@@ -33,7 +32,7 @@ use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
 use crate::rules::released::ReleaseRecord;
 use crate::rules::schema::has_reliable_generation;
 use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
-use crate::rules::takeover;
+use crate::rules::{kept_keys, takeover};
 use crate::sync::facts::SyncContext;
 use crate::sync::fights::{recall_fight, schedule_apply};
 use crate::sync::item::{ItemAction, PreApplyState, SyncItem};
@@ -206,8 +205,9 @@ impl SyncPlanner<'_> {
                         .applied(self.facts.work_name(), item.id(), state, false, now);
                 } else if is_crd(item.id()) {
                     // The next sync need not read the schemas again.
-                    let (uid, version) = item.state_fingerprint(live);
-                    self.memory.record_up_to_date(item.id(), &uid, &version);
+                    let state = item.state_fingerprint(live);
+                    self.memory
+                        .record_up_to_date(item.id(), &state.uid, &state.version);
                 }
             }
             Action::Wait => item.mark_waiting(format!(

@@ -103,10 +103,16 @@ fn state_digest(uid: &str, version: &str) -> Digest {
     Digest::of_bytes([uid, version].join("\n").as_bytes())
 }
 
+/// Identifies a state of an object together with its desired content.
+pub struct ObjectFingerprint {
+    pub uid: String,
+    pub version: String,
+}
+
 impl Memory {
     /// Whether an object is unchanged since the last apply.
-    pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
-        let (uid, version) = state;
+    pub fn is_clean(&self, id: &ManifestId, state: &ObjectFingerprint) -> bool {
+        let ObjectFingerprint { uid, version } = state;
         self.lock().clean.get(&id_digest(id)) == Some(&state_digest(uid, version))
     }
 
@@ -267,7 +273,7 @@ impl Memory {
         &self,
         work: &str,
         id: &ManifestId,
-        state: (String, String),
+        state: ObjectFingerprint,
         put_back: bool,
         now: Instant,
     ) {
@@ -454,8 +460,11 @@ mod tests {
         id_for("v1", "ConfigMap")
     }
 
-    fn state(version: &str) -> (String, String) {
-        ("u".into(), version.into())
+    fn state(version: &str) -> ObjectFingerprint {
+        ObjectFingerprint {
+            uid: "u".into(),
+            version: version.into(),
+        }
     }
 
     #[test]

@@ -152,16 +152,7 @@ impl Report<'_> {
 
     /// Reports the result of a push delivery. `leftovers` are human-readable messages; `stuck` are objects that a user
     /// should check.
-    pub fn delivered(
-        &mut self,
-        manifests: &[ManifestOutcome],
-        leftovers: &[String],
-        stuck: &[(ManifestId, String)],
-    ) {
-        self.compared(manifests, &[], leftovers, stuck);
-    }
-
-    /// As [`Self::delivered`], with the objects that have drifted or differ.
+    /// `found` has the objects that have drifted or differ.
     pub fn compared(
         &mut self,
         manifests: &[ManifestOutcome],

@@ -19,7 +19,7 @@ use windlass_gates::{Class, Problem};
 use self::auto_run_record::{AutoRunRecord, digest};
 use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 pub use self::read::clusters_with_a_version;
-pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
+pub use self::runs::{has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
 pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;

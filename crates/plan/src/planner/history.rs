@@ -311,7 +311,8 @@ impl<'a> History<'a> {
 #[must_use]
 pub fn overrides_for(
     observed: &ObservedState,
-    (run, runs): (&UpdateRun, Vec<&UpdateRun>),
+    run: &UpdateRun,
+    runs: Vec<&UpdateRun>,
     current: Resolved,
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Resolved {

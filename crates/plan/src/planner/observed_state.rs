@@ -19,6 +19,7 @@ use windlass_api::placement::{
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, UpdateRun, UpdateStrategy,
 };
+use windlass_api::version::AddonRenderName;
 use windlass_gates::{Class, Problem};
 use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
@@ -71,6 +72,8 @@ pub struct ObservedState {
     pub contents: BTreeMap<String, Option<Arc<Content>>>,
     /// The placement's resource snapshots.
     pub groups: Groups,
+    /// What the placement's Addons say about their renders. It names the next version.
+    pub addon_names: Vec<AddonRenderName>,
     /// The placement's policy snapshots.
     pub policies: Vec<Arc<PolicySnapshot>>,
     /// The bindings of the placement.
@@ -195,6 +198,7 @@ impl ObservedState {
             refused: None,
             contents: BTreeMap::new(),
             groups: Groups::default(),
+            addon_names: Vec::new(),
             policies: Vec::new(),
             bindings: Vec::new(),
             clusters: Vec::new(),

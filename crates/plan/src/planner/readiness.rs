@@ -43,7 +43,6 @@ use windlass_api::{Condition, labels};
 use windlass_status::conditions::{self, find};
 
 use self::paused_clusters::PausedClusters;
-use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
 use super::gates::report::target::TargetKind;
@@ -57,20 +56,6 @@ use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
 pub const SNAPSHOT_REJECTED: &str = reasons::SNAPSHOT_REJECTED;
-
-/// The readiness of a status computed from this observed state. It does not name update runs, unlike
-/// that of a plan.
-#[must_use]
-pub fn of(
-    observed: &ObservedState,
-    latest: &LatestSnapshot,
-    status: &PlacementStatus,
-) -> Readiness {
-    let strategy = Some(observed.strategy());
-    let held = behind(&observed.bindings, latest, &observed.overrides, strategy);
-    let (runs, gates) = (RunsPlan::default(), Report::default());
-    compute_readiness(observed, latest, &held, &runs, &gates, status)
-}
 
 /// The readiness of a plan's status. The observed state includes the plan's writes.
 pub(super) fn readiness_of_plan(

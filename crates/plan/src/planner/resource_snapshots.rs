@@ -234,8 +234,7 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
             let unused = Some(first_unused_index(observed)).filter(|it| *it < index);
             annotations
                 .extend(unused.map(|it| (keys::FIRST_UNUSED_INDEX.to_owned(), it.to_string())));
-            let (placement, groups) = (&observed.placement, &observed.groups);
-            annotations.extend(naming::name_of_new_version(placement, groups, &annotations));
+            annotations.extend(naming::name_of_new_version(observed, &annotations));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
@@ -270,7 +269,7 @@ pub(super) fn version_name(
             let mut content =
                 BTreeMap::from([(labels::RESOURCE_HASH.to_owned(), latest.hash.clone())]);
             content.extend(renders.map(|it| (labels::ADDON_RENDERS.to_owned(), it)));
-            naming::name_of_new_version(&observed.placement, &observed.groups, &content)
+            naming::name_of_new_version(observed, &content)
         }
         None => BTreeMap::new(),
     };

@@ -147,7 +147,7 @@ mod tests {
         let terms = matcher::read(&placement.spec.resource_selectors).unwrap();
         let look = |id: &ManifestId| seen[usize::from(id.kind != "Namespace")].clone();
         let (key, filter) = (ObjectKey::of(placement), ApiFilter::default());
-        deselected_objects_on_hub(&Judge::new((&key, &terms), &filter, stored, &look))
+        deselected_objects_on_hub(&Judge::new(&key, &terms, &filter, stored, &look))
     }
 
     #[test]

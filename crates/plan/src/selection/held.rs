@@ -118,7 +118,8 @@ impl<'a> Judge<'a> {
     /// Creates the judge for one placement. `stored` are the objects of the latest snapshot.
     #[must_use]
     pub const fn new(
-        (placement, terms): (&'a ObjectKey, &'a [Term]),
+        placement: &'a ObjectKey,
+        terms: &'a [Term],
         filter: &'a ApiFilter,
         stored: &'a [Arc<Manifest>],
         look: &'a dyn Fn(&ManifestId) -> Sighting,

@@ -59,7 +59,7 @@ impl Case {
             "Namespace" => self.namespace.clone(),
             _ => seen.clone(),
         };
-        Judge::new((&self.placement, &terms), &self.filter, &stored, &look).verdict(missing)
+        Judge::new(&self.placement, &terms, &self.filter, &stored, &look).verdict(missing)
     }
 }
 

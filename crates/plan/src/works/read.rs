@@ -231,10 +231,7 @@ impl Reading {
             drifted: &mut self.drifted,
             diffed: &mut self.diffed,
         };
-        if let (Some(text), Some(last)) = (
-            lists.fit_after_truncation(omitted),
-            self.conditions.last_mut(),
-        ) {
+        if let (Some(text), Some(last)) = (lists.fit(omitted), self.conditions.last_mut()) {
             last.3 = lists::and(&last.3, &text);
         }
     }

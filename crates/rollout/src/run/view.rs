@@ -230,12 +230,6 @@ impl Target {
         Assignment::new(&self.snapshot, overrides, Some(&self.apply))
     }
 
-    /// Whether a binding asks for exactly this version.
-    #[must_use]
-    pub fn is_asked_by(&self, spec: &BindingSpec) -> bool {
-        is_bound_to(spec, self.assignment())
-    }
-
     /// Writes this version into the spec of a binding.
     pub fn set(&self, spec: &mut BindingSpec) {
         spec.state = BindingState::Bound;

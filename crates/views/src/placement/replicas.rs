@@ -177,7 +177,7 @@ mod tests {
     use windlass_api::moves::FAILED_OVER;
 
     use super::*;
-    use crate::placement::of_clusters_with;
+    use crate::placement::of_clusters;
     use crate::testing::placements::{condition, rolling};
 
     fn binding(cluster: &str, count: u32, state: BindingState, mark: &str) -> Binding {
@@ -207,7 +207,7 @@ mod tests {
             .unwrap()
             .push(serde_json::from_value(failover).unwrap());
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
-        let text = of_clusters_with(&placement, now, None, None, &Replicas::of(&bindings));
+        let text = of_clusters(&placement, now, None, None, &Replicas::of(&bindings));
         for expected in [
             "  Failover=False (NoCandidate) for 5m: no cluster fits\n",
             "  Deployment shop/web: 18 replicas on 3 clusters, 6 of them on clusters that have failed over, \

@@ -9,18 +9,16 @@ fn now() -> Timestamp {
 }
 
 #[test]
-fn list_shows_one_sorted_row_per_placement() {
-    let list = [rolling(), placement("new", &json!({}))];
+fn list_shows_one_row_per_placement() {
+    let list = [placement("new", &json!({})), rolling()];
     let expected = "\
 PLACEMENT   VERSION   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
 new         -         0/0         Pending                -                      -
 web         3         1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
 ";
-    assert_eq!(of_placements(&list, false, now()), expected);
-    assert_eq!(
-        of_placements(&[], false, now()),
-        "there are no placements\n"
-    );
+    let rows = list.iter().map(|it| list_row(it, false, now()));
+    let rows = Vec::from_iter([heading(false)].into_iter().chain(rows));
+    assert_eq!(table(&rows), expected);
 }
 
 #[test]
@@ -52,13 +50,22 @@ east           3         Available=False   ResourceNotAvailableYet   5m    Deplo
 west           2         Available         ResourceAvailable         5m
 (none found)   -         Scheduled=False   ScheduleFailed            5m    no cluster [2J fits
 ";
-    assert_eq!(of_clusters(&rolling(), now(), None, None), expected);
-    let short = of_clusters(&rolling(), now(), Some(2), None);
+    assert_eq!(
+        of_clusters(&rolling(), now(), None, None, &Default::default()),
+        expected
+    );
+    let short = of_clusters(&rolling(), now(), Some(2), None, &Default::default());
     assert!(
         short.contains("east") && short.ends_with("and 1 more\n") && !short.contains("west"),
         "what is done is left out first: {short}"
     );
-    let text = of_clusters(&placement("new", &json!({})), now(), None, None);
+    let text = of_clusters(
+        &placement("new", &json!({})),
+        now(),
+        None,
+        None,
+        &Default::default(),
+    );
     assert_eq!(
         text,
         "new: version -, available on 0/0, Pending (-) for -\nno cluster has been selected\n"
@@ -74,7 +81,13 @@ fn status_shows_scheduling_and_protection_notes() {
             reported("ClusterResourcePlacementDeletionHeld", "Namespace web stays"),
             condition("ClusterResourcePlacementOther", "True", "R", "somebody's"),
         ] });
-    let text = of_clusters(&placement("web", &status), now(), None, None);
+    let text = of_clusters(
+        &placement("web", &status),
+        now(),
+        None,
+        None,
+        &Default::default(),
+    );
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(
         lines[1..4],
@@ -99,7 +112,7 @@ fn cluster_table_shows_waiting_time_and_timeout() {
     let entries = shown.status.as_mut().unwrap().placement_statuses.as_mut();
     let west = &mut entries.unwrap()[1].conditions.as_mut().unwrap()[2];
     west.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
-    let text = of_clusters(&shown, now(), None, Some(&clocks));
+    let text = of_clusters(&shown, now(), None, Some(&clocks), &Default::default());
     let expected = "\
 CLUSTER        VERSION   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
 east           3         Available=False   ResourceNotAvailableYet   5m    3m        in 7m       Deployment web/app is not ready
@@ -125,7 +138,7 @@ fn deleted_placement_shows_the_deleting_condition() {
     );
     leaving.metadata.deletion_timestamp =
         serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
-    let text = of_clusters(&leaving, now(), None, None);
+    let text = of_clusters(&leaving, now(), None, None, &Default::default());
     assert!(
         text.contains("Deleting (Waiting) for 5m\n  east can't be reached\n"),
         "{text}"

@@ -174,5 +174,5 @@ fn hub_options(kubeconfig: &Path) -> Result<windlass_hub::HubOptions, Failure> {
         "--health-probe-bind-address=0",
         "--leader-elect=false",
     ];
-    hub::options(DemoHubCli::try_parse_from(flags)?.args)
+    hub::options(DemoHubCli::try_parse_from(flags)?.args, Default::default())
 }

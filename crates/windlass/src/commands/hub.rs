@@ -5,7 +5,6 @@ use futures::future::BoxFuture;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
-use windlass_hub::run::{ExtraHubOptions, run_with_settings};
 
 pub use crate::serve::hub::HubArgs;
 use crate::serve::hub::options;
@@ -24,17 +23,11 @@ pub async fn serve(args: HubArgs, shutdown: BoxFuture<'static, ()>) -> Result<()
     let collector = args.otlp_endpoint.as_ref();
     let collector = collector.filter(|_| !otlp::is_turned_off(|name| std::env::var(name).ok()));
     let _exporter = collector.map(otlp::export).transpose()?;
-    let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
-    let settings = ExtraHubOptions {
-        context: context.clone(),
-        data_retention: args.data_retention,
-        etcd_quota: args.etcd_quota,
-        providers: args.providers.read()?,
-    };
-    let options = options(args)?;
-    let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
+    let (dashboard, providers) = (args.dashboard.clone(), args.providers.read()?);
+    let options = options(args, providers)?;
+    let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
-    let hub = run_with_settings(options, settings, shutdown);
+    let hub = windlass_hub::run(options, shutdown);
     tokio::select! {
         biased;
         ended = hub => Ok(ended?),

@@ -46,6 +46,7 @@ pub async fn run(args: OperatorArgs) -> Result<(), Failure> {
     let options = OperatorOptions {
         leader_election: args.election.timing()?,
         kubeconfig: args.kubeconfig,
+        context: args.context,
         namespace: args.namespace,
         metrics_bind_address: listen::address_or_default(
             args.metrics_bind_address,
@@ -54,8 +55,5 @@ pub async fn run(args: OperatorArgs) -> Result<(), Failure> {
         ),
         leader_election_namespace: lease_in,
     };
-    Ok(
-        windlass_operator::run_in_context(options, args.context.as_deref(), shutdown_signal()?)
-            .await?,
-    )
+    Ok(windlass_operator::run(options, shutdown_signal()?).await?)
 }

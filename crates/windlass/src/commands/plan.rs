@@ -30,11 +30,10 @@ use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
 use crate::exit::ExitError;
 use crate::flags::app::AppName;
-use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
-use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
+use crate::flags::{cluster, reference};
 use crate::plans::{Format, PlanPrintOptions};
 
 #[derive(clap::Args)]
@@ -285,14 +284,14 @@ impl PlanArgs {
     async fn resolve_input(&self, client: &Client, files: &Files) -> Result<Input, Failure> {
         let (named, manifests) = (self.placement_reference()?, files.placements.clone());
         let namespace = self.namespace(named.as_ref(), &manifests)?;
-        let which = (
+        let (name, namespace) = (
             named.as_ref().map(|named| &*named.name),
             namespace.as_deref(),
         );
         let usual = client.default_namespace();
         let input = match self.delete {
-            true => Input::deletion(manifests, which, usual)?,
-            false => Input::change(client, manifests, which, usual).await?,
+            true => Input::deletion(manifests, name, namespace, usual)?,
+            false => Input::change(client, manifests, name, namespace, usual).await?,
         };
         let key = input.key();
         if named.is_some_and(|named| !named.matches(key)) {

@@ -37,7 +37,7 @@ pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
         print_line(&format!("placement {key} is not paused"));
         return Ok(());
     }
-    decisions::resume_because(&hub, &placement, &reason).await?;
+    decisions::resume(&hub, &placement, &reason).await?;
     let confirmed = decisions::confirm_pause(&hub, &key, false).await;
     print_line(&format!("placement {key} is resumed"));
     print_line(&match confirmed

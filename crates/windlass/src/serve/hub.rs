@@ -8,6 +8,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::quantity;
 use windlass_client::Failure;
 use windlass_cluster::Rate;
+use windlass_cluster::providers::Providers;
 use windlass_hub::run::DEFAULT_ETCD_QUOTA;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
@@ -159,10 +160,10 @@ pub fn validate_flags(flags: &[String]) -> Result<(), Failure> {
             .collect::<String>()
             .replace("error: ", "")
     };
-    options(args.map_err(first_line)?).map(drop)
+    options(args.map_err(first_line)?, Providers::default()).map(drop)
 }
 
-pub fn options(args: HubArgs) -> Result<HubOptions, Failure> {
+pub fn options(args: HubArgs, providers: Providers) -> Result<HubOptions, Failure> {
     let rate = (args.hub_api_qps > 0.0).then(|| Rate::new(args.hub_api_qps, args.hub_api_burst));
     let rate = rate
         .transpose()
@@ -170,6 +171,7 @@ pub fn options(args: HubArgs) -> Result<HubOptions, Failure> {
     Ok(HubOptions {
         leader_election: args.election.timing()?,
         kubeconfig: args.kubeconfig,
+        context: args.context,
         leader_election_namespace: args.leader_election_namespace,
         metrics_bind_address: listen::address_or_default(
             args.metrics_bind_address,
@@ -197,6 +199,9 @@ pub fn options(args: HubArgs) -> Result<HubOptions, Failure> {
         force_delete_wait: args.force_delete_wait_time,
         filter: args.selection.filter()?,
         helm_binary: args.helm_binary,
+        data_retention: args.data_retention,
+        providers,
+        etcd_quota: args.etcd_quota,
     })
 }
 

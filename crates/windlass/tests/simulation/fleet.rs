@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Wire};
 use windlass_hub::{ApiFilter, HubOptions, StatusForm, Timing};
+use windlass_render::data::DEFAULT_RETENTION;
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
 
 pub const HUB: &str = "hub";
@@ -228,6 +229,10 @@ pub fn options(kubeconfig: &Path) -> HubOptions {
         leader_election_namespace: "fleet-system".to_owned(),
         helm_binary: None,
         leader_election: Some(Timing::default()),
+        context: None,
+        data_retention: DEFAULT_RETENTION,
+        providers: Default::default(),
+        etcd_quota: 2 << 30,
     }
 }
 

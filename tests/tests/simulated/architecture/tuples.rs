@@ -2,11 +2,6 @@
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-struct Function {
-    name: String,
-    is_pub: bool,
-}
-
 fn parentheses(token: &TokenTree) -> Option<TokenStream> {
     match token {
         TokenTree::Group(group) if group.delimiter() == Delimiter::Parenthesis => {
@@ -56,7 +51,7 @@ fn is_tuple(parameter: &[&TokenTree]) -> bool {
 }
 
 /// The functions with a tuple parameter, also those in the calls of macros.
-fn with_tuples(tokens: TokenStream) -> Vec<Function> {
+fn with_tuples(tokens: TokenStream) -> Vec<String> {
     let tokens = Vec::from_iter(tokens);
     let mut found = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
@@ -69,21 +64,14 @@ fn with_tuples(tokens: TokenStream) -> Vec<Function> {
             let list = Vec::from_iter(list.unwrap_or_default());
             let list = Vec::from_iter(outside_angles(&list));
             if list.split(|token| is_sign(token, ',')).any(is_tuple) {
-                let mut before = tokens[..at].iter().rev();
-                let visibility =
-                    before.find(|token| !is_word(token, "async") && !is_word(token, "const"));
-                found.push(Function {
-                    name: name.to_string(),
-                    is_pub: visibility.is_some_and(|token| is_word(token, "pub")),
-                });
+                found.push(name.to_string());
             }
         }
     }
     found
 }
 
-/// The signature of a released function can't change.
-pub fn only_released_functions_have_tuples_as_parameters() {
+pub fn no_function_has_a_tuple_as_a_parameter() {
     let root = super::root();
     let mut files = Vec::new();
     for folder in ["crates", "e2e", "tests"] {
@@ -92,20 +80,9 @@ pub fn only_released_functions_have_tuples_as_parameters() {
     let mut found = Vec::new();
     for file in files {
         let path = file.strip_prefix(&root).unwrap().display().to_string();
-        let is_listed = |name: &str| {
-            let folder = path
-                .split_once("/src/")
-                .map(|(folder, _)| root.join(folder));
-            let listing = folder
-                .and_then(|folder| std::fs::read_to_string(folder.join("public-api.txt")).ok());
-            let lines = [format!("::{name} fn\n"), format!("::{name} method\n")];
-            listing.is_some_and(|listing| lines.iter().any(|line| listing.contains(line)))
-        };
         let text = std::fs::read_to_string(&file).unwrap();
-        for Function { name, is_pub } in with_tuples(text.parse().unwrap()) {
-            if !(is_pub && is_listed(&name)) {
-                found.push(format!("{path}: {name}"));
-            }
+        for name in with_tuples(text.parse().unwrap()) {
+            found.push(format!("{path}: {name}"));
         }
     }
     assert!(

@@ -1,14 +1,13 @@
 //! The order of a rollout, its gates, and how it ends.
 
 use windlass_api::text::count;
-use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::{Change, Decided, End, Fate};
 use windlass_plan::planner::forecast::{Run, Stage};
 use windlass_views::groups::counted;
 use windlass_views::table::line;
 
 use super::super::gates::{self, Gates};
-use super::super::{moves, text};
+use super::super::text;
 use super::titled;
 
 /// How many lines the steps of a rolling update take, and how many stages of a run are shown.
@@ -16,7 +15,7 @@ const STEPS: usize = 3;
 const STAGES: usize = 6;
 
 /// The last line is the outcome.
-pub(super) fn section(decided: Option<&Decided>, gates: Option<&Gates>, moves: &Moves) -> String {
+pub(super) fn section(decided: Option<&Decided>, gates: Option<&Gates>) -> String {
     let mut lines = Vec::new();
     if let Some(gates) = gates {
         lines.extend(gates.waiting_lines(counted));
@@ -32,7 +31,7 @@ pub(super) fn section(decided: Option<&Decided>, gates: Option<&Gates>, moves: &
         pending.map(|it| format!("The hub has not processed {it} yet; this preview includes it")),
     );
     lines.extend(step_lines(&decided.rollout.steps));
-    lines.extend(moves::bake_sentence(moves));
+    lines.extend(text::bake_sentence(&decided.rollout));
     for run in &decided.update_runs {
         let next = match run.clusters.is_empty() {
             true => String::new(),

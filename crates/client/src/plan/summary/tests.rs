@@ -63,6 +63,7 @@ fn update(clusters: &[String]) -> View {
         pending: Vec::new(),
         idle_overrides: Vec::new(),
         rollout: Rollout {
+            bake_seconds: None,
             steps: clusters.iter().map(step).collect(),
             end: End::Complete,
         },

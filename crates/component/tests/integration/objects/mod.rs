@@ -62,6 +62,7 @@ fn kinds() -> HashMap<ManifestId, KnownKind> {
             namespaced,
             watchable: true,
             preferred: true,
+            has_status: false,
         };
         (id, kind)
     });

@@ -61,11 +61,7 @@ impl Resolved {
     }
 
     /// Keeps applying a deleted override from the given snapshot. If the snapshot is lost, its clusters wait.
-    pub fn keep(
-        &mut self,
-        (parent, snapshot): (&ObjectKey, &ObjectKey),
-        bindings: &[Arc<Binding>],
-    ) {
+    pub fn keep(&mut self, parent: &ObjectKey, snapshot: &ObjectKey, bindings: &[Arc<Binding>]) {
         if !selected(bindings).any(|it| names_override(it, parent)) {
             self.hold_clusters_using_override(parent, bindings);
             return;

@@ -86,17 +86,12 @@ pub fn unknown_stage_error(
 
 /// The name of a run's metric check. It depends on the run's UID, so that a later run of the same name gets its own
 /// measurements.
-#[must_use]
-pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
-    let suffix = digest(&json!([run.metadata.uid, stage, check]));
-    format!("{}-{stage}-{check}-{}", run.name_any(), &suffix[..6])
-}
-
-/// As [`check_name`]. A dry run has another name, so a check that gets its effect during a run is measured anew.
+/// A dry run has another name, so a check that gets its effect during a run is measured anew.
 #[must_use]
 pub fn metric_check_name(run: &UpdateRun, stage: &str, check: &str, is_dry_run: bool) -> String {
+    let hash = digest(&json!([run.metadata.uid, stage, check]));
     let suffix = if is_dry_run { "-dry" } else { "" };
-    check_name(run, stage, check) + suffix
+    format!("{}-{stage}-{check}-{}{suffix}", run.name_any(), &hash[..6])
 }
 
 /// Whether a check has let its stage go on, or has stopped it. A dry run does neither, so it only has to exist.

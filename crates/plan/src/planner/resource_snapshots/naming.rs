@@ -28,6 +28,7 @@ use windlass_api::version::{
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 
+use crate::planner::observed_state::ObservedState;
 use crate::selection::listed::AppEnvelopeList;
 use crate::selection::renders::identity;
 use crate::snapshots::{Groups, annotation};
@@ -195,9 +196,9 @@ impl OfferedName {
 
     /// The name on offer for the content of the latest version.
     #[must_use]
-    pub fn for_latest(placement: &Placement, groups: &Groups) -> Option<Self> {
-        let renders = groups.renders().unwrap_or_default();
-        Self::of(placement, groups.addon_names(), renders)
+    pub fn for_latest(observed: &ObservedState) -> Option<Self> {
+        let renders = observed.groups.renders().unwrap_or_default();
+        Self::of(&observed.placement, &observed.addon_names, renders)
     }
 
     /// Whether the name and its content are written one after the other, in any order.
@@ -259,13 +260,10 @@ fn chart_version_of(addons: &[AddonRenderName], renders: &str) -> Option<String>
 }
 
 /// The annotations that name a new master. `content` has its other annotations.
-pub(super) fn name_of_new_version(
-    placement: &Placement,
-    groups: &Groups,
-    content: &Annotations,
-) -> Annotations {
+pub(super) fn name_of_new_version(observed: &ObservedState, content: &Annotations) -> Annotations {
+    let (placement, groups) = (&*observed.placement, &observed.groups);
     let value = |key: &str| content.get(key).map_or("", String::as_str);
-    let (addons, renders) = (groups.addon_names(), value(labels::ADDON_RENDERS));
+    let (addons, renders) = (&observed.addon_names, value(labels::ADDON_RENDERS));
     let latest = groups.latest().and_then(|(_, it)| it.master.as_deref());
     let seen = latest.map(NameRecord::of_master).unwrap_or_default();
     let offer = OfferedName::of(placement, addons, renders);
@@ -306,15 +304,16 @@ pub enum NameArrival {
 /// The annotations of the latest master, if they must change. That master has the placement's current content.
 #[must_use]
 pub fn renamed_latest(
-    groups: &Groups,
+    observed: &ObservedState,
     offer: Option<&OfferedName>,
     arrival: NameArrival,
 ) -> Option<Annotations> {
+    let groups = &observed.groups;
     let master = groups.latest()?.1.master.as_deref()?;
     let mut all = master.annotations().clone();
     let renders = groups.renders().unwrap_or_default();
     // Another chart version can have the same render.
-    let addons = groups.addon_names();
+    let addons = &observed.addon_names;
     if addons.iter().all(|it| it.is_among(renders)) {
         let version = chart_version_of(addons, renders);
         all.extend(version.map(|it| (keys::CHART_VERSION.to_owned(), it)));

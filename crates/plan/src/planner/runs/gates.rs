@@ -329,7 +329,7 @@ impl<'a> GatedRun<'a> {
     ) -> Option<(Wait, Timestamp)> {
         let (now, available) = (self.context.observed.now, coverage.since());
         let object = self.find_metric_check(name, check);
-        let (why, mut stuck_at) = match check.gate_state_for_coverage(object, coverage, now) {
+        let (why, mut stuck_at) = match check.standing(object, coverage, now) {
             Standing::Released => return None,
             Standing::Waits { why, stuck_at } => (why, stuck_at),
             _ => (None, Timestamp::MAX),

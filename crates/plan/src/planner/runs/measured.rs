@@ -205,7 +205,6 @@ mod tests {
     use windlass_gates::Class;
 
     use super::*;
-    use crate::planner::gates::check_name;
 
     /// A stage that has changed the cluster of the same name.
     fn stage(name: &str) -> Value {
@@ -242,7 +241,7 @@ mod tests {
             ("b c", "b", "ab"),
             ("c", "b", "ac"),
         ] {
-            let object = json!({"metadata": {"name": check_name(&run, decided, "errors")}, "spec": {"runName": "r",
+            let object = json!({"metadata": {"name": metric_check_name(&run, decided, "errors", false)}, "spec": {"runName": "r",
                 "runUID": "u", "stageName": decided, "checkName": "errors", "skippedBy": "alice"}});
             let placed = MeasuredPlacement {
                 placement: &placement,

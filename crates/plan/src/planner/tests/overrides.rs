@@ -533,8 +533,8 @@ fn clusters_wait_for_a_kept_override_whose_snapshot_is_lost() {
     let bindings: Vec<_> = fleet.live.values().cloned().map(Arc::new).collect();
     fleet.overrides = resolved(&[], &[]);
     assert!(!is_quiet(&fleet.plan()));
-    for deleted in &fleet.overrides.dropped(&bindings) {
-        fleet.overrides.keep(deleted, &bindings);
+    for (parent, snapshot) in &fleet.overrides.dropped(&bindings) {
+        fleet.overrides.keep(parent, snapshot, &bindings);
     }
     assert!(is_quiet(&fleet.plan()));
 }

@@ -31,7 +31,7 @@ fn gated(more: &[Value]) -> Placement {
 fn texts(placement: &Placement) -> [String; 3] {
     let now = "2026-01-01T00:05:00Z".parse().unwrap();
     [
-        of_clusters(placement, now, None, None),
+        of_clusters(placement, now, None, None, &Default::default()),
         list_row(placement, false, now).join(" "),
         progress(placement),
     ]

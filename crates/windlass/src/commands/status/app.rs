@@ -12,7 +12,7 @@ use windlass_client::{Failure, fleeting_marks, lease};
 use windlass_cluster::clock::now;
 use windlass_views::app_summary::{self, AppSummary};
 use windlass_views::groups::WIDE_HINT;
-use windlass_views::placement::{self, of_clusters_with, view};
+use windlass_views::placement::{self, of_clusters, view};
 use windlass_views::table::line;
 use windlass_views::{addon, running};
 
@@ -40,7 +40,7 @@ pub async fn show_placement(
     let tables = tables(&found, &details, args.output);
     let text = match args.output.is_wide() {
         true => {
-            of_clusters_with(placement, now(), None, clocks, &evidence.replicas)
+            of_clusters(placement, now(), None, clocks, &evidence.replicas)
                 + &tables
                 + &selection_text(client, placement, args).await?
                 + &warnings
@@ -73,7 +73,7 @@ pub async fn show_addon(client: &Client, addon: &Addon, output: Output) -> Resul
     let warnings = warning_text(fleeting_marks::of_addon(client, addon).await, output);
     let object = addon::summary(addon, now())?;
     let text = match output.is_wide() {
-        true => addon::text_of_summary(addon, &object, now()) + &tables + &warnings,
+        true => addon::text(addon, &object, now()) + &tables + &warnings,
         false => {
             let placement = placed.as_ref();
             let summary = app_summary::of_addon(addon, placement, &details.evidence, now());

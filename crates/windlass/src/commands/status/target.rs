@@ -228,6 +228,7 @@ mod tests {
             namespaced: true,
             watchable: true,
             preferred: true,
+            has_status: false,
         }
     }
 

@@ -82,7 +82,11 @@ impl ScreenContent for Placement {
     fn whole(&self, output: Output, now: Timestamp) -> String {
         let placement = self;
         let clusters = match output.is_wide() {
-            true => progress(placement) + "\n\n" + &of_clusters(placement, now, Some(ROWS), None),
+            true => {
+                progress(placement)
+                    + "\n\n"
+                    + &of_clusters(placement, now, Some(ROWS), None, &Default::default())
+            }
             false => app_summary::of_placement(placement, &ClusterEvidence::default(), now).text,
         };
         clusters + &groups::text(self.versions(), &RunningByCluster::new(), false, now)

@@ -8,7 +8,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use windlass_cluster::clock;
 use windlass_cluster::simulated::Process;
-use windlass_hub::run::{ExtraHubOptions, run_with_settings};
 
 use super::Stage;
 use super::provider::providers;
@@ -33,16 +32,9 @@ impl Hubs {
                     let process = Process::default();
                     hubs.processes.lock().push(process.clone());
                     options.filter = filter(stage.oracle.hub_starts());
-                    let settings = ExtraHubOptions {
-                        providers: providers(),
-                        ..ExtraHubOptions::default()
-                    };
+                    options.providers = providers();
                     let ended = process
-                        .run(run_with_settings(
-                            options.clone(),
-                            settings,
-                            std::future::pending(),
-                        ))
+                        .run(windlass_hub::run(options.clone(), std::future::pending()))
                         .await;
                     process.kill();
                     if hubs.is_stopped.load(Ordering::Relaxed) {

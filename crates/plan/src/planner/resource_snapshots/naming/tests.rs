@@ -5,7 +5,7 @@ use windlass_api::scoped::Snapshot;
 
 use super::NameArrival::{AfterContent, Alone, Recent};
 use super::*;
-use crate::snapshots::meta_of;
+use crate::snapshots::{Groups, meta_of};
 
 /// One thing that happens on the hub.
 #[derive(Clone, Copy)]
@@ -37,7 +37,7 @@ struct NamedApp {
 }
 
 impl NamedApp {
-    fn groups(&self) -> Groups {
+    fn observed(&self) -> ObservedState {
         let master = |(index, annotations): (usize, &Annotations)| {
             let mut master = Snapshot::new(&format!("s{index}"), Default::default());
             master.metadata.annotations = Some(annotations.clone());
@@ -45,9 +45,14 @@ impl NamedApp {
             labels.insert(labels::RESOURCE_INDEX.to_owned(), index.to_string());
             Arc::new(meta_of(master.metadata))
         };
-        let mut groups = Groups::of(&Vec::from_iter(self.masters.iter().enumerate().map(master)));
-        groups.set_addon_names(self.addons.clone());
-        groups
+        ObservedState {
+            groups: Groups::of(&Vec::from_iter(self.masters.iter().enumerate().map(master))),
+            addon_names: self.addons.clone(),
+            ..ObservedState::of(
+                Arc::new(self.placement.clone()),
+                jiff::Timestamp::UNIX_EPOCH,
+            )
+        }
     }
 
     fn annotate(&mut self, key: &str, value: &str) {
@@ -81,10 +86,10 @@ impl NamedApp {
     }
 
     fn reconcile(&mut self, arrival: NameArrival) {
-        let (groups, hash) = (self.groups(), self.content.join("/") + self.renders);
-        if groups.newest().is_some_and(|it| it.hash == hash) {
-            let offer = OfferedName::for_latest(&self.placement, &groups);
-            if let Some(all) = renamed_latest(&groups, offer.as_ref(), arrival) {
+        let (observed, hash) = (self.observed(), self.content.join("/") + self.renders);
+        if observed.groups.newest().is_some_and(|it| it.hash == hash) {
+            let offer = OfferedName::for_latest(&observed);
+            if let Some(all) = renamed_latest(&observed, offer.as_ref(), arrival) {
                 *self.masters.last_mut().unwrap() = all;
             }
             return;
@@ -95,7 +100,7 @@ impl NamedApp {
             (labels::ADDON_RENDERS, self.renders),
         ];
         let mut all = Annotations::from(content.map(|(key, it)| (key.to_owned(), it.to_owned())));
-        all.extend(name_of_new_version(&self.placement, &groups, &all));
+        all.extend(name_of_new_version(&observed, &all));
         self.masters.push(all);
     }
 
