@@ -52,7 +52,7 @@ use entry::{CacheEntry, Codec};
 use object::{ErasedObject, ObjectCodec, downcast_object, trim_metadata};
 pub use set::CacheSet;
 pub use store::version;
-pub use windlass_api::ObjectKey;
+use windlass_api::ObjectKey;
 
 /// An object on the server whose current state can't be read.
 #[derive(Clone, Debug)]

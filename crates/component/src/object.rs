@@ -13,8 +13,7 @@ use serde_json::{Value, json};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_member::applier::{Application, Applier, Refusal};
 use windlass_member::manifest::ManifestId;
-use windlass_member::memory::Memory;
-use windlass_member::object::state_of;
+use windlass_member::memory::{Memory, ObjectFingerprint};
 
 use crate::decision::Need;
 
@@ -164,8 +163,13 @@ impl ObjectWriter {
                     .as_ref()
                     .is_none_or(|before| has_content_changed(before, after));
             let now = clock::monotonic();
-            self.memory
-                .applied(target.owner, target.id, state_of(after), reverted, now);
+            self.memory.applied(
+                target.owner,
+                target.id,
+                ObjectFingerprint::of(after),
+                reverted,
+                now,
+            );
         }
         Ok(ObjectChange::Sent(Box::new(CompletedWrite {
             need,

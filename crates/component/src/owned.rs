@@ -18,7 +18,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_member::applier::Refusal;
 use windlass_member::manifest::{Manifest, ManifestId, Problem};
-use windlass_member::object::state_of;
+use windlass_member::memory::ObjectFingerprint;
 use windlass_member::ownership;
 
 pub use self::watches::{OwnedKind, OwnedWatches, Selector};
@@ -222,7 +222,7 @@ impl OwnedObjects {
         let (_, retry) = memory.held(MUTATED, &manifest.id, manifest.digest, clock::monotonic())?;
         let path = one.difference(live)?;
         memory
-            .is_clean(&manifest.id, &state_of(live))
+            .is_clean(&manifest.id, &ObjectFingerprint::of(live))
             .then_some(Obstacle::Mutated { path, retry })
     }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-pub use windlass_api::binding::ReplicaConflict;
+use windlass_api::binding::ReplicaConflict;
 use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
 use windlass_api::registry::keys;
 

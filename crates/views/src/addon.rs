@@ -2,9 +2,8 @@
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::addon::Addon;
-use windlass_api::addon::AddonStatus;
 use windlass_api::addon::render::variant_name;
+use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
 use windlass_api::text;

@@ -11,7 +11,8 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Propagation};
 use windlass_member::applier::{Refusal, quotes_a_secret};
 use windlass_member::manifest::ManifestId;
-use windlass_member::object::{Marks, marked, state_of};
+use windlass_member::memory::ObjectFingerprint;
+use windlass_member::object::{Marks, marked};
 use windlass_member::ownership;
 
 use super::replacement::build_replacement;
@@ -310,7 +311,10 @@ impl DesiredObject for MarkedDependent<'_> {
             reconciler: engine.reconciler,
             is_as_left: live.is_some_and(|live| {
                 engine.is_unchanged_since_write(id, live)
-                    || engine.objects.memory.is_clean(id, &state_of(live))
+                    || engine
+                        .objects
+                        .memory
+                        .is_clean(id, &ObjectFingerprint::of(live))
             }),
             now: self.work.now,
         };

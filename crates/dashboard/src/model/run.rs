@@ -12,7 +12,7 @@ use windlass_client::decisions::is_paused;
 use windlass_client::rollback::Rollback;
 use windlass_status::decisions::paused_condition;
 use windlass_status::digest::Digest;
-pub use windlass_views::run::newest_first;
+use windlass_views::run::newest_first;
 use windlass_views::run::state::{CheckState, ClusterState, Phase, StageState, TaskState};
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};

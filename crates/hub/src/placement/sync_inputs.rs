@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::gitops::GitOpsTool;
-use windlass_plan::selection::listed::app_of;
 use windlass_plan::selection::outcome::Selection;
+use windlass_render::fields::app_of;
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 

@@ -4,10 +4,11 @@ use std::cmp::Ordering;
 
 use kube::ResourceExt;
 use kube::core::DynamicObject;
+use windlass_api::binding::ReplicaConflict;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::division::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
-use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas};
+use windlass_render::replicas::{ReplicaReport, RunningReplicas};
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};

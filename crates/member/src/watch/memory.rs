@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::core::ObjectMeta;
+use kube::core::{DynamicObject, ObjectMeta};
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
@@ -14,6 +14,7 @@ use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;
+use crate::rules::marks::state_of;
 use crate::rules::removal_delay::{DependencyNeed, RemovalDelay};
 use crate::watch::reverts::Reverts;
 
@@ -107,6 +108,15 @@ fn state_digest(uid: &str, version: &str) -> Digest {
 pub struct ObjectFingerprint {
     pub uid: String,
     pub version: String,
+}
+
+impl ObjectFingerprint {
+    /// For an object whose desired content doesn't matter.
+    #[must_use]
+    pub fn of(live: &DynamicObject) -> Self {
+        let (uid, version) = state_of(live);
+        Self { uid, version }
+    }
 }
 
 impl Memory {
@@ -292,7 +302,7 @@ impl Memory {
         {
             memory.deleted_jobs.remove(&id);
         }
-        let (uid, version) = state;
+        let ObjectFingerprint { uid, version } = state;
         memory
             .clean
             .insert(id_digest(&id), state_digest(&uid, &version));

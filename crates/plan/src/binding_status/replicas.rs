@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload};
+use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload, ReplicaConflict};
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
@@ -13,7 +13,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
-use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas, divided_field};
+use windlass_render::replicas::{ReplicaReport, RunningReplicas, divided_field};
 use windlass_status::conditions::{find, status};
 use windlass_status::health::is_custom;
 

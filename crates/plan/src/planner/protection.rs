@@ -21,13 +21,13 @@ use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
+use windlass_render::fields::app_of;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::manifests_or_self;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::removal::is_deleted_by_tool;
 use crate::selection::held::format_first_names;
-use crate::selection::listed::app_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
 

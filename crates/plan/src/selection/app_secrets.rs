@@ -17,14 +17,14 @@ use windlass_api::collections::StableSort;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
-use windlass_render::fields::{annotation, is_secret, label};
+use windlass_render::fields::{annotation, app_of, is_secret, label};
 use windlass_render::manifest::Manifest;
 use windlass_render::manifests_or_self;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::is_namespace;
 
 use super::held::labels_of;
-use super::listed::{AppEnvelopeList, app_of, digest};
+use super::listed::{AppEnvelopeList, digest};
 use super::matcher::{self, Choice, Term};
 use super::order;
 

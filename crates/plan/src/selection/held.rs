@@ -23,12 +23,12 @@ use windlass_api::placement::{ResourceIdentifier, SelectionScope};
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Snapshot};
 use windlass_api::{ObjectKey, text};
+use windlass_render::fields::app_of;
 use windlass_render::manifest::{Manifest, ManifestId, Source};
 use windlass_render::{is_cluster_scoped, is_vouched};
 use windlass_status::digest::Digest;
 
 use super::chosen::Meta;
-use super::listed::app_of;
 use super::matcher::Term;
 use super::rules::ApiFilter;
 use crate::identifier::{id_of, identifier_in};

@@ -34,7 +34,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
-pub use windlass_plan::overrides::version::Version;
+use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
 use windlass_plan::selection::proposed::{ProposedObjects, VERSION};
 

@@ -13,13 +13,13 @@ use windlass_migrate::snapshot::Former;
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{self, LeftOut, Reason};
-use windlass_plan::selection::listed::app_of;
 use windlass_plan::selection::local::Certificates;
 use windlass_plan::selection::matcher::{Choice, Term};
 use windlass_plan::selection::rules::is_endpoints;
 use windlass_plan::selection::skipped::{is_helm_release, needs_author};
 use windlass_plan::selection::tool_objects::ToolSearch;
 use windlass_plan::selection::written::is_created_for;
+use windlass_render::fields::app_of;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::super::fetch::FetchedObject;

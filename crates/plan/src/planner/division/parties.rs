@@ -3,12 +3,11 @@
 use std::collections::{BTreeSet, HashSet};
 
 use jiff::Timestamp;
-use windlass_api::binding::BindingState;
+use windlass_api::binding::{BindingState, ReplicaConflict};
 use windlass_api::division::Shares;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::Rebalance;
 use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::replicas::ReplicaConflict;
 use windlass_render::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use windlass_api::binding::ReplicaConflict;
 use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::text;
-use windlass_render::replicas::ReplicaConflict;
 
 use super::counts::{ClusterAllocation, DivisionRole, UnassignedReplicas};
 use crate::planner::gates::division_report::Reason;
