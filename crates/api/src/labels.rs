@@ -192,7 +192,7 @@ pub const KUBECTL_LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-confi
 /// created it. The hub uses it to recognise the object when the cluster joins again.
 pub const CREATED_BY: &str = keys::CREATED_BY;
 /// Annotation of the first part of a resource snapshot: the rules by which its objects were selected. If it is absent,
-/// they are KubeFleet's rules, which earlier versions of the hub also used.
+/// they are KubeFleet's rules.
 pub const SELECTION_RULES: &str = keys::SELECTION_RULES;
 /// Annotation of the first part of a resource snapshot, under strategy External: `true` once a binding has named it.
 pub const ROLLED_OUT: &str = keys::ROLLED_OUT;

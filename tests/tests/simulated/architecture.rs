@@ -3,6 +3,7 @@
 mod copies;
 mod modules;
 mod registry;
+mod releases;
 mod tuples;
 mod type_names;
 
@@ -57,6 +58,8 @@ pub(crate) fn tests() -> Vec<Group> {
         modules::cycles_through_reexports_and_submodules_are_found,
         registry::only_the_registry_spells_keys_conditions_and_reasons,
         registry::spelled_names_are_found_and_other_strings_are_not,
+        releases::only_migrate_mentions_an_earlier_release,
+        releases::mentions_of_releases_are_found_and_other_words_are_not,
         tuples::no_function_has_a_tuple_as_a_parameter,
         tuples::tuple_parameters_are_found_and_other_tuples_are_not,
         type_names::no_three_private_types_share_a_name,

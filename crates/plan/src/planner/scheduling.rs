@@ -49,8 +49,8 @@ pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
     }
 }
 
-/// Updates the records of the selected clusters. A binding of an earlier release gets one only with a new decision, so
-/// an upgrade writes nothing.
+/// Updates the records of the selected clusters. A binding from KubeFleet gets one only with a new decision, so a
+/// takeover writes nothing.
 fn record_choices(policy: &CurrentPolicy<'_>, has_surplus: bool, clusters: &mut ClusterPlans<'_>) {
     for cluster in clusters.iter_mut().filter(|it| it.role.is_selected()) {
         let choice = &mut cluster.record.chosen_by;

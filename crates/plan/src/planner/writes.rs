@@ -236,7 +236,7 @@ impl<'a> NextBinding<'a> {
             update.permit.version(),
             &mut history,
         );
-        // Delivery tells a rollback from one of an earlier release by this record.
+        // A rollback always gets the record, because only then does delivery delete what the bad version has added.
         self.record.available_digests =
             Some(history).filter(|it| !it.is_empty() || self.is_rollback(update));
     }

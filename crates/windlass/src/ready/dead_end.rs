@@ -8,7 +8,7 @@ use windlass_api::class::GateReason;
 use windlass_api::conditions::Reason;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::condition_types::{CHANGE_REQUIRED, RECONCILING};
+use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_client::objects;
@@ -46,12 +46,8 @@ impl IfMissing {
 /// Whether a status says that the placement's current generation needs a change.
 pub(super) fn is_in(status: Option<&PlacementStatus>, placement: &Placement) -> bool {
     let conditions = status.and_then(|it| it.conditions.as_deref());
-    let [marked, reconciling] =
-        [CHANGE_REQUIRED, RECONCILING].map(|it| find(conditions.unwrap_or_default(), it));
-    // A hub of an earlier release leaves the condition as it is.
-    marked.zip(reconciling).is_some_and(|(it, reconciling)| {
-        it.observed_generation >= placement.metadata.generation && it.reason == reconciling.reason
-    })
+    let marked = find(conditions.unwrap_or_default(), CHANGE_REQUIRED);
+    marked.is_some_and(|it| it.observed_generation >= placement.metadata.generation)
 }
 
 /// Since when the wait is in a dead end, and its reason.

@@ -65,7 +65,7 @@ pub(super) fn in_use(context: &PlanContext<'_>) -> StageIds {
 }
 
 /// The record as it is written. If its success has no stages, it gets those that run the version now, before a run
-/// takes that anywhere else. No record is written just for this, so that an upgrade writes nothing.
+/// takes that anywhere else. No record is written just for this.
 pub(super) fn with_stages(context: &PlanContext<'_>, record: &AutoRunRecord) -> AutoRunRecord {
     let mut next = record.clone();
     if let Some(success) = next.success.as_mut().filter(|it| it.stages.is_none())
