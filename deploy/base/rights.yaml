@@ -1,5 +1,6 @@
 # The hub's write access, and its read access to its own objects. read-rights.yaml grants read access to the resources
-# that it places.
+# that it places. A hub doesn't start without these rights, except for those that crates/hub/src/installed/rights.rs
+# calls optional.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

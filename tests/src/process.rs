@@ -77,8 +77,8 @@ impl HubProcess {
         metrics.lines().any(|line| line == "windlass_leader 1")
     }
 
-    /// The metric lines that count the process's writes. They exclude the lease, which is renewed constantly, and
-    /// events, which follow other writes with a delay.
+    /// The metric lines that count the process's writes. They exclude the lease, which is renewed constantly,
+    /// events, which follow other writes with a delay, and the question for its rights.
     #[must_use]
     pub fn writes(&self) -> Vec<String> {
         let text = self.http("/metrics").unwrap_or_else(|error| {
@@ -96,7 +96,7 @@ impl HubProcess {
                     .any(|verb| line.contains(&format!("verb=\"{verb}\"")))
             })
             .filter(|line| {
-                !["leases", "events"]
+                !["leases", "events", "selfsubjectrulesreviews"]
                     .iter()
                     .any(|r| line.contains(&format!("resource=\"{r}\"")))
             })

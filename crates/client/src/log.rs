@@ -8,7 +8,7 @@ use windlass_views::log::Log;
 
 use crate::objects;
 
-/// The log, or why it can't be read. That is no error, because the roles of earlier releases lack the right.
+/// The log, or why it can't be read. That is no error, because a user's role may allow placements without logs.
 pub async fn read(client: &Client, placement: &ObjectKey) -> Log {
     let api = api_in::<PlacementLog>(client.clone(), &placement.namespace);
     match objects::get(&api, &placement.name).await {

@@ -1,8 +1,8 @@
 //! Failpoints: in debug builds, the process can die or lose an answer at a chosen write.
 //!
 //! `WINDLASS_FAILPOINT=MODE:N` chooses the N-th write of the process, counted from 1 over hub and members. Writes
-//! that depend on time and not on changes (leases, and the statuses of member clusters) don't count, nor does
-//! the question for the user's name. A test that increases N from 1 covers every write. `MODE:N/M` also chooses each
+//! that depend on time and not on changes (leases, and the statuses of member clusters) don't count, nor do
+//! questions for the user's name or rules. A test that increases N from 1 covers every write. `MODE:N/M` also chooses each
 //! M-th write after that one.
 //!
 //! | mode | what happens at that write |
@@ -69,7 +69,8 @@ fn is_counted_write(path: &str) -> bool {
     let path = path.split_once('?').map_or(path, |(path, _)| path);
     let is_cluster = path.contains("/memberclusters/") || path.contains("/internalmemberclusters/");
     let heartbeat = is_cluster && path.ends_with("/status");
-    let is_question = path.ends_with("/selfsubjectreviews");
+    let is_question =
+        path.ends_with("/selfsubjectreviews") || path.ends_with("/selfsubjectrulesreviews");
     !heartbeat && !is_question && !path.contains("/leases") && !path.contains("/events")
 }
 
@@ -130,6 +131,7 @@ mod tests {
             ),
             ("/apis/g/v1/memberclusters/a?x", true),
             ("/apis/g/v1/selfsubjectreviews?x", false),
+            ("/apis/g/v1/selfsubjectrulesreviews", false),
             ("/apis/g/v1/memberclusters/a/status?fieldManager=x", false),
             ("/apis/g/v1/namespaces/n/internalmemberclusters/a", true),
             (

@@ -195,6 +195,11 @@ pub trait Controllers {
     /// Why the process can't run.
     type Error: From<ProcessError>;
 
+    /// Checks that the process can work at all, before it waits for anything that may need a right.
+    fn check(&self, _process: &Process) -> impl Future<Output = Result<(), Self::Error>> + Send {
+        async { Ok(()) }
+    }
+
     /// Starts the workers. It may first wait for the caches, and until the process leads.
     fn start(
         &self,
@@ -235,6 +240,7 @@ impl Process {
             Ok(())
         };
         let work = async {
+            controllers.check(&self).await?;
             let Some(conflicting_lease) = &self.setup.conflicting_lease else {
                 return work.await;
             };

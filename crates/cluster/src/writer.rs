@@ -81,8 +81,6 @@ pub struct Writer {
     field_manager: &'static str,
     timeout: Duration,
     gate: Gate,
-    /// What the server does with unknown fields in a replace.
-    field_validation: &'static str,
     in_flight: Option<Arc<Semaphore>>,
     skips_managed_fields: bool,
 }
@@ -96,7 +94,6 @@ impl Writer {
             field_manager,
             timeout: REQUEST_TIMEOUT,
             gate: Gate::default(),
-            field_validation: "Ignore",
             in_flight: None,
             skips_managed_fields: false,
         }
@@ -117,15 +114,6 @@ impl Writer {
     pub fn skipping_managed_fields(self) -> Self {
         Self {
             skips_managed_fields: true,
-            ..self
-        }
-    }
-
-    /// Makes replaces fail if the server would drop an unknown field.
-    #[must_use]
-    pub fn with_strict_fields(self) -> Self {
-        Self {
-            field_validation: "Strict",
             ..self
         }
     }

@@ -220,7 +220,7 @@ async fn prepare_placement_tab(
     })
 }
 
-/// A missing right is no warning, because the roles of earlier releases lack it.
+/// A missing right is no warning, because a viewer's role may allow placements without logs.
 async fn read_log(key: &ObjectKey, reader: &mut FeedReader) -> Log {
     let logs = reader
         .read_scoped_or_loading::<PlacementLog>(&key.namespace)

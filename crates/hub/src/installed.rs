@@ -1,27 +1,70 @@
-//! Checks whether the installed CRDs have all fields that the hub needs. The API server drops unknown fields, so each
-//! report would look new, and the hub would write it forever.
+//! Checks at the start that the hub's own cluster has the fields and rights that the hub needs, so that no other code
+//! has to work without them. The API server drops unknown fields, so each report would look new, and the hub would
+//! write it forever.
+
+mod rights;
+
+use std::future::Future;
+use std::time::Duration;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::core::{ApiResource, GroupVersionKind};
+use kube::core::ApiResource;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
-use windlass_api::crd;
-use windlass_cluster::{ApiError, Writer};
+use windlass_api::{class, crd, text};
+use windlass_cluster::{ApiError, Writer, clock};
 
-/// Why the hub can't work with the installed CRDs.
+const RETRY: Duration = Duration::from_secs(2);
+/// How many missing rights the message names.
+const NAMED_RIGHTS: usize = 12;
+
+/// Why the hub can't work with what is installed on its cluster.
 #[derive(Debug, thiserror::Error)]
 pub enum InstalledError {
     /// The API server does not know a field.
     #[error(
         "the installed CRD {crd} lacks the field {field}; update it with: windlass crds | kubectl apply \
-         --server-side -f -"
+         --server-side --force-conflicts -f -"
     )]
-    Missing {
+    MissingField {
         /// Name of the CRD.
         crd: String,
         /// Path of the first field that is missing.
         field: String,
     },
+    /// The API server denies rights that every hub needs.
+    #[error(
+        "the hub lacks rights on its own cluster: {}; upgrade the chart, or grant them with: kubectl apply \
+         --server-side -f deploy/base/rights.yaml",
+        text::some_of(.0, NAMED_RIGHTS)
+    )]
+    MissingRights(Vec<String>),
+}
+
+/// How much a hub checks at its start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StartCheck {
+    /// All CRDs, and its rights. It waits for the end of an outage.
+    Full,
+    /// For simulated clusters, which are installed from the same binary: one read of each CRD that every placement
+    /// needs. A simulation draws its faults per request, so more requests would change the course of every script.
+    Brief,
+}
+
+/// Repeats a request until the API server answers it.
+async fn until_answered<T, F>(request: impl Fn() -> F) -> Result<T, ApiError>
+where
+    F: Future<Output = Result<T, ApiError>>,
+{
+    loop {
+        match request().await {
+            Err(error) if error.is_outage() => {
+                tracing::warn!(%error, "can't check the installation; will retry");
+            }
+            answer => return answer,
+        }
+        clock::sleep(clock::jitter(RETRY, 0.2)).await;
+    }
 }
 
 /// Name of the CRD of a kind.
@@ -31,71 +74,62 @@ pub fn crd_of<K: Resource>(kind: &K::DynamicType) -> String {
 }
 
 /// Whether a CRD is being deleted or was deleted. The API server then deletes all objects of the kind, but nobody
-/// asked for the consequences of that. A hub without the right to read CRDs treats each deletion of an object as
-/// requested by a user.
+/// asked for the consequences of that.
 ///
 /// # Errors
-/// The API server did not answer.
+/// The CRD can't be read.
 pub async fn is_kind_deleted(hub: &Writer, crd: &str) -> Result<bool, ApiError> {
     let api: Api<CustomResourceDefinition> = Api::all(hub.client().clone());
-    match api.get_metadata_opt(crd).await {
-        Ok(found) => Ok(found.is_none_or(|found| found.metadata.deletion_timestamp.is_some())),
-        Err(error) => match ApiError::from_kube(error) {
-            ApiError::Rejected(why) => {
-                tracing::debug!(crd, why, "the CRD can't be read");
-                Ok(false)
-            }
-            error => Err(error),
-        },
+    let found = api.get_metadata_opt(crd).await;
+    let found = found.map_err(ApiError::from_kube)?;
+    Ok(found.is_none_or(|found| found.metadata.deletion_timestamp.is_some()))
+}
+
+/// Checks the hub's rights. It skips them if the API server allows no access reviews.
+pub(crate) async fn check_rights(hub: &Writer) -> Result<(), InstalledError> {
+    match rights::missing(hub).await {
+        Ok(missing) if missing.is_empty() => Ok(()),
+        Ok(missing) => Err(InstalledError::MissingRights(
+            missing.iter().map(ToString::to_string).collect(),
+        )),
+        Err(error) => {
+            tracing::warn!(%error, "can't ask for the hub's rights, so it does not check them");
+            Ok(())
+        }
     }
 }
 
-/// Compares the installed CRDs with the hub's. A CRD that can't be read is skipped: if it is missing, the watches
-/// report that, and if not, the hub may only lack the right to read it.
+/// Compares the installed CRDs with the hub's. It skips one that is missing, because the watches report that, and
+/// wait for it.
 ///
 /// # Errors
-/// See [`InstalledError`].
-pub async fn check(hub: &Writer) -> Result<(), InstalledError> {
+/// A CRD lacks a field.
+pub async fn check_crds(hub: &Writer, check: StartCheck) -> Result<(), InstalledError> {
+    let kind = ApiResource::erase::<CustomResourceDefinition>(&());
     let mut lines = crd::HUB_FIELDS.lines().peekable();
     while let Some((name, version)) = lines.next().and_then(|line| line.split_once(' ')) {
         let mut fields = Vec::new();
         while let Some(field) = lines.next_if(|line| line.starts_with(' ')) {
             fields.push(field);
         }
-        match missing_field(hub, name, version, &fields).await {
-            Ok(Some(missing)) => return Err(missing),
-            Ok(None) => {}
-            Err(error) => {
-                tracing::warn!(
-                    crd = name,
-                    error = error.message(),
-                    "can't read the installed CRD, so the hub does not check it"
-                );
-            }
+        let read = || hub.get_dyn(&kind, None, name);
+        let installed = match check {
+            StartCheck::Full => until_answered(read).await,
+            StartCheck::Brief if name.ends_with(class::GROUP) => continue,
+            StartCheck::Brief => read().await,
+        };
+        let installed = installed.unwrap_or_else(|error| {
+            tracing::warn!(crd = name, %error, "can't read the installed CRD, so the hub does not check it");
+            None
+        });
+        if let Some(installed) = installed
+            && let Some(field) = first_missing_field(&fields, version, &installed.data["spec"])
+        {
+            let crd = name.to_owned();
+            return Err(InstalledError::MissingField { crd, field });
         }
     }
     Ok(())
-}
-
-/// Reads an installed CRD, and reports the first of these fields that it lacks.
-pub(crate) async fn missing_field(
-    hub: &Writer,
-    name: &str,
-    version: &str,
-    fields: &[&str],
-) -> Result<Option<InstalledError>, ApiError> {
-    let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(
-        "apiextensions.k8s.io",
-        "v1",
-        "CustomResourceDefinition",
-    ));
-    let installed = hub.get_dyn(&kind, None, name).await?;
-    let field = installed
-        .and_then(|installed| first_missing_field(fields, version, &installed.data["spec"]));
-    Ok(field.map(|field| InstalledError::Missing {
-        crd: name.to_owned(),
-        field,
-    }))
 }
 
 /// Logs the features that this API server is too old for. It logs nothing if the server doesn't answer.

@@ -25,7 +25,7 @@ use crate::authors::AuthorPolicyMonitor;
 use crate::checks::CheckActor;
 use crate::contents::Contents;
 use crate::delivery::Delivery;
-use crate::installed::{self, InstalledError};
+use crate::installed::{self, InstalledError, StartCheck};
 use crate::log::LogActor;
 use crate::members::{MemberPolicy, Members};
 use crate::mirror::ReportBack;
@@ -98,6 +98,8 @@ pub struct HubOptions {
     pub providers: Providers,
     /// How many bytes the etcd of the hub's cluster may hold.
     pub etcd_quota: u64,
+    /// How much the hub checks of its own cluster before it starts.
+    pub start_check: StartCheck,
 }
 
 /// Why the hub could not run.
@@ -112,7 +114,7 @@ pub enum HubError {
     /// The flags that list kinds are not valid.
     #[error(transparent)]
     Filter(#[from] FilterError),
-    /// The installed CRDs lack a field.
+    /// The hub's cluster lacks a field of a CRD, or a right.
     #[error(transparent)]
     Installed(#[from] InstalledError),
     /// A metric is registered twice: a bug.
@@ -237,6 +239,7 @@ struct HubControllers {
     authors: Arc<AuthorPolicyMonitor>,
     delivery: Arc<Delivery>,
     placement_workers: usize,
+    start_check: StartCheck,
 }
 
 impl HubControllers {
@@ -334,6 +337,7 @@ impl HubControllers {
             members,
             actor,
             placement_workers: options.placement_workers.max(1),
+            start_check: options.start_check,
         })
     }
 }
@@ -341,10 +345,18 @@ impl HubControllers {
 impl Controllers for HubControllers {
     type Error = HubError;
 
+    async fn check(&self, process: &Process) -> Result<(), HubError> {
+        if self.start_check == StartCheck::Full {
+            let client = process.setup.client.clone();
+            installed::check_rights(&Writer::new(client, FIELD_MANAGER)).await?;
+        }
+        Ok(())
+    }
+
     /// Every process connects to the members; only the leader does the rest.
     async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), HubError> {
         let (lead, client) = (&process.lead, process.setup.client.clone());
-        installed::check(&Writer::new(client, FIELD_MANAGER)).await?;
+        installed::check_crds(&Writer::new(client, FIELD_MANAGER), self.start_check).await?;
         installed::report_missing_apis(&process.setup.client).await;
         self.members.identify(lead.seat()).await;
         process.setup.caches.wait_synced().await;

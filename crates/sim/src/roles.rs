@@ -1,6 +1,8 @@
 //! Authorizes requests with RBAC.
 
-use serde_json::Value;
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
 
 use crate::action::RequestAttributes;
 use crate::kinds::{JsonObjectExt, text};
@@ -14,6 +16,10 @@ const SELF_REVIEWS: [&str; 3] = [
     "selfsubjectreviews",
     "selfsubjectrulesreviews",
 ];
+
+static CLUSTER_ADMIN: LazyLock<Value> = LazyLock::new(
+    || json!({ "rules": [{ "verbs": ["*"], "apiGroups": ["*"], "resources": ["*"] }] }),
+);
 
 fn allows(rule: &Value, action: &RequestAttributes) -> bool {
     let has = |field: &str, wanted: &str| {
@@ -56,33 +62,46 @@ impl ServerState {
         {
             return true;
         }
+        let mut rules = self.rules_of(user, &action.namespace);
+        rules.any(|rule| allows(rule, action))
+    }
+
+    /// The rules that are bound to a user in a namespace, or in the whole cluster if that is empty.
+    pub(crate) fn rules_of<'a>(
+        &'a self,
+        user: &'a RequestUser,
+        namespace: &'a str,
+    ) -> impl Iterator<Item = &'a Value> {
         let everywhere = self
             .store
             .list("clusterrolebindings.rbac.authorization.k8s.io", "");
         // Skip RoleBindings for cluster-scoped requests, because an empty namespace would list all of them.
-        let inside = (!action.namespace.is_empty()).then(|| {
+        let inside = (!namespace.is_empty()).then(|| {
             self.store
-                .list("rolebindings.rbac.authorization.k8s.io", &action.namespace)
+                .list("rolebindings.rbac.authorization.k8s.io", namespace)
         });
-        let mut bindings = everywhere.chain(inside.into_iter().flatten());
-        bindings.any(|(_, binding)| binds_user(binding, user) && self.role_allows(binding, action))
+        everywhere
+            .chain(inside.into_iter().flatten())
+            .filter(move |(_, binding)| binds_user(binding, user))
+            .filter_map(|(_, binding)| self.role_of(binding)?["rules"].as_array())
+            .flatten()
     }
 
-    fn role_allows(&self, binding: &Value, action: &RequestAttributes) -> bool {
+    fn role_of(&self, binding: &Value) -> Option<&Value> {
         let name = text(binding, "/roleRef/name");
-        let role = match text(binding, "/roleRef/kind") {
-            "ClusterRole" if name == "cluster-admin" => return true,
+        match text(binding, "/roleRef/kind") {
+            "ClusterRole" if name == "cluster-admin" => Some(&CLUSTER_ADMIN),
             "ClusterRole" => self
                 .store
-                .get_by_resource("clusterroles.rbac.authorization.k8s.io", name),
+                .get_by_resource("clusterroles.rbac.authorization.k8s.io", name)
+                .map(AsRef::as_ref),
             _ => {
                 let key = format!("{}/{name}", text(binding, "/metadata/namespace"));
                 self.store
                     .get_by_resource("roles.rbac.authorization.k8s.io", &key)
+                    .map(AsRef::as_ref)
             }
-        };
-        let rules = role.and_then(|role| role["rules"].as_array());
-        rules.into_iter().flatten().any(|rule| allows(rule, action))
+        }
     }
 
     /// Returns a Forbidden error unless RBAC allows the action.
@@ -100,8 +119,6 @@ impl ServerState {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

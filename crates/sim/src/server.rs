@@ -538,6 +538,10 @@ fn handle_virtual_resource(
                 .extend(body["spec"]["groups"].strings().map(str::to_owned));
             json!({ "allowed": state.is_allowed(&subject, &asked) })
         }
+        "SelfSubjectRulesReview" => {
+            let rules = Vec::from_iter(state.rules_of(user, text(body, "/spec/namespace")));
+            json!({ "resourceRules": rules, "nonResourceRules": [], "incomplete": false })
+        }
         "SelfSubjectReview" => {
             json!({ "userInfo": { "username": user.name, "groups": user.groups } })
         }

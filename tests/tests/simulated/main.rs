@@ -36,6 +36,7 @@ mod health;
 mod health_rules;
 mod hooks;
 mod images;
+mod installed;
 mod jobs;
 mod join_pull;
 mod last_copy;
@@ -114,6 +115,7 @@ fn main() -> std::process::ExitCode {
         health_rules::tests(),
         hooks::tests(),
         images::tests(),
+        installed::tests(),
         jobs::tests(),
         join_pull::tests(),
         last_copy::tests(),

@@ -19,11 +19,7 @@ mod tests {
         let inner = inner.map(|(mark, key)| (mark, &schema[key]));
         for (name, field) in properties
             .chain(inner)
-            // Only very large runs need `compressedClusters`. If the CRD lacks it, their status is rejected.
-            // Only the Windlass agent needs `report`, and logs an error if the CRD lacks it.
-            .filter(|(name, field)| {
-                field.is_object() && !["compressedClusters", "report"].contains(name)
-            })
+            .filter(|(_, field)| field.is_object())
         {
             text.push_str(&format!("{}{name}\n", " ".repeat(depth)));
             write(field, depth + 1, text);
@@ -34,9 +30,7 @@ mod tests {
     #[test]
     fn recorded_field_list_matches_the_crds() {
         let mut text = String::new();
-        // A hub makes no request about classes until a placement names one.
-        let is_needed = |crd: &Value| crd["spec"]["group"] != crate::class::GROUP;
-        for crd in hub_crds().unwrap().into_iter().filter(is_needed) {
+        for crd in hub_crds().unwrap() {
             let versions = crd["spec"]["versions"].as_array().unwrap();
             let stored = versions.iter().find(|version| version["storage"] == true);
             let version = stored.unwrap();

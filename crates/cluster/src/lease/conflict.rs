@@ -71,15 +71,9 @@ impl ConflictingLease {
         }
     }
 
-    /// Waits for the first read. RBAC roles from earlier releases may forbid it, which must not block the process.
     async fn wait_for_first_read(&self, mut failed: impl FnMut(ApiError)) {
         while !self.cache.is_synced() {
-            let failure = self.cache.failure();
-            let is_refused = matches!(failure, Some(ApiError::Rejected(_)));
-            failure.into_iter().for_each(&mut failed);
-            if is_refused {
-                return;
-            }
+            self.cache.failure().into_iter().for_each(&mut failed);
             tokio::select! {
                 biased;
                 () = self.cache.wait_synced() => {}

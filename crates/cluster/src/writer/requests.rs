@@ -170,8 +170,8 @@ impl Writer {
             ));
         };
         let path = format!(
-            "{url}{subresource}?fieldManager={}&fieldValidation={}",
-            self.field_manager, self.field_validation
+            "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
+            self.field_manager
         );
         let lost = match self
             .send_checked::<ResponseMetadata>(Method::PUT, &path, body.text.clone())

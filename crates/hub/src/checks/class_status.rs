@@ -50,20 +50,8 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
     let mut object =
         DynamicObject::new(name, &kind).data(json!({ "spec": next.spec, "status": next.status }));
     object.metadata = next.metadata.clone();
-    match writer.replace_status_dyn(&kind, &object).await {
-        Ok(live) => {
-            next.metadata = live.metadata;
-            world.classes.observe(next);
-        }
-        // The CRD or the hub's rights are those of an earlier release. Placements still report a mistake.
-        Err(ApiError::NotFound(why) | ApiError::Rejected(why)) => {
-            tracing::info!(
-                class = name,
-                "the status of the class can't be written: {why}"
-            );
-        }
-        Err(error) => return Err(error),
-    }
+    next.metadata = writer.replace_status_dyn(&kind, &object).await?.metadata;
+    world.classes.observe(next);
     if status == Status::False && !is_known {
         let event = Transition::warning(reason.as_str(), "Validate", message);
         world.observer.record_event(&*stored, event);

@@ -5,14 +5,13 @@ use jiff::{SignedDuration, Timestamp};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::json;
 use windlass_api::registry::keys;
-use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::log::GuardRail;
 
 /// How long the API servers may need to enforce a policy.
 const SPREADING: SignedDuration = SignedDuration::from_secs(5);
 
-/// None if it is not in force, or if the hub may not read it.
+/// None if it is not in force.
 pub(super) async fn in_force_since(
     hub: &Writer,
     rail: GuardRail,
@@ -24,8 +23,7 @@ pub(super) async fn in_force_since(
     };
     let get = async |kind| {
         let kind = GroupVersionKind::gvk("admissionregistration.k8s.io", "v1", kind);
-        let found = hub.get_dyn(&ApiResource::from_gvk(&kind), None, name).await;
-        none_if_refused_or_missing(found).map(Option::flatten)
+        hub.get_dyn(&ApiResource::from_gvk(&kind), None, name).await
     };
     let Some(policy) = get("ValidatingAdmissionPolicy").await? else {
         return Ok(None);
@@ -45,7 +43,8 @@ fn enforced_since(
         .contains(&json!("Deny"))
         && spec["matchResources"].is_null()
         && spec["policyName"].as_str() == policy.metadata.name.as_deref();
-    // The policy of an earlier release doesn't know all keys.
+    // Guard rails are optional, and administrators apply and edit them apart from the hub. A policy that doesn't name
+    // this key lets anybody stop a run in another's name.
     let is_complete =
         rail != GuardRail::Decisions || policy.data["spec"].to_string().contains(keys::STATE_BY);
     // Nothing shows what was admitted before the last change.

@@ -18,7 +18,6 @@ use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
-use windlass_cluster::error::none_if_refused;
 use windlass_member::claim::{Elsewhere, HUB_UID};
 
 use super::Members;
@@ -95,8 +94,7 @@ impl Members {
             return Ok(known);
         }
         let namespace = names::member_namespace(&name);
-        // The hub may still run with the RBAC rules of an earlier release, which forbid this read.
-        let applied = none_if_refused(self.writer.get::<AppliedWork>(None, &work).await)?.flatten();
+        let applied = self.writer.get::<AppliedWork>(None, &work).await?;
         let is_here = applied.is_some_and(|applied| applied.spec.work_namespace == namespace);
         self.record_agent_on_hub(cluster, is_here);
         Ok(is_here)
@@ -113,8 +111,6 @@ impl Members {
         let here = match once::list(&api, None).await.and_then(Found::complete) {
             Ok(here) => here,
             Err(ApiError::NotFound(_)) => Vec::new(),
-            // The RBAC rules of an earlier release forbid the list.
-            Err(ApiError::Rejected(_)) => return Ok(()),
             Err(error) => return Err(error),
         };
         let here = here

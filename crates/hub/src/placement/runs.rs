@@ -4,12 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::{Resource, ResourceExt};
-use windlass_api::collections::CollectMap;
+use kube::ResourceExt;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::names::master_snapshot;
 use windlass_api::run::UpdateRunStatus;
-use windlass_api::scoped::{Scope, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
@@ -17,14 +16,13 @@ use windlass_plan::planner::history::overrides_for;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{RunStep, sooner};
 use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
-use windlass_rollout::run::{available_since, is_initialized, may_be_compressed};
+use windlass_rollout::run::{available_since, is_initialized};
 use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, duration_until};
 use super::state::PlacementReconcileState;
 use crate::caches::runs::fetch_strategy;
 use crate::caches::scoped::get_live;
-use crate::installed::{crd_of, missing_field};
 use crate::queues::CheckQueueKey;
 
 impl Actor {
@@ -88,7 +86,6 @@ impl Actor {
         step: &RunStep,
     ) -> Result<(), ApiError> {
         let RunStep { run, plan, .. } = step;
-        self.check_crd_can_store_run(observed, step).await?;
         let open = observed
             .runs
             .iter()
@@ -140,38 +137,6 @@ impl Actor {
         self.put_run_status(&live, plan.status.clone()).await
     }
 
-    /// Checks that the installed CRD can store the run. With the CRD of an earlier release, a large run could not
-    /// record its later steps, so it must not start.
-    async fn check_crd_can_store_run(
-        &self,
-        observed: &ObservedState,
-        step: &RunStep,
-    ) -> Result<(), ApiError> {
-        let run = &*step.run;
-        let specs = observed.bindings.iter().map(|binding| &binding.spec);
-        let has = || {
-            specs
-                .map(|spec| (&*spec.target_cluster, spec))
-                .collect_map()
-        };
-        if is_initialized(run) || !may_be_compressed(run, &step.plan.status, &has()) {
-            return Ok(());
-        }
-        let scope = Scope::of(run);
-        let (crd, version) = (crd_of::<UpdateRun>(&scope), UpdateRun::version(&scope));
-        let field = [" status", "  compressedClusters"];
-        let error = match missing_field(&self.writer, &crd, &version, &field).await {
-            Ok(Some(error)) => error,
-            // The hub may lack the right to read CRDs.
-            Ok(None) | Err(ApiError::Rejected(_)) => return Ok(()),
-            Err(error) => return Err(error),
-        };
-        let why = format!("This run has many clusters, and {error}");
-        let status = windlass_rollout::run::wait(run, &why, observed.now);
-        self.put_run_status(run, status).await?;
-        Err(ApiError::Rejected(why))
-    }
-
     async fn put_run_status(
         &self,
         run: &UpdateRun,
@@ -183,9 +148,7 @@ impl Actor {
         let _own = self.world.queues.own.begin_write(run, &status);
         let mut changed = run.clone();
         changed.status = Some(status);
-        // The CRD of an earlier release would drop the compressed clusters.
-        let writer = self.writer.clone().with_strict_fields();
-        let live = writer.replace_status(&changed).await?;
+        let live = self.writer.replace_status(&changed).await?;
         self.world.observer.run_status(run, live.status.as_ref());
         self.notifier.notify_run_status(run, live.status.as_ref());
         let has_finished_stage = finished_stages(&live) != finished_stages(run);

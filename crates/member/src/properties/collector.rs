@@ -227,7 +227,7 @@ fn watch_custom_properties(client: &Client, changed: &PropertiesChangedFn) -> Ca
     Cache::start("custom properties", api, only, options)
 }
 
-/// An account from an earlier release may lack the right to read the ConfigMap. A cache would keep asking, and fill
+/// An account from `join --rights FILE` may lack the right to read the ConfigMap. A cache would keep asking, and fill
 /// the cluster's audit log.
 async fn pause_while_forbidden(
     slot: Arc<Mutex<Cache<ConfigMap>>>,

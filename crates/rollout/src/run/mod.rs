@@ -36,7 +36,6 @@ pub use gates::{RunGates, Wait, available_since, first_change_available_at, meas
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
 pub use paused::PausedCluster;
-pub use room::may_be_compressed;
 pub use stage::concurrency_limit;
 pub use stamp::ConditionStamp;
 pub use view::{

@@ -23,8 +23,6 @@ const CLUSTERS: usize = 4_500;
 /// Maximum size of the entries of clusters without their messages, compressed, in bytes. The rest of the 1.5 MiB is for
 /// messages, for clusters that join, and for data that exists only once.
 const ENTRIES: usize = 1_000_000;
-/// Up to this size of the entries, a status with all its messages stays below the 1.5 MB from which it is compressed.
-const PLAIN_ENTRIES: usize = 1_200_000;
 /// Maximum total size of messages about single clusters in one direction, in bytes.
 const MESSAGES: usize = 130_000;
 /// How many bytes timestamps and differing conditions add to a compressed entry.
@@ -49,18 +47,6 @@ pub fn fits_in_one_object(
     let needed =
         || max_entries_per_cluster(run, status) * (compressed_size(&entries) + VARIETY * clusters);
     clusters <= CLUSTERS && (stored_size(&entries) <= SMALL || needed() <= ENTRIES)
-}
-
-/// Whether a run that starts with this status may later need the field `compressedClusters`. `has` contains the
-/// current spec of each cluster's binding.
-#[must_use]
-pub fn may_be_compressed(
-    run: &UpdateRun,
-    status: &UpdateRunStatus,
-    has: &BTreeMap<&str, &BindingSpec>,
-) -> bool {
-    max_entries_per_cluster(run, status) * stored_size(&final_cluster_entries(status, has))
-        > PLAIN_ENTRIES
 }
 
 /// The entries of all clusters after their update.

@@ -102,7 +102,7 @@ async fn is_lease_held(hub: &Writer, name: &str) -> Result<bool, Failure> {
 }
 
 async fn test_installation(hub: &Writer) -> Result<(), Failure> {
-    installed::check(hub).await?;
+    installed::check_crds(hub, installed::StartCheck::Full).await?;
     // Compare two renewals, because the clocks of two nodes may differ.
     let first = read_lease(hub, HUB).await?.renew_time;
     let leader = poll(async || {

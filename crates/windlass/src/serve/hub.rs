@@ -9,6 +9,7 @@ use windlass_api::quantity;
 use windlass_client::Failure;
 use windlass_cluster::Rate;
 use windlass_cluster::providers::Providers;
+use windlass_hub::installed::StartCheck;
 use windlass_hub::run::DEFAULT_ETCD_QUOTA;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
@@ -202,6 +203,7 @@ pub fn options(args: HubArgs, providers: Providers) -> Result<HubOptions, Failur
         data_retention: args.data_retention,
         providers,
         etcd_quota: args.etcd_quota,
+        start_check: StartCheck::Full,
     })
 }
 

@@ -1,6 +1,5 @@
 //! The requests and bytes that push mode costs. Times are virtual, so they don't depend on the machine.
 
-mod earlier_crds;
 mod large_apps;
 mod new_namespaces;
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Wire};
+use windlass_hub::installed::StartCheck;
 use windlass_hub::{ApiFilter, HubOptions, StatusForm, Timing};
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
@@ -233,6 +234,7 @@ pub fn options(kubeconfig: &Path) -> HubOptions {
         data_retention: DEFAULT_RETENTION,
         providers: Default::default(),
         etcd_quota: 2 << 30,
+        start_check: StartCheck::Brief,
     }
 }
 

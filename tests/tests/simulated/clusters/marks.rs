@@ -131,7 +131,6 @@ fn rejoining_with_the_same_agent_restores_labels() {
     }
 }
 
-/// The hub still has the rights of an earlier version.
 fn a_cluster_leaves_even_if_its_labels_can_not_be_recorded() {
     let fleet = set_up("rejoin-no-rights", 1);
     let role = "role windlass-hub -n fleet-system";

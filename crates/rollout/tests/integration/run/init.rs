@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingSpec;
 use windlass_api::conditions::RunCondition::{Initialized, RolledBack};
 use windlass_api::run::{DELETION_STAGE, TaskType};
-use windlass_rollout::run::{Init, is_initialized, is_over, may_be_compressed};
+use windlass_rollout::run::{Init, is_initialized, is_over};
 use windlass_status::Digest;
 use windlass_status::defaults::EffectiveApply;
 
@@ -418,27 +418,6 @@ fn run_with_four_thousand_clusters_can_roll_back() {
     let last = &fleet.bindings[3_999].spec;
     let strategy = |spec: &BindingSpec| EffectiveApply::of(spec.apply_strategy.as_ref());
     assert_eq!(strategy(last), strategy(&before));
-}
-
-#[test]
-fn only_a_large_run_may_be_compressed() {
-    let back = json!({"maxFailures": 0, "onExceeded": "Rollback"});
-    for (clusters, threshold, expected) in [
-        (500, &back, false),
-        (1_500, &Value::Null, false),
-        (2_000, &back, true),
-        (4_000, &Value::Null, true),
-    ] {
-        let fleet = large(clusters, false, threshold);
-        let specs = fleet.bindings.iter().map(|binding| &binding.spec);
-        let has = specs.map(|spec| (&*spec.target_cluster, spec)).collect();
-        let status = fleet.initialize().into_status();
-        assert_eq!(
-            may_be_compressed(&fleet.run, &status, &has),
-            expected,
-            "{clusters}"
-        );
-    }
 }
 
 #[test]
