@@ -128,6 +128,28 @@ pub fn rollback_now_request_name(run: &str) -> String {
     format!("{run}-{NOW_STAGE}")
 }
 
+/// One of our tools that approves a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ApprovalTool {
+    Command,
+    RollbackNow,
+    Dashboard,
+}
+
+impl ApprovalTool {
+    pub const ALL: [Self; 3] = [Self::Command, Self::RollbackNow, Self::Dashboard];
+
+    /// The message of the condition Approved.
+    #[must_use]
+    pub const fn message(self) -> &'static str {
+        match self {
+            Self::Command => "Approved with windlass run approve",
+            Self::RollbackNow => "Approved with rollback --now",
+            Self::Dashboard => "Approved with the dashboard",
+        }
+    }
+}
+
 /// A gate that one version may pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SkippableGate {

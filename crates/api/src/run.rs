@@ -211,6 +211,9 @@ pub struct UpdateRunStatus {
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
+    /// Extension: what blocks the clusters in progress. The message of Progressing ends with it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blocked: Option<String>,
     /// Extension: names of the clusters chosen after the run was initialized. They wait for the next run.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1000))]

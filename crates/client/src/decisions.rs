@@ -12,7 +12,8 @@ use kube::core::ApiResource;
 use kube::{Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::decisions::{
-    RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_now_request_name,
+    ApprovalTool, RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value,
+    rollback_now_request_name,
 };
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
@@ -265,7 +266,7 @@ pub async fn expedite_rollback(hub: &Writer, key: &ObjectKey) -> Result<(), Fail
         None => has_ended(&runs::read(hub, key).await.ok()?).then_some(false),
     });
     match is_asked.await {
-        Some(true) => runs::approve_request(hub, &run, &name, "rollback --now").await.map(drop),
+        Some(true) => runs::approve_request(hub, &run, &name, ApprovalTool::RollbackNow).await.map(drop),
         Some(false) => Ok(()),
         None => Err(format!(
             "the hub has not asked for approval {name}, so {} keeps its waiting times and approvals. Either the hub is \

@@ -155,7 +155,9 @@ impl View {
         };
         view.warnings.splice(..0, warnings);
         if is_hypothetical {
-            deletions::word_as_preview(&mut view.deletions);
+            for deletion in &mut view.deletions {
+                deletion.effect.suppose_deletion();
+            }
         }
         Ok(view)
     }

@@ -77,8 +77,8 @@ pub struct UnderWay {
 pub struct Rollback {
     /// The new run.
     pub run: UpdateRun,
-    /// The snapshot indexes that clusters leave, as text. The target, if only overrides change.
-    pub from: String,
+    /// The snapshot indexes that clusters leave. The target, if only overrides change.
+    pub from: Vec<u64>,
     /// The clusters that leave these indexes.
     pub clusters: Vec<String>,
     /// The snapshot index to roll back to.
@@ -146,7 +146,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let under_way = runs.iter().filter(|run| is_under_way(run));
     Ok(Ok(Rollback {
         run,
-        from: text::list(leaving.versions),
+        from: leaving.versions,
         clusters: leaving.clusters,
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),

@@ -4,6 +4,7 @@ use kube::Resource;
 use kube::core::ApiResource;
 use serde_json::{Value, json};
 use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::decisions::ApprovalTool;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
@@ -115,7 +116,7 @@ pub async fn approve_request(
     hub: &Writer,
     run: &UpdateRun,
     request: &str,
-    tool: &str,
+    tool: ApprovalTool,
 ) -> Result<Approved, Failure> {
     let key = ObjectKey::of(run);
     let user = checks::user_name(hub).await.ok();
@@ -187,7 +188,7 @@ fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
 /// The patch that approves this version of a request. `None` if it is already approved.
 fn approval_patch(
     live: &ApprovalRequest,
-    tool: &str,
+    tool: ApprovalTool,
     user: Option<&str>,
     now: jiff::Timestamp,
 ) -> Option<Value> {
@@ -213,7 +214,7 @@ fn approval_patch(
             status: Status::True,
             // KubeFleet's kubectl plugin gives the same reason.
             reason: &format!("{}Approved", ApprovalRequest::kind(&Scope::of(live))),
-            message: format!("Approved with {tool}"),
+            message: tool.message().to_owned(),
             observed_generation: live.metadata.generation,
         },
         now,
@@ -249,7 +250,7 @@ mod tests {
             ("web", "ApprovalRequestApproved"),
         ] {
             let live = request().within(namespace);
-            let patch = approval_patch(&live, "windlass run approve", None, now).unwrap();
+            let patch = approval_patch(&live, ApprovalTool::Command, None, now).unwrap();
             let condition = patch.pointer("/1/value/conditions/0").unwrap();
             assert_eq!(condition["type"], "Approved");
             assert_eq!(condition["status"], "True");
@@ -259,7 +260,7 @@ mod tests {
             let mut approved = live;
             approved.status = serde_json::from_value(json!({ "conditions": [condition] })).unwrap();
             assert_eq!(
-                approval_patch(&approved, "windlass run approve", None, now),
+                approval_patch(&approved, ApprovalTool::Command, None, now),
                 None
             );
         }
@@ -270,13 +271,13 @@ mod tests {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         let mut left = request();
         left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
-        let patch = approval_patch(&left, "windlass run approve", None, now).unwrap();
+        let patch = approval_patch(&left, ApprovalTool::Command, None, now).unwrap();
         let removed = json!({ "op": "remove", "path": "/status/approvedBy" });
         assert_eq!(patch.pointer("/2"), Some(&removed));
-        let patch = approval_patch(&left, "windlass run approve", Some("bob"), now).unwrap();
+        let patch = approval_patch(&left, ApprovalTool::Command, Some("bob"), now).unwrap();
         assert_eq!(patch.pointer("/2/value").unwrap(), "bob");
         assert_eq!(
-            approval_patch(&request(), "windlass run approve", None, now)
+            approval_patch(&request(), ApprovalTool::Command, None, now)
                 .unwrap()
                 .pointer("/2"),
             None

@@ -5,6 +5,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::decisions::ApprovalTool;
 use windlass_api::decisions::RollbackTarget;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
@@ -188,7 +189,7 @@ impl PreparedAction {
         }
         match &self.write {
             ActionWrite::Run(run, RunWrite::Approval(request)) => {
-                runs::approve_request(hub, run, request, "the dashboard").await?;
+                runs::approve_request(hub, run, request, ApprovalTool::Dashboard).await?;
             }
             ActionWrite::Run(run, RunWrite::State(state)) => {
                 runs::set_state(hub, run, *state).await?;

@@ -16,7 +16,6 @@ pub mod check;
 mod class;
 pub mod dependencies;
 mod failover;
-mod legacy;
 pub mod notification;
 mod problem;
 pub mod query;

@@ -18,7 +18,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
 pub use self::body::Body;
-pub use self::runs::{notices_for_run_with_checks, of_run};
+pub use self::runs::of_run;
 use crate::Class;
 
 /// Maximum length of a message or a summary, in bytes. Chat services cut long texts, and a CloudEvent must stay under

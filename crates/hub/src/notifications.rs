@@ -25,9 +25,7 @@ use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{Writer, clock};
 use windlass_gates::Class;
-use windlass_gates::notification::{
-    Body, Notice, NoticeVersion, notices_for_run_with_checks, retry,
-};
+use windlass_gates::notification::{Body, Notice, NoticeVersion, of_run, retry};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
 use windlass_status::transitions::{blocked_moves, new_gate_problems};
@@ -78,7 +76,7 @@ impl Notifier {
         let class = placement.and_then(|placement| self.class_with_receivers(&placement));
         if let Some((class, new)) = class.zip(new) {
             let checks = self.world.classes.checks_of(run);
-            for notice in notices_for_run_with_checks(run, new, &checks, clock::now()) {
+            for notice in of_run(run, new, &checks, clock::now()) {
                 let index = new.resource_snapshot_index_used.as_ref();
                 let version =
                     index.and_then(|it| self.version(&placement_of_run(run), it.parse().ok()?));

@@ -268,10 +268,8 @@ impl LeaveWatch {
             let messages = self.messages.lock().clone();
             for (how, message) in &messages[printed..] {
                 // Print only one line about an abandoned cluster.
-                match how {
-                    Leaving::Left => print_line(message),
-                    Leaving::LeftBehind if is_abandoned => {}
-                    Leaving::LeftBehind => print_line(&shorten_list(message)),
+                if *how == Leaving::Left || !is_abandoned {
+                    print_line(message);
                 }
                 is_abandoned |= *how == Leaving::LeftBehind;
             }
@@ -307,16 +305,6 @@ fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
     let joined = fleet::condition(cluster, condition_types::JOINED)?;
     let how = Leaving::of(&joined.reason).filter(|_| joined.status == "False")?;
     Some((how, joined.message.clone()))
-}
-
-/// Shortens a list in a message to two items and the number of the others.
-fn shorten_list(message: &str) -> String {
-    let mut parts = message.split("; ");
-    let first: Vec<&str> = parts.by_ref().take(2).collect();
-    match parts.count() {
-        0 => message.to_owned(),
-        more => format!("{}; and {more} more", first.join("; ")),
-    }
 }
 
 fn summary(name: &str, purge: bool, clean: bool) -> String {
@@ -430,15 +418,5 @@ mod tests {
             text.contains("within 5 s: the hub has not started on it") && text.contains("--force"),
             "{text}"
         );
-    }
-
-    #[test]
-    fn long_list_is_shortened_to_two_items() {
-        for (message, expected) in [
-            ("Left; a: b", "Left; a: b"),
-            ("Left behind: a; b; c; d", "Left behind: a; b; and 2 more"),
-        ] {
-            assert_eq!(shorten_list(message), expected);
-        }
     }
 }

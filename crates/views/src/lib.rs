@@ -13,7 +13,6 @@ pub mod fleet;
 pub mod groups;
 pub mod history;
 pub mod image_search;
-mod legacy;
 pub mod log;
 pub mod manifest;
 pub mod naming;

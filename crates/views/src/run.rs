@@ -17,7 +17,6 @@ use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, UpdateRun};
 
 use self::state::Phase;
-use crate::legacy;
 
 /// Whether a run has started and not ended, even if it is stopped. A run that starts later supersedes it.
 pub fn is_under_way(run: &UpdateRun) -> bool {
@@ -55,15 +54,9 @@ pub fn target_version(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u6
     }
 }
 
-/// Whether it is worth a request to look for a run's metric checks. In a fleet without classes, it never is. The run
-/// itself decides if its placement is unknown or no longer names a class.
+/// Whether it is worth a request to look for a run's metric checks. In a fleet without classes, it never is.
 pub fn may_have_checks(run: &UpdateRun, placement: Option<&Placement>) -> bool {
-    let of_run = run.status.iter().flat_map(|status| &status.conditions);
-    placement.and_then(class_of).is_some()
-        || state::AutoRun::of(run).is_some()
-        || of_run
-            .flatten()
-            .any(|it| legacy::mentions_check(&it.message))
+    placement.and_then(class_of).is_some() || state::AutoRun::of(run).is_some()
 }
 
 #[cfg(test)]

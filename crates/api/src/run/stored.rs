@@ -44,6 +44,8 @@ pub(super) struct StoredRunStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     conditions: Option<Vec<Condition>>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    blocked: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     joined_clusters: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     rollback_status: Option<Vec<StageStatus>>,
@@ -127,6 +129,7 @@ impl From<UpdateRunStatus> for StoredRunStatus {
             stages_status: status.stages_status,
             deletion_stage_status: status.deletion_stage_status,
             conditions: status.conditions,
+            blocked: status.blocked,
             joined_clusters: status.joined_clusters,
             rollback_status: status.rollback_status,
             compressed_clusters: None,
@@ -159,6 +162,7 @@ impl TryFrom<StoredRunStatus> for UpdateRunStatus {
             stages_status: stored.stages_status,
             deletion_stage_status: stored.deletion_stage_status,
             conditions: stored.conditions,
+            blocked: stored.blocked,
             joined_clusters: stored.joined_clusters,
             rollback_status: stored.rollback_status,
         })

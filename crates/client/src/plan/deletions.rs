@@ -3,7 +3,6 @@
 use windlass_api::text::list;
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_plan::identifier::id_of;
-use windlass_render::deletion::Cause;
 use windlass_views::table::{cells, line, table};
 
 use super::text::names;
@@ -32,16 +31,6 @@ pub(crate) fn text(deletions: &[Deletion], all: bool) -> String {
         ])
     }));
     format!("\nDELETIONS\n{}{}\n", table(&rows), summary(deletions))
-}
-
-/// The hub's code words the cause as a fact, but nobody has deleted the placement yet.
-pub(crate) fn word_as_preview(deletions: &mut [Deletion]) {
-    let fact = Cause::PlacementDeleted.to_string();
-    for Deletion { effect, .. } in deletions {
-        if let Some(rest) = effect.message.strip_prefix(&fact) {
-            effect.message = format!("its placement would be deleted{rest}");
-        }
-    }
 }
 
 /// Says whether data is lost.

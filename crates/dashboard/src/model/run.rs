@@ -7,7 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
-use windlass_api::text::{agree, count};
+use windlass_api::text::{self, agree, count};
 use windlass_client::decisions::is_paused;
 use windlass_client::rollback::Rollback;
 use windlass_status::decisions::paused_condition;
@@ -245,7 +245,11 @@ impl Confirmation {
                 "back to the overrides that version {} had before run {undone}",
                 plan.to
             ),
-            None => format!("from version {} to version {}", plan.from, plan.to),
+            None => format!(
+                "from version {} to version {}",
+                text::list(&plan.from),
+                plan.to
+            ),
         };
         let mut effects = vec![format!(
             "A new run takes the clusters {way}, with the stages and approvals of strategy {}.",

@@ -27,10 +27,6 @@ use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, find_custom_condition, is, stages, tasks};
 
 use super::{CloudEventData, Notice, cli_flags_for, event_id, truncate_message};
-use crate::legacy;
-
-/// How the summary of what blocks a rollout begins, at the end of a run's message.
-const BLOCKED: &str = "Blocked on ";
 
 /// Something that is true of a run.
 struct RunEvent<'a> {
@@ -56,15 +52,10 @@ impl<'a> RunEvent<'a> {
     }
 }
 
-/// The notices after the hub has replaced the status of `run` with `new`.
+/// The notices after the hub has replaced the status of `run` with `new`. `checks` are the metric checks of all runs
+/// that have this run's name.
 #[must_use]
-pub fn of_run(run: &UpdateRun, new: &UpdateRunStatus, now: Timestamp) -> Vec<Notice> {
-    notices_for_new_events(run, new, None, now)
-}
-
-/// As [`of_run`], with the metric checks of all runs that have this run's name.
-#[must_use]
-pub fn notices_for_run_with_checks(
+pub fn of_run(
     run: &UpdateRun,
     new: &UpdateRunStatus,
     checks: &[Arc<MetricCheck>],
@@ -72,17 +63,8 @@ pub fn notices_for_run_with_checks(
 ) -> Vec<Notice> {
     let is_own = |check: &&MetricCheck| run.metadata.uid.as_ref() == Some(&check.spec.run_uid);
     let own = Vec::from_iter(checks.iter().map(Arc::as_ref).filter(is_own));
-    notices_for_new_events(run, new, Some(&own), now)
-}
-
-fn notices_for_new_events(
-    run: &UpdateRun,
-    new: &UpdateRunStatus,
-    checks: Option<&[&MetricCheck]>,
-    now: Timestamp,
-) -> Vec<Notice> {
-    let known = run.status.as_ref().map(|old| events_in_status(old, checks));
-    let (known, mut facts) = (known.unwrap_or_default(), events_in_status(new, checks));
+    let known = run.status.as_ref().map(|old| events_in_status(old, &own));
+    let (known, mut facts) = (known.unwrap_or_default(), events_in_status(new, &own));
     facts.retain(|fact| known.iter().all(|known| known.key() != fact.key()));
     let notice = |fact: &RunEvent<'_>| Notice {
         event: fact.event,
@@ -97,10 +79,7 @@ fn notices_for_new_events(
     facts.iter().map(notice).collect()
 }
 
-fn events_in_status<'a>(
-    run: &'a UpdateRunStatus,
-    checks: Option<&[&'a MetricCheck]>,
-) -> Vec<RunEvent<'a>> {
+fn events_in_status<'a>(run: &'a UpdateRunStatus, checks: &[&'a MetricCheck]) -> Vec<RunEvent<'a>> {
     let condition = |type_| find(&run.conditions, type_);
     let with = |type_, wanted| condition(type_).filter(|it| status(it) == wanted);
     let is_stuck = |it: &&Condition| it.reason == RunReason::UpdateRunStuck.as_str();
@@ -176,11 +155,8 @@ fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = RunEvent<'_>> {
     })
 }
 
-/// The check that has failed a stage. `checks` are those of the run; none if the caller doesn't know them.
-fn failed_check<'a>(
-    stage: &'a StageStatus,
-    checks: Option<&[&'a MetricCheck]>,
-) -> Option<RunEvent<'a>> {
+/// The check that has failed a stage. `checks` are those of the run.
+fn failed_check<'a>(stage: &'a StageStatus, checks: &[&'a MetricCheck]) -> Option<RunEvent<'a>> {
     find(&stage.conditions, RunCondition::Succeeded).filter(|it| status(it) == Status::False)?;
     let failure = |check: &&'a MetricCheck| {
         let failed = check
@@ -190,10 +166,7 @@ fn failed_check<'a>(
         let is_own = check.spec.stage_name == stage.stage_name && !check.spec.dry_run;
         is_own.then_some((&*check.spec.check_name, &*failed.message))
     };
-    let (check, why) = match checks {
-        Some(checks) => checks.iter().filter_map(failure).min(),
-        None => legacy::failed_check(stage),
-    }?;
+    let (check, why) = checks.iter().filter_map(failure).min()?;
     Some(RunEvent {
         stage: Some(&stage.stage_name),
         name: Some(check),
@@ -212,10 +185,16 @@ fn occurrence_key(run: &UpdateRun, fact: &RunEvent<'_>) -> String {
 fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>) -> CloudEventData {
     let key = ObjectKey::of(run);
     let placement = ObjectKey::namespaced(&key.namespace, &run.spec.placement_name);
-    let (message, blocked) = split_summary(&fact.message);
+    let blocked = new
+        .blocked
+        .as_ref()
+        .filter(|_| fact.event == Event::RunStuck);
+    // A notice has the summary apart, so its message doesn't repeat that.
+    let message = blocked.and_then(|it| fact.message.strip_suffix(&format!(". {it}")));
+    let message = message.unwrap_or(&fact.message);
     let summary = match fact.event {
         Event::RollbackStarted | Event::RolledBack | Event::RunFailed => failure_cause(run, new),
-        _ => blocked.map(str::to_owned),
+        _ => blocked.cloned(),
     };
     let name_if = |event| fact.name.filter(|_| fact.event == event).map(str::to_owned);
     let labels = run.metadata.labels.as_ref();
@@ -245,23 +224,12 @@ fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>)
     }
 }
 
-/// Splits a run's message into its own part and the summary of what blocks.
-fn split_summary(message: &str) -> (&str, Option<&str>) {
-    let at = message.find(&format!(". {BLOCKED}"));
-    match at.and_then(|at| message.split_at_checked(at)) {
-        Some((own, summary)) => (own, summary.strip_prefix(". ")),
-        None => (message, None),
-    }
-}
-
-/// What has made a run fail: the summary in its previous message, or else the problem of the first failed cluster.
+/// What has made a run fail: what has blocked it before, or else the problem of the first failed cluster.
 fn failure_cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
-    let old = run.status.as_ref();
-    let before = old.and_then(|old| find(&old.conditions, RunCondition::Progressing));
-    // After a rollback, that summary is no longer true.
-    let before = before.filter(|_| !is(&new.conditions, RunCondition::RolledBack));
-    if let Some(summary) = before.and_then(|it| split_summary(&it.message).1) {
-        return Some(summary.to_owned());
+    let before = run.status.as_ref().and_then(|old| old.blocked.as_ref());
+    // After a rollback, that is no longer true.
+    if let Some(blocked) = before.filter(|_| !is(&new.conditions, RunCondition::RolledBack)) {
+        return Some(blocked.clone());
     }
     clusters_in(new).find_map(|cluster| {
         let ended = find(&cluster.conditions, RunCondition::Succeeded)?;

@@ -25,6 +25,9 @@ fn status(steps: &str) -> Value {
     let mut status = json!({"resourceSnapshotIndexUsed": "3", "conditions": [],
                             "stagesStatus": [stage("canary", "east"), stage("prod", "west")]});
     for step in steps.split_whitespace() {
+        if ["stuck", "moving", "failed"].contains(&step) {
+            status["blocked"] = json!((step == "stuck").then_some(SUMMARY));
+        }
         for (path, new) in changes(step) {
             let list = &mut status.pointer_mut(path).unwrap()["conditions"];
             let mut kept = list.as_array().cloned().unwrap_or_default();
@@ -82,7 +85,13 @@ fn notices_with(metadata: &Value, before: &str, then: &str) -> Vec<Notice> {
     run["metadata"]["name"] = "web-3".into();
     let run: UpdateRun = serde_json::from_value(run).unwrap();
     let new = serde_json::from_value(status(&format!("{before} {then}"))).unwrap();
-    of_run(&run, &new, NOW.parse().unwrap())
+    let has_failed = before.contains("check-fails") || then.contains("check-fails");
+    let check = json!({"spec": {"runName": "web-3", "runUID": run.metadata.uid, "stageName": "canary",
+                                "checkName": "errors"},
+                       "status": {"phase": "Failed", "message": "0.02 is above 0.01"}});
+    let checks =
+        Vec::from_iter(has_failed.then(|| Arc::new(serde_json::from_value(check).unwrap())));
+    of_run(&run, &new, &checks, NOW.parse().unwrap())
 }
 
 fn notices(before: &str, then: &str) -> Vec<Notice> {
@@ -178,7 +187,7 @@ fn only_a_failed_metric_check_of_the_run_and_stage_causes_check_failed() {
                            "status": {"phase": phase, "message": "slow"}});
         let checks = [Arc::new(serde_json::from_value(check).unwrap())];
         let new = serde_json::from_value(status(&format!("moving {then}"))).unwrap();
-        let found = notices_for_run_with_checks(&run, &new, &checks, NOW.parse().unwrap()).pop();
+        let found = of_run(&run, &new, &checks, NOW.parse().unwrap()).pop();
         let found = found.map(|it| [it.data.check.unwrap(), it.data.message.unwrap()].join(": "));
         assert_eq!(found.as_deref(), expected, "{uid} {stage} {phase} {then}");
     }

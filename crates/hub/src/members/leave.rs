@@ -245,8 +245,8 @@ impl Members {
         Ok(Next::After(wait))
     }
 
-    /// Reports what is left behind: in the cluster's condition, for users who watch the deletion; in an event; and in
-    /// the log, with one line for each AppliedWork.
+    /// Reports what is left behind: briefly in the cluster's condition, for users who watch the deletion; in an event;
+    /// and in the log, with one line for each AppliedWork.
     pub(super) async fn give_up_on_cluster(
         &self,
         cluster: &MemberCluster,
@@ -265,12 +265,12 @@ impl Members {
                 ))
             })
             .collect();
-        let list = left_behind::list(&left);
-        let message = match list.as_str() {
+        let say = |list: String| match list.as_str() {
             "" => format!("{how}; nothing was placed on it"),
             list => format!("{how}; left behind on it: {list}"),
         };
-        self.report_leaving(cluster, Leaving::LeftBehind, &message)
+        let (brief, full) = (left_behind::first(&left), left_behind::list(&left));
+        self.report_leaving_with_note(cluster, Leaving::LeftBehind, &say(brief), &say(full))
             .await?;
         for left in left {
             tracing::warn!("left behind on the cluster: {left}");
@@ -388,6 +388,18 @@ impl Members {
         how: Leaving,
         message: &str,
     ) -> Result<MemberCluster, ApiError> {
+        self.report_leaving_with_note(cluster, how, message, message)
+            .await
+    }
+
+    /// `note` is the text of the event, which outlives the cluster.
+    async fn report_leaving_with_note(
+        &self,
+        cluster: &MemberCluster,
+        how: Leaving,
+        message: &str,
+        note: &str,
+    ) -> Result<MemberCluster, ApiError> {
         let Some(status) = status::leaving(cluster, how, message, clock::now()) else {
             return Ok(cluster.clone());
         };
@@ -396,7 +408,7 @@ impl Members {
             // The status of the condition Joined does not change, so nothing else would report this.
             self.world
                 .observer
-                .cluster_left_behind(cluster, how.as_str(), message);
+                .cluster_left_behind(cluster, how.as_str(), note);
         }
         Ok(live)
     }

@@ -10,7 +10,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, text};
 
 /// Maximum number of objects that are listed per AppliedWork.
 const NAMED_OBJECTS: usize = 20;
-/// Maximum length of the list in a condition's message, in bytes. The API accepts 32 KiB.
+/// Maximum length of the list in bytes.
 const LONGEST: usize = 16 << 10;
 
 /// The AppliedWorks and objects that one placement leaves on a cluster.
@@ -71,6 +71,17 @@ impl fmt::Display for LeftBehind {
             named if more > 0 => write!(f, " with {} and {more} more", named.join(", ")),
             named => write!(f, " with {}", named.join(", ")),
         }
+    }
+}
+
+/// The first entry of the [`list`], and the number of the others.
+#[must_use]
+pub fn first(left: &[LeftBehind]) -> String {
+    let all = left.iter().map(ToString::to_string);
+    let first = all.min_by(|a, b| text::natural_order(a, b));
+    match left.len() {
+        0 | 1 => first.unwrap_or_default(),
+        total => format!("{}; and {} more", first.unwrap_or_default(), total - 1),
     }
 }
 

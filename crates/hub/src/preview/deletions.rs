@@ -61,6 +61,8 @@ pub struct Deletion {
     pub retained_until: Option<Time>,
 }
 
+const PLACEMENT_DELETED: &str = "placementDeleted";
+
 /// What happens to an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -76,6 +78,9 @@ pub struct Effect {
     pub handed_over_to: Option<String>,
     /// Human-readable cause and reason for the action.
     pub message: String,
+    /// What the message says after the cause.
+    #[serde(skip)]
+    after_cause: String,
 }
 
 /// The action that the hub takes on a dropped or replaced object.
@@ -115,6 +120,13 @@ impl Action {
 }
 
 impl Effect {
+    /// Words the message for a placement that nobody has deleted yet.
+    pub fn suppose_deletion(&mut self) {
+        if self.cause == PLACEMENT_DELETED {
+            self.message = format!("its placement would be deleted{}", self.after_cause);
+        }
+    }
+
     /// Whether data is deleted.
     #[must_use]
     pub fn loses_data(&self) -> bool {
@@ -158,7 +170,9 @@ impl<'a> DeletionClusterGroup<'a> {
 
     fn into_deletion(self, id: &ManifestId, mut effect: Effect) -> Deletion {
         if let Some(span) = self.span {
-            effect.message = format!("{} {}", effect.message, span.explain());
+            let explained = format!(" {}", span.explain());
+            effect.message += &explained;
+            effect.after_cause += &explained;
         }
         Deletion {
             id: identifier_of(id),
@@ -270,6 +284,7 @@ fn reselected_effect() -> Effect {
         handed_over_to: None,
         message: "it is retained, and the placement wants it again; it keeps its data if the rollout gets there \
                   before its deadline".to_owned(),
+        after_cause: String::new(),
     }
 }
 
@@ -305,6 +320,7 @@ fn deletion_effect(
     };
     let (cause, why) = cause_name_and_text(dropped.cause, facts.object.id);
     let span = RetentionSpan::of(&verdict).filter(|_| action == Action::Retain);
+    let after_cause = detail.map(|it| format!("; {it}")).unwrap_or_default();
     let effect = Effect {
         action,
         cause,
@@ -313,10 +329,8 @@ fn deletion_effect(
             Verdict::HandOver(new_owner) => Some(new_owner.to_string()),
             _ => None,
         },
-        message: match detail {
-            Some(detail) => format!("{why}; {detail}"),
-            None => why,
-        },
+        message: why + &after_cause,
+        after_cause,
     };
     (effect, span)
 }
@@ -334,7 +348,7 @@ fn cause_name_and_text(cause: Cause, id: &ManifestId) -> (&'static str, String) 
             return ("replaced", why.to_owned());
         }
         Cause::Override => "override",
-        Cause::PlacementDeleted => "placementDeleted",
+        Cause::PlacementDeleted => PLACEMENT_DELETED,
         Cause::Deselected => "deselected",
         Cause::Evicted => "evicted",
         Cause::Purged => "purged",

@@ -8,7 +8,7 @@ use kube_core::ResourceExt;
 use windlass_api::class::CheckPhase;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::decisions::{SkippableGate, rollback_now_request_name};
+use windlass_api::decisions::{ApprovalTool, SkippableGate, rollback_now_request_name};
 use windlass_api::log::{LogAction, PlacementLogSpec};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{RunState, StageStatus, UpdateRunStatus};
@@ -264,7 +264,7 @@ pub fn of_request(run: &UpdateRun, request: &ApprovalRequest, seen: Sighting) ->
     fact.entry.late = stored.is_none() && matches!(seen, Sighting::Late(_));
     // Our own tools only leave their name in the message.
     let approved = approved.map(|it| it.message.as_str());
-    let reason = approved.filter(|it| !it.starts_with("Approved with "));
+    let reason = approved.filter(|it| ApprovalTool::ALL.iter().all(|tool| tool.message() != *it));
     let user = status.approved_by.as_deref().unwrap_or_default();
     let fact = fact.by(user, GuardRail::Approvals, created(of));
     Some(in_run(fact.because(reason.unwrap_or_default()), run))

@@ -76,6 +76,7 @@ pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     };
     let message = format!("The run can't continue yet: {why}");
     stamp.set(&mut status.conditions, type_, how, reason, message);
+    status.blocked = None;
     status
 }
 
@@ -297,13 +298,9 @@ fn record_run_verdict(
             (Status::False, RunReason::UpdateRunStopped, message)
         }
     };
-    if let Some(blocked) = reconcile
-        .clusters
-        .input
-        .blocked
-        .as_ref()
-        .filter(|_| is_updating)
-    {
+    let blocked = reconcile.clusters.input.blocked.as_ref();
+    let blocked = blocked.filter(|_| is_updating);
+    if let Some(blocked) = blocked {
         message += &format!(". {blocked}");
     }
     let list = &mut status.conditions;
@@ -315,6 +312,7 @@ fn record_run_verdict(
         reconcile
             .stamp
             .set(list, RunCondition::Progressing, state, reason, message);
+        status.blocked = blocked.cloned();
     }
 }
 
@@ -341,6 +339,7 @@ pub(super) fn record_run_end(
             (Status::False, RunReason::UpdateRunFailed, message)
         }
     };
+    status.blocked = None;
     let list = &mut status.conditions;
     stamp.set(
         list,

@@ -17,7 +17,6 @@ use windlass_status::{conditions, duration};
 
 use super::check::Check;
 use super::state::{AutoRun, CheckState, ClusterState, Phase, StageState, TaskState};
-use crate::legacy;
 use crate::placement::progress::why_unfinished;
 
 type OptionalConditions = Option<Vec<Condition>>;
@@ -139,12 +138,8 @@ pub struct Stage {
 impl Stage {
     /// Why the stage has failed, if a check is the cause. Its clusters don't show that, because they are updated.
     pub fn failed_check(&self) -> Option<&str> {
-        let is_cause = match self.checks.as_slice() {
-            [] => legacy::mentions_check(&self.message),
-            all => all
-                .iter()
-                .any(|check| check.state == CheckState::Failed && !check.dry_run),
-        };
+        let mut checks = self.checks.iter();
+        let is_cause = checks.any(|check| check.state == CheckState::Failed && !check.dry_run);
         (self.state == StageState::Failed && is_cause).then_some(&self.message)
     }
 }
@@ -226,12 +221,9 @@ impl View {
 
     /// Whether the run waits for a metric check.
     pub fn waits_for_check(&self) -> bool {
-        let is_measuring = match self.checks().next() {
-            None => legacy::mentions_check(&self.message),
-            Some(_) => self
-                .checks()
-                .any(|(_, check)| check.state == CheckState::Measuring && !check.dry_run),
-        };
+        let mut checks = self.checks();
+        let is_measuring =
+            checks.any(|(_, check)| check.state == CheckState::Measuring && !check.dry_run);
         matches!(self.state, Phase::Waiting | Phase::Stuck) && is_measuring
     }
 

@@ -154,17 +154,17 @@ async fn create_run(
         run.kind_text(),
         run.spec.staged_rollout_strategy_name,
     ));
-    let from = from.split(", ").filter_map(|it| it.parse().ok());
-    print_version_names(hub, placement, &Vec::from_iter(from.chain([to]))).await;
+    print_version_names(hub, placement, &[&from[..], &[to]].concat()).await;
     Ok(name)
 }
 
 /// `from version 4 to 3 on member-7`.
-fn describe_way(from: &str, to: u64, clusters: &[String]) -> String {
+fn describe_way(from: &[u64], to: u64, clusters: &[String]) -> String {
     match clusters {
         [] => format!("to version {to}"),
         _ => format!(
-            "from version {from} to {to} on {}",
+            "from version {} to {to} on {}",
+            text::list(from),
             text::some_of(clusters, NAMED)
         ),
     }
@@ -292,7 +292,7 @@ async fn roll_back_rolling_update(
     decisions::roll_back(hub, placement, &rolling.target, why.unwrap_or_default()).await?;
     let way = match rolling.from == [to] {
         true => format!("to the overrides that version {to} had before"),
-        false => describe_way(&text::list(&rolling.from), to, &rolling.clusters),
+        false => describe_way(&rolling.from, to, &rolling.clusters),
     };
     let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!("placement {key} rolls back {way}"));

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::decisions::ApprovalTool;
 use windlass_api::run::{RunState, TaskType};
 use windlass_client::Failure;
 use windlass_client::runs::{approve_request, others, set_state};
@@ -68,7 +69,7 @@ pub async fn approve(mut of: RunRefArgs, stage: Option<&str>) -> Result<(), Fail
         Approval::Already(message) => return stdio::print(&format!("{message}\n")),
         Approval::Pending(stage, request) => (stage, request),
     };
-    let approval = approve_request(&hub, &run, &request, "windlass run approve").await?;
+    let approval = approve_request(&hub, &run, &request, ApprovalTool::Command).await?;
     if !approval.is_new {
         print_line(&format!(
             "stage {stage} is already approved; the hub continues in a moment"
