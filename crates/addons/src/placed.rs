@@ -18,6 +18,7 @@
 //! unreachable repository shows up here only if the Addon needs something new from it.
 
 mod clock;
+mod message;
 
 use std::time::Duration;
 
@@ -34,9 +35,12 @@ use crate::render_error::RenderError;
 use crate::schedule;
 
 pub use self::clock::{Terms, again};
+pub use self::message::Message;
 
 /// Condition type: the chart is rendered and passed to the placement.
 pub const RENDERED: &str = condition_types::RENDERED;
+/// Maximum length of `status.summary`, in bytes. A condition has the same limit.
+const LONGEST_SUMMARY: usize = 32_768;
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
 /// The maximum retry delay. It is short because no event reports that the cause of a failure is fixed.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
@@ -72,13 +76,13 @@ pub struct Why {
     /// One CamelCase word.
     pub reason: &'static str,
     /// A message that tells the user what to do.
-    pub message: String,
+    pub message: Message,
 }
 
 impl Why {
     /// Creates a `Why` from a reason and a message.
     #[must_use]
-    pub fn new(reason: &'static str, message: impl Into<String>) -> Self {
+    pub fn new(reason: &'static str, message: impl Into<Message>) -> Self {
         Self {
             reason,
             message: message.into(),
@@ -93,13 +97,13 @@ pub const CLUSTER_UNREACHABLE: &str = reasons::CLUSTER_UNREACHABLE;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Placed {
     /// The render is available on every cluster.
-    Available(String),
+    Available(Message),
     /// The rollout is in progress.
-    Progressing(String),
+    Progressing(Message),
     /// The rollout fails or takes too long on some cluster. The placement keeps retrying.
-    Failing(String),
+    Failing(Message),
     /// The placement can't make progress until the user acts.
-    Failed(String),
+    Failed(Message),
     /// There is no placement yet, or it waits for a gate or only for unreachable clusters.
     Waits(Why),
     /// The hub can't create the placement, or must not change it, or a gate is broken. The user must fix something.
@@ -144,7 +148,10 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
         status.next_attempt_time = inputs.now.checked_add(delay).ok().map(time);
         requeue = Some(delay);
     }
-    status.conditions = Some(conditions(inputs));
+    let (rendered, ready) = assess_rendered_and_ready(inputs);
+    status.conditions = Some(conditions(inputs, &rendered, &ready));
+    status.summary = (ready.is != Status::True)
+        .then(|| text::shortened(&ready.why.message.plain, LONGEST_SUMMARY));
     let previous = inputs.known.conditions.as_deref().unwrap_or_default();
     let (generation, now) = (inputs.generation, inputs.now);
     let ends = clock::apply_timeout(&mut status, previous, generation, inputs.terms, now);
@@ -164,19 +171,22 @@ fn retry_delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDur
     SignedDuration::from_secs(duration.as_secs_f64().ceil() as i64)
 }
 
-fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
+fn conditions(
+    inputs: &Inputs<'_>,
+    rendered: &ConditionAssessment,
+    ready: &ConditionAssessment,
+) -> Vec<windlass_api::Condition> {
     let previous = inputs.known.conditions.as_deref().unwrap_or_default();
     let build = |type_, status, why: &Why| {
         NewCondition {
             type_,
             status,
             reason: why.reason,
-            message: why.message.clone(),
+            message: why.message.full.clone(),
             observed_generation: Some(inputs.generation),
         }
         .build(previous, inputs.now)
     };
-    let (rendered, ready) = assess_rendered_and_ready(inputs);
     let mut all = vec![
         build(READY, ready.is, &ready.why),
         build(RENDERED, rendered.is, &rendered.why),
@@ -186,7 +196,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
         ExtraCondition::Stalled => all.push(build(STALLED, Status::True, &ready.why)),
         ExtraCondition::Waiting => all.push(build(RECONCILING, Status::True, &ready.why)),
         ExtraCondition::Retrying => {
-            let why = Why::new(reasons::PROGRESSING_WITH_RETRY, &ready.why.message);
+            let why = Why::new(reasons::PROGRESSING_WITH_RETRY, &ready.why.message.full);
             all.push(build(RECONCILING, Status::True, &why));
         }
     }
@@ -229,12 +239,13 @@ fn assess_rendered_and_ready(inputs: &Inputs<'_>) -> (ConditionAssessment, Condi
     };
     let rendered = Why::new(RENDERED, rendered_message(inputs.known));
     let rendered = assess(Status::True, &rendered, ExtraCondition::Nothing);
-    let no =
-        |reason, message: &str, extra| assess(Status::False, &Why::new(reason, message), extra);
+    let no = |reason, message: &Message, extra| {
+        assess(Status::False, &Why::new(reason, message.clone()), extra)
+    };
     let ready = match placed {
         Placed::Available(message) => assess(
             Status::True,
-            &Why::new(reasons::AVAILABLE, message),
+            &Why::new(reasons::AVAILABLE, message.clone()),
             ExtraCondition::Nothing,
         ),
         Placed::Progressing(message) => no(

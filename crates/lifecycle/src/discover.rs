@@ -22,7 +22,6 @@ mod decide;
 mod decide_test;
 mod hub;
 mod inventory;
-mod legacy;
 mod name;
 pub mod once;
 mod origin;

@@ -13,9 +13,12 @@ pub mod rollback;
 pub mod runtime;
 pub mod snapshot;
 
+mod addon_status;
 mod applied_work;
 mod binding;
+mod member_cluster;
 mod placement_status;
+mod run;
 #[cfg(test)]
 mod testing;
 
@@ -39,7 +42,12 @@ pub fn upgrade(object: &mut dyn Any) {
         placement_status::upgrade(&mut copy.source_status);
     } else if let Some(work) = object.downcast_mut() {
         applied_work::upgrade(work);
+    } else if let Some(run) = object.downcast_mut() {
+        run::upgrade(run);
+    } else if let Some(addon) = object.downcast_mut() {
+        addon_status::upgrade(addon);
     } else if let Some(cluster) = object.downcast_mut::<MemberCluster>() {
+        member_cluster::upgrade(cluster);
         agent::upgrade_reports(
             cluster
                 .status

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_api::Condition;
 use windlass_api::addon::render::variant_name;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::member::MemberCluster;
@@ -17,9 +18,6 @@ use crate::object::Summary;
 use crate::placement::{reason_cell, state_cell};
 use crate::table::{cells, line, table};
 use crate::timeouts::{Ends, Running};
-
-/// Precedes the earlier reason and message in the message of a timeout.
-const TIMED_OUT: &str = "(spec.timeout): ";
 
 /// Summarizes an Addon's status. The deadline comes from `spec.timeout`.
 ///
@@ -37,32 +35,13 @@ pub fn running_version(addon: &Addon) -> Option<&str> {
     addon.status.as_ref()?.running_version.as_deref()
 }
 
-/// The message of one of an Addon's conditions, for default output. It has no reason, and doesn't name the placement
-/// that the hub has created for the Addon.
+/// What default output says instead of the message of one of an Addon's conditions.
 #[must_use]
-pub fn plain_message(addon: &Addon, message: &str) -> String {
-    // After a timeout, programs find the earlier reason only in the message. So the hub keeps it there.
-    let (timeout, why) = match message.split_once(TIMED_OUT) {
-        Some((limit, rest)) => (
-            format!("{limit}{TIMED_OUT}"),
-            rest.split_once(": ").map_or(rest, |(_reason, why)| why),
-        ),
-        None => (String::new(), message),
-    };
-    let Some(placement) = addon.status.as_ref().and_then(|it| it.placement.as_ref()) else {
-        return timeout + why;
-    };
-    let subject = format!("ClusterResourcePlacement {placement}");
-    let why = why.strip_prefix(&format!("{subject}: ")).unwrap_or(why);
-    if addon.spec.placement.reference.is_some() {
-        return timeout + why;
-    }
-    let hint = |name: &str| format!("windlass status {name}");
-    let why = why.replace(&hint(placement), &hint(&addon.name_any()));
-    match why.strip_prefix(&subject) {
-        Some(rest) => format!("{timeout}Its placement{rest}"),
-        None => timeout + &why,
-    }
+pub fn printed_message<'a>(addon: &'a Addon, condition: &'a Condition) -> &'a str {
+    let summary = addon.status.as_ref().and_then(|it| it.summary.as_deref());
+    summary
+        .filter(|_| condition.type_ == condition_types::READY)
+        .unwrap_or(&condition.message)
 }
 
 /// The Addon's processing clock, if it is running.
@@ -268,23 +247,5 @@ db      web     2         Ready         Available              -         -
 ";
         assert_eq!(texts(&[progressing(), done], now()).unwrap(), expected);
         assert_eq!(texts(&[], now()).unwrap(), "there are no Addons\n");
-    }
-
-    #[test]
-    fn a_plain_message_has_neither_a_reason_nor_the_name_of_the_placement() {
-        for (message, expected) in [
-            (
-                "Not ready within 3s (spec.timeout): PlacementProgressing: ClusterResourcePlacement addon-web: Slow; \
-                 see windlass status addon-web",
-                "Not ready within 3s (spec.timeout): Slow; see windlass status web",
-            ),
-            (
-                "ClusterResourcePlacement addon-web has not reported yet.",
-                "Its placement has not reported yet.",
-            ),
-            ("Error: a.yaml: bad", "Error: a.yaml: bad"),
-        ] {
-            assert_eq!(plain_message(&progressing(), message), expected);
-        }
     }
 }

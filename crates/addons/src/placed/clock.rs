@@ -77,8 +77,7 @@ pub fn apply_timeout(
     if !is_over(Some(ends), now) {
         return Some(ends);
     }
-    let list = status.conditions.get_or_insert_default();
-    set_timeout_conditions(list, previous, generation, terms.timeout?, now);
+    set_timeout_conditions(status, previous, generation, terms.timeout?, now);
     None
 }
 
@@ -98,22 +97,26 @@ pub fn again(
 }
 
 fn set_timeout_conditions(
-    list: &mut Vec<Condition>,
+    status: &mut AddonStatus,
     previous: &[Condition],
     generation: i64,
     timeout: SignedDuration,
     now: Timestamp,
 ) {
     let reason = BindingReason::Timeout.as_str();
+    let list = status.conditions.get_or_insert_default();
     let detail = match find(list, READY) {
         Some(ready) if ready.reason == reason => return,
         Some(ready) => format!("{}: {}", ready.reason, ready.message),
         None => "its state is not known yet".to_owned(),
     };
-    let message = format!(
-        "Not ready within {} (spec.timeout): {detail}",
+    let limit = format!(
+        "Not ready within {} (spec.timeout)",
         duration::show(timeout)
     );
+    let summary = status.summary.as_ref().unwrap_or(&detail);
+    status.summary = Some(format!("{limit}: {summary}"));
+    let message = format!("{limit}: {detail}");
     let build = |type_, status| {
         NewCondition {
             type_,

@@ -278,6 +278,10 @@ pub struct AddonStatus {
     /// rendered output.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
+    /// Why the Addon is not ready, as commands print it: the message of Ready without a reason, and without the name of
+    /// the placement that the hub has created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
     #[serde(flatten)]
     pub details: RenderDetails,
     /// The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.

@@ -29,6 +29,7 @@ use super::addon::AddonActor;
 use super::envelopes::{envelope_api_resource, status_entry_without_digest};
 use super::gates;
 use super::owner::{has_hub_finalizer, is_owned_by, remove_owner_reference};
+use super::wording::PlacementSubject;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
@@ -223,8 +224,8 @@ fn deletion_wait_reason(placement: &Placement) -> Why {
         .map(|it| format!(": {}", text::shortened(it.trim_end_matches('.'), DETAIL)))
         .unwrap_or_default();
     let message = format!(
-        "Waiting until ClusterResourcePlacement {name} has removed the Addon's objects from its clusters{detail}; see \
-         windlass status {name}"
+        "Waiting until ClusterResourcePlacement {name} has removed the Addon's objects from its clusters{detail}"
     );
+    let message = PlacementSubject::of(placement).with_hint(&message.into());
     Why::new(reasons::DELETING, message)
 }

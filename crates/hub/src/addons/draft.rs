@@ -74,7 +74,7 @@ impl AddonPreviewer<'_> {
                 .unwrap_or_else(|| "new".to_owned()),
         );
         if let Some(why) = rendering::check_target_namespace(&addon, self.filter) {
-            return Err(why.message);
+            return Err(why.message.full);
         }
         let known = live.and_then(|it| it.status).unwrap_or_default();
         let made = self.render(&addon, &known).await?;

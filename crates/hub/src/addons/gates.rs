@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
-use windlass_addons::placed::{Outcome, Placed, Why};
+use windlass_addons::placed::{Message, Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
 use windlass_api::class::{
@@ -21,6 +21,7 @@ use windlass_api::scoped::Placement;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
+use super::wording::PlacementSubject;
 use crate::caches::addons::{COPIED, addon_placement_name};
 
 /// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
@@ -114,8 +115,7 @@ pub(super) fn blocking_gate_state(placement: &Placement, index: u64) -> Option<P
     if reason == GateReason::VersionNotRolledOut && is_earlier {
         return None;
     }
-    let name = placement.name_any();
-    let message = format!("ClusterResourcePlacement {name}: {}", readiness.message);
+    let message = PlacementSubject::of(placement).quote(&readiness.message);
     let why = Why::new(reason.as_str(), message);
     Some(match readiness.state {
         State::Stalled => Placed::Refused(why),
@@ -125,7 +125,11 @@ pub(super) fn blocking_gate_state(placement: &Placement, index: u64) -> Option<P
 
 /// The state of a render that is available on all clusters. Its checks may still measure, or have failed. A gate that
 /// would block the next render appears in the message.
-pub(super) fn available_render_state(placement: &Placement, index: u64, message: String) -> Placed {
+pub(super) fn available_render_state(
+    placement: &Placement,
+    index: u64,
+    mut message: Message,
+) -> Placed {
     let unverified = [GateReason::RunInProgress, GateReason::VersionNotRolledOut];
     let blocker = blocking_gate_state(placement, index).filter(|placed| match placed {
         Placed::Waits(why) | Placed::Refused(why) => {
@@ -138,12 +142,10 @@ pub(super) fn available_render_state(placement: &Placement, index: u64, message:
             .status
             .as_ref()
             .and_then(|it| it.conditions.as_deref());
-        Placed::Available(
-            match first_closed_gate(placement, conditions.unwrap_or_default()) {
-                Some(closed) => format!("{}. {}", message.trim_end_matches('.'), closed.message),
-                None => message,
-            },
-        )
+        if let Some(closed) = first_closed_gate(placement, conditions.unwrap_or_default()) {
+            message.append(&closed.message);
+        }
+        Placed::Available(message)
     })
 }
 
@@ -177,8 +179,8 @@ pub(super) fn append_obstacle_messages(placement: &Placement, mut placed: Placed
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
     for obstacle in conditions.filter(|it| is_relevant_when_available(it)) {
-        if !message.contains(&obstacle.message) {
-            *message = format!("{}. {}", message.trim_end_matches('.'), obstacle.message);
+        if !message.full.contains(&obstacle.message) {
+            message.append(&obstacle.message);
         }
     }
     placed
@@ -221,9 +223,9 @@ mod tests {
             let mut placement = Placement::new("p", Default::default());
             placement.status = serde_json::from_value(json!({"conditions": [condition]})).unwrap();
             let placed =
-                append_obstacle_messages(&placement, Placed::Available("Available.".to_owned()));
+                append_obstacle_messages(&placement, Placed::Available("Available.".into()));
             assert!(
-                matches!(placed, Placed::Available(message) if message == expected),
+                matches!(placed, Placed::Available(message) if message.full == expected),
                 "{type_}"
             );
         }
@@ -329,7 +331,7 @@ mod tests {
 
     #[test]
     fn available_render_is_not_ready_until_its_checks_have_passed() {
-        let why = |reason| Why::new(reason, "ClusterResourcePlacement p: m");
+        let why = |reason| Why::new(reason, quoted("m"));
         // Columns: the conditions that are False, their reason, and the result.
         for (types, reason, expected) in [
             (
@@ -345,16 +347,17 @@ mod tests {
             (
                 "ClassReady",
                 "ClassNotFound",
-                Placed::Available("up. m".to_owned()),
+                Placed::Available("up. m".into()),
             ),
-            ("Other", "Other", Placed::Available("up".to_owned())),
+            ("Other", "Other", Placed::Available("up".into())),
         ] {
             let placement = with_false(types, reason, "m");
-            assert_eq!(
-                available_render_state(&placement, 3, "up".to_owned()),
-                expected
-            );
+            assert_eq!(available_render_state(&placement, 3, "up".into()), expected);
         }
+    }
+
+    fn quoted(text: &str) -> Message {
+        PlacementSubject::of(&placement(&json!({}))).quote(text)
     }
 
     /// A placement whose conditions of these types are False. Only Stalled is True.
@@ -406,7 +409,7 @@ mod tests {
             ("WindowOpen", "WindowClosed", "m", "waits"),
         ] {
             let placement = with_false(types, reason, message);
-            let why = Why::new(reason, format!("ClusterResourcePlacement p: {message}"));
+            let why = Why::new(reason, quoted(message));
             let expected = match expected {
                 "waits" => Some(Placed::Waits(why)),
                 "stalled" => Some(Placed::Refused(why)),

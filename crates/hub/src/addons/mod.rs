@@ -24,6 +24,7 @@ pub mod rendering;
 pub mod repository;
 mod source;
 mod status;
+mod wording;
 
 use std::time::Duration;
 

@@ -22,18 +22,17 @@ use windlass_status::ready::pending_status;
 use windlass_status::transitions::failing_entry;
 
 use super::gates;
+use super::wording::PlacementSubject;
 use crate::caches::addons::addon_placement_name;
 use crate::world::World;
 
 /// The progress of the render. The placement's status counts only once its latest snapshot contains that render. Until
 /// then, the status describes an earlier render.
 pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Placed {
-    let name = addon_placement_name(addon);
-    let key = ObjectKey::cluster(&name);
+    let subject = PlacementSubject::of_addon(addon);
+    let key = ObjectKey::cluster(addon_placement_name(addon));
     let Some(placement) = world.placements.get(&key) else {
-        return Placed::Progressing(format!(
-            "ClusterResourcePlacement {name} has not been created yet."
-        ));
+        return Placed::Progressing(subject.sentence("has not been created yet."));
     };
     let latest = latest_snapshot_state(world, addon, render, &key);
     if let Some((index, true)) = latest
@@ -43,9 +42,9 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
     }
     let lacks_status = || selected(&world.bindings_of(&key)).any(|it| pending_status(it).is_some());
     let reported = match progress_from_status(&placement, latest) {
-        Placed::Available(_) if lacks_status() => Placed::Progressing(format!(
-            "ClusterResourcePlacement {name} waits for the first status of a custom resource; see windlass status {name}"
-        )),
+        Placed::Available(_) if lacks_status() => Placed::Progressing(
+            subject.with_hint(&subject.sentence("waits for the first status of a custom resource")),
+        ),
         placed => placed,
     };
     let placed = match (reported, latest) {
@@ -73,10 +72,7 @@ fn auto_run_progress(placement: &Placement) -> Option<Placed> {
     blocked_state(placement).or_else(|| {
         let readiness = Readiness::reported(placement);
         let message = readiness.as_ref().map_or(&run.message, |it| &it.message);
-        let message = format!(
-            "ClusterResourcePlacement {}: {message}",
-            placement.name_any()
-        );
+        let message = PlacementSubject::of(placement).quote(message);
         Some(Placed::Waits(Why::new(reason, message)))
     })
 }
@@ -101,9 +97,9 @@ fn latest_snapshot_state(
 
 /// Derives the progress of the render from the placement's status.
 fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
-    let name = placement.name_any();
+    let subject = PlacementSubject::of(placement);
     if placement.metadata.deletion_timestamp.is_some() {
-        return Placed::Progressing(format!("ClusterResourcePlacement {name} is being deleted."));
+        return Placed::Progressing(subject.sentence("is being deleted."));
     }
     let reported = placement.status.as_ref();
     let scheduled =
@@ -111,7 +107,7 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
     if let Some((Status::False, reason, message)) = scheduled
         && reason == Reason::InvalidResourceSelectors.as_str()
     {
-        return Placed::Failed(format!("ClusterResourcePlacement {name}: {message}"));
+        return Placed::Failed(subject.quote(message));
     }
     let Some((index, true)) = latest else {
         // Explain why the placement selects nothing new, for example because it omits an envelope.
@@ -119,9 +115,9 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
             Some((Status::Unknown, _, message)) => format!(": {message}"),
             _ => ".".to_owned(),
         };
-        return Placed::Progressing(format!(
-            "ClusterResourcePlacement {name} does not use this render yet{why}"
-        ));
+        return Placed::Progressing(
+            subject.sentence(&format!("does not use this render yet{why}")),
+        );
     };
     let observed = reported.and_then(|reported| reported.observed_resource_index.as_deref());
     let conditions = reported
@@ -135,13 +131,11 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
     let is_refused = observed.is_some() && find_refusal_condition(placement).is_some();
     let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
     if is_behind || conditions.iter().any(is_old) {
-        return Placed::Progressing(format!(
-            "ClusterResourcePlacement {name} has not reported on this render yet."
-        ));
+        return Placed::Progressing(subject.sentence("has not reported on this render yet."));
     }
     blocked_state(placement)
         .or_else(|| applying_state(placement, conditions))
-        .unwrap_or_else(|| summarize_conditions(&name, conditions))
+        .unwrap_or_else(|| summarize_conditions(&subject, conditions))
 }
 
 /// The placement's Applied is False, with one reason, both after a failure and while a pre hook runs. Only the entries
@@ -158,10 +152,12 @@ fn applying_state(placement: &Placement, conditions: &[Condition]) -> Option<Pla
             .iter()
             .all(|it| failing_entry(it).is_none() && !has_failing_workload(it));
     is_applying.then(|| {
-        let name = placement.name_any();
-        Placed::Progressing(format!(
-            "ClusterResourcePlacement {name}: clusters are applying this render, or running its hooks; see windlass status {name}"
-        ))
+        let subject = PlacementSubject::of(placement);
+        Placed::Progressing(
+            subject.with_hint(
+                &subject.quote("clusters are applying this render, or running its hooks"),
+            ),
+        )
     })
 }
 
@@ -193,7 +189,7 @@ fn cluster_refusal_state(placement: &Placement) -> Option<Placed> {
     match Readiness::reported(placement) {
         Some(_) => blocked_state(placement),
         None => Some(unfinished_stage_state(
-            &placement.name_any(),
+            &PlacementSubject::of(placement),
             &failed.type_,
             failed,
         )),
@@ -203,8 +199,8 @@ fn cluster_refusal_state(placement: &Placement) -> Option<Placed> {
 /// The placement's own summary, if it names a cause, the bake time or an unreachable cluster.
 fn blocked_state(placement: &Placement) -> Option<Placed> {
     let readiness = Readiness::reported(placement)?;
-    let name = placement.name_any();
-    let message = format!("ClusterResourcePlacement {name}: {}", readiness.message);
+    let subject = PlacementSubject::of(placement);
+    let message = subject.quote(&readiness.message);
     match Cause::parse(&readiness.reason) {
         Some(Cause::Unreachable) => Some(Placed::Progressing(message)),
         Some(_) => Some(Placed::Failing(message)),
@@ -216,7 +212,7 @@ fn blocked_state(placement: &Placement) -> Option<Placed> {
 
 /// Summarizes the conditions of a placement. The text does not change while clusters finish one after the other. For
 /// the number of clusters, see the placement.
-fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
+fn summarize_conditions(subject: &PlacementSubject, conditions: &[Condition]) -> Placed {
     let stage = |condition: &Condition| {
         let type_ = condition
             .type_
@@ -234,32 +230,23 @@ fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
         let last = last.map(|last| (stage(last), &last.message));
         return match last {
             Some((stage, message)) if stage == Stage::Available.as_str() => {
-                Placed::Available(format!("ClusterResourcePlacement {name}: {message}"))
+                Placed::Available(subject.quote(message))
             }
-            Some((stage, _)) if stage == Stage::DiffReported.as_str() => {
-                Placed::Progressing(format!(
-                    "ClusterResourcePlacement {name} only reports differences, because of its apply strategy."
-                ))
-            }
-            Some((stage, _)) if stage == condition_types::SCHEDULED => {
-                Placed::Progressing(format!(
-                    "ClusterResourcePlacement {name} has selected no cluster or has not reported further yet."
-                ))
-            }
-            _ => Placed::Progressing(format!(
-                "ClusterResourcePlacement {name} has not reported yet."
-            )),
+            Some((stage, _)) if stage == Stage::DiffReported.as_str() => Placed::Progressing(
+                subject.sentence("only reports differences, because of its apply strategy."),
+            ),
+            Some((stage, _)) if stage == condition_types::SCHEDULED => Placed::Progressing(
+                subject.sentence("has selected no cluster or has not reported further yet."),
+            ),
+            _ => Placed::Progressing(subject.sentence("has not reported yet.")),
         };
     };
-    unfinished_stage_state(name, &stage(first), first)
+    unfinished_stage_state(subject, &stage(first), first)
 }
 
 /// The state for the first condition that is not True.
-fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed {
-    let message = format!(
-        "ClusterResourcePlacement {name}: {}; see windlass status {name}",
-        describe_unfinished(stage, first)
-    );
+fn unfinished_stage_state(subject: &PlacementSubject, stage: &str, first: &Condition) -> Placed {
+    let message = subject.with_hint(&subject.quote(&describe_unfinished(stage, first)));
     let fails = [
         Stage::Overridden.as_str(),
         Stage::WorkSynchronized.as_str(),
@@ -411,7 +398,7 @@ mod tests {
                 Placed::Progressing(said) => format!("progressing: {said}"),
                 Placed::Failing(said) => format!("failing: {said}"),
                 Placed::Failed(said) => format!("failed: {said}"),
-                Placed::Waits(why) | Placed::Refused(why) => why.message,
+                Placed::Waits(why) | Placed::Refused(why) => why.message.full,
             };
             let said = said.replace("ClusterResourcePlacement p: ", "");
             assert!(said.contains(expected), "{what}: {said}");
@@ -483,7 +470,7 @@ mod tests {
             serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
         let placed = cluster_refusal_state(&apart).unwrap();
         assert!(
-            matches!(placed, Placed::Failing(why) if why.contains("Overrides can't be applied"))
+            matches!(placed, Placed::Failing(why) if why.full.contains("Overrides can't be applied"))
         );
     }
 }

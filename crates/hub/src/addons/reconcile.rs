@@ -382,7 +382,7 @@ impl AddonActor {
         known.assumed_kinds = (!made.assumed.is_empty()).then_some(made.assumed);
         known.not_reproducible = (!made.is_reproducible).then_some(true);
         let writing = Outcome::Rendered(Placed::Progressing(
-            "The hub is writing the rendered chart.".to_owned(),
+            "The hub is writing the rendered chart.".into(),
         ));
         update_conditions(known, live, writing);
         *live = self.write_status(live, known).await?;

@@ -398,7 +398,7 @@ pub(super) fn chart_digest(chosen: &ChosenVersion, archive: &Archive) -> String 
 /// Why there is no render.
 pub(super) fn outcome_message(outcome: Outcome) -> String {
     match outcome {
-        Outcome::Refused(why) | Outcome::Waits(why) | Outcome::Failed(why, _) => why.message,
+        Outcome::Refused(why) | Outcome::Waits(why) | Outcome::Failed(why, _) => why.message.full,
         other @ Outcome::Rendered(_) => format!("{other:?}"),
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn update_conditions(
     ) = &mut outcome
     {
         for note in notes::render_notes(&addon.spec.options, known) {
-            *message = format!("{}. {note}", message.trim_end_matches('.'));
+            message.append(&note);
         }
     }
     let mut terms = Terms::of(addon, known);

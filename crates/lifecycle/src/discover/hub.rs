@@ -17,7 +17,6 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, W
 use windlass_status::conditions::{self, NewCondition};
 
 use super::decide::{JoinRecord, MemberSummary};
-use super::legacy;
 use super::outcome::SourceOutcome;
 use super::settings::{CopiedValue, Settings};
 use super::source::ClusterSource;
@@ -146,10 +145,9 @@ pub fn summarize_member(cluster: &MemberCluster) -> MemberSummary {
 }
 
 fn uid_before_change(cluster: &MemberCluster) -> Option<String> {
-    let reported = fleet::condition(cluster, condition_types::DISCOVERED)
+    fleet::condition(cluster, condition_types::DISCOVERED)
         .filter(|it| it.reason == reasons::CLUSTER_CHANGED)?;
     annotation(cluster, keys::SOURCE_CHANGED_FROM)
-        .or_else(|| legacy::uid_before_change(reported).map(str::to_owned))
 }
 
 fn parse_join_record(stored: &ConfigMap) -> JoinRecord {

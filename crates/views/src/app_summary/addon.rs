@@ -13,7 +13,7 @@ use windlass_status::conditions::{find, is_true};
 
 use super::since::Since;
 use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
-use crate::addon::{clock, plain_message, running_version};
+use crate::addon::{clock, printed_message, running_version};
 use crate::groups::table_with_details;
 use crate::overview::{Badge, ClusterContext};
 use crate::placement::warning_lines;
@@ -114,10 +114,10 @@ fn chart(addon: &Addon) -> String {
 /// Why the Addon is not ready, and when that times out; empty if it is ready.
 fn message(addon: &Addon, now: Timestamp) -> String {
     let why = ready(addon).filter(|it| it.status != "True");
-    let why = plain_message(addon, why.map_or("", |it| &it.message));
+    let why = why.map_or("", |it| printed_message(addon, it));
     // The reader of a status needs no advice to read it.
     let hint = format!("; see windlass status {}", addon.name_any());
-    let why = why.strip_suffix(&hint).unwrap_or(&why);
+    let why = why.strip_suffix(&hint).unwrap_or(why);
     let deadline = clock(addon).and_then(|it| it.ends.deadline());
     line(&match deadline.filter(|it| *it > now) {
         Some(at) if !why.is_empty() => format!("{why} (times out in {})", age(now, at)),

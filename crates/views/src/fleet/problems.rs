@@ -22,7 +22,7 @@ use windlass_status::conditions::{find, is_true};
 use super::apps::{self, AppIdentity};
 use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
-use crate::addon::plain_message;
+use crate::addon::printed_message;
 use crate::app_summary::{AppState, addon_badge, addon_conditions, addon_fault, is_dead_end};
 use crate::overview::{Badge, ClusterContext, CopyState, Overview};
 use crate::placement::of_placement;
@@ -89,7 +89,7 @@ pub(super) fn find_unhealthy(
                 && !covered.contains(&addon.name_any())
         });
         if let Some(why) = addon_fault(addon).or(stalled) {
-            add_addon(&mut all, addon, &plain_message(addon, &why.message));
+            add_addon(&mut all, addon, printed_message(addon, why));
         }
     }
     all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.key().to_string())));

@@ -17,7 +17,7 @@ use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_status::conditions::{find, is_true};
-use windlass_views::addon::plain_message;
+use windlass_views::addon::printed_message;
 use windlass_views::table::line;
 
 use super::progress::{PrintTime, ProgressLog, Urgency};
@@ -49,7 +49,7 @@ impl AddonProgress {
             return Self::Unseen;
         };
         let is_rendered = is_true(all, condition_types::RENDERED);
-        let message = plain_message(addon, &ready.message);
+        let message = printed_message(addon, ready).to_owned();
         let held = |state| Self::Held(Readiness::new(state, &ready.reason, &message));
         if is_true(all, State::Stalled.as_str()) && !(is_rendered && is_of_placement(ready)) {
             held(State::Stalled)
@@ -214,7 +214,8 @@ mod tests {
         let addon = json!({
             "metadata": { "name": "web", "generation": 2 },
             "spec": { "chart": { "repository": "r", "name": "c" }, "namespace": "web", "placement": {} },
-            "status": { "observedGeneration": observed, "conditions": conditions },
+            "status": { "observedGeneration": observed, "conditions": conditions,
+                        "summary": "Not ready within 3s (spec.timeout): Slow" },
         });
         AddonProgress::of(&serde_json::from_value(addon).unwrap())
     }

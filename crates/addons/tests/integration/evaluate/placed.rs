@@ -144,8 +144,8 @@ fn busy(seconds: u64) -> Outcome {
     Outcome::Failed(why("FetchFailed"), Some(Duration::from_secs(seconds)))
 }
 
-pub fn rendered(placed: fn(String) -> Placed) -> Outcome {
-    Outcome::Rendered(placed("2 of 3 clusters".to_owned()))
+pub fn rendered(placed: fn(windlass_addons::placed::Message) -> Placed) -> Outcome {
+    Outcome::Rendered(placed("2 of 3 clusters".into()))
 }
 
 #[test]

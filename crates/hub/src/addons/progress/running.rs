@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::addons::wording::PlacementSubject;
 use kube::ResourceExt;
 use windlass_addons::placed::{Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
@@ -112,10 +113,7 @@ pub(super) fn rollback_state(placement: &Placement, index: u64) -> Option<Placed
         .as_ref()
         .filter(|_| !is_failure)
         .map_or(&condition.message, |it| &it.message);
-    let message = format!(
-        "ClusterResourcePlacement {}: {detail}",
-        placement.name_any()
-    );
+    let message = PlacementSubject::of(placement).quote(detail);
     let rolled_back = RunCondition::RolledBack.as_str();
     Some(match &*condition.reason {
         reasons::ON_LATEST_VERSION => return None,
