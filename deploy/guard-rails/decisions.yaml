@@ -33,10 +33,19 @@ spec:
       expression: >-
         {'pause': ['pause-reason', 'rollback-to'], 'requested': ['requested-reason', 'retry-of'],
         'placed': ['placed-content']}
+    # The version of a rollback's pause is a detail, too. But anybody may add the number that its reason already names.
+    - name: pausedFor
+      expression: variables.now[?'windlass.dev/paused-for'].orValue('')
+    - name: hasNewTarget
+      expression: >-
+        variables.pausedFor != variables.before[?'windlass.dev/paused-for'].orValue('') &&
+        !(variables.now[?'windlass.dev/pause-reason'].orValue('') in
+        ['rollback to version ' + variables.pausedFor, 'rollback to index ' + variables.pausedFor])
     # The decisions whose value or user is new, or whose details differ.
     - name: decided
       expression: >-
         ['pause', 'skip-windows', 'skip-dependencies', 'abort', 'requested', 'placed'].filter(name,
+        name == 'pause' && variables.hasNewTarget ||
         [name, name + '-by'].map(key, 'windlass.dev/' + key).exists(key,
         key in variables.now && variables.now[?key] != variables.before[?key]) ||
         variables.details[?name].orValue([]).map(key, 'windlass.dev/' + key).exists(key,

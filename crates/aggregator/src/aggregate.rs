@@ -28,7 +28,9 @@ use crate::summary::Report;
 use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
 /// Bytes reserved for the field, the condition and the notes about omissions, and for field names.
-const RESERVE: usize = 576;
+const RESERVE: usize = 800;
+/// Maximum length of the notes about scheduling, in bytes. A condition has the same limit.
+const LONGEST_NOTES: usize = 32_768;
 
 /// The result of the roll-up.
 #[derive(Clone, Debug, PartialEq)]
@@ -100,14 +102,10 @@ pub fn aggregate_with(
             out.fill_resources(view, view.latest.map(|latest| latest.resources), &[]);
             out.record_omissions(view, None, now)
         }
-        Scheduling::Decided { message, .. } if lacks_cluster_names(view.policy) => {
-            // Keep the notes about omissions, and replace the rest of the message.
-            let notes = message
-                .split_once("; ")
-                .map(|(_, notes)| format!("; {notes}"));
-            let message = format!(
-                "spec.policy.clusterNames does not name a cluster yet{}",
-                notes.unwrap_or_default()
+        Scheduling::Decided { notes, .. } if lacks_cluster_names(view.policy) => {
+            let message = with_notes(
+                "spec.policy.clusterNames does not name a cluster yet",
+                notes,
             );
             aggregate_decisions(
                 view,
@@ -120,6 +118,8 @@ pub fn aggregate_with(
             fulfilled,
             reason,
             message,
+            notes,
+            ..
         } => {
             let scheduled = NewCondition {
                 type_: placement_scheduled(view.scope),
@@ -129,12 +129,26 @@ pub fn aggregate_with(
                     Status::False
                 },
                 reason,
-                message: message.to_owned(),
+                message: with_notes(message, notes),
                 observed_generation: Some(view.generation),
             };
             aggregate_decisions(view, unreachable, scheduled, now)
         }
     }
+}
+
+fn with_notes(message: &str, notes: &[String]) -> String {
+    let notes = notes.iter().flat_map(|note| ["; ", note]);
+    std::iter::once(message).chain(notes).collect()
+}
+
+/// The notes of the scheduler and the planner, for `status.schedulingNotes`.
+fn scheduling_notes(view: &AggregateView<'_>) -> Option<String> {
+    let Scheduling::Decided { advice, notes, .. } = view.scheduling else {
+        return None;
+    };
+    let all = Vec::from_iter(advice.into_iter().chain(notes.iter().map(String::as_str)));
+    (!all.is_empty()).then(|| text::shortened(&all.join("; "), LONGEST_NOTES))
 }
 
 /// Whether a policy must name its clusters but does not name one yet.
@@ -193,6 +207,7 @@ fn mark_not_scheduled(
     now: Timestamp,
 ) -> Aggregate {
     let new = not_scheduled_condition(view, scheduled, message);
+    status.scheduling_notes = None;
     conditions::set(status.conditions.get_or_insert_default(), new, now);
     order(view.scope, status.conditions.get_or_insert_default());
     Aggregate::new(status)
@@ -244,6 +259,7 @@ fn aggregate_decisions(
             .index
             .filter(|index| !index.is_empty())
             .map(str::to_owned),
+        scheduling_notes: scheduling_notes(view),
         ..PlacementStatus::default()
     });
     out.completed = scheduled.status == Status::True
@@ -508,6 +524,10 @@ impl Aggregate {
             scheduled
                 .message
                 .extend(notes.iter().flat_map(|note| ["; ", note]));
+        }
+        if !notes.is_empty() {
+            let all = self.status.scheduling_notes.take().into_iter().chain(notes);
+            self.status.scheduling_notes = Some(Vec::from_iter(all).join("; "));
         }
         self.omitted_clusters = fitted.omitted;
         self.status.placement_statuses = (!fitted.entries.is_empty()).then_some(fitted.entries);

@@ -99,6 +99,10 @@ pub enum Scheduling<'a> {
         reason: &'a str,
         /// Message, as in the policy snapshot.
         message: &'a str,
+        /// The end of that message, if it counts as a note.
+        advice: Option<&'a str>,
+        /// Problems that the placement's condition adds to the message.
+        notes: &'a [String],
     },
 }
 
@@ -129,6 +133,8 @@ impl<'a> Scheduling<'a> {
             fulfilled,
             reason: &scheduled.reason,
             message: &scheduled.message,
+            advice: None,
+            notes: &[],
         }
     }
 }

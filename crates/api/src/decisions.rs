@@ -188,14 +188,24 @@ impl SkippableGate {
     }
 }
 
+/// The reason of a pause for a rollback, for people. [`keys::PAUSED_FOR`] has the number.
+#[must_use]
+pub fn rollback_reason(index: u64) -> String {
+    format!("rollback to version {index}")
+}
+
+/// The annotations of a placement's pause.
+pub const OF_PAUSE: [&str; 5] = [
+    keys::PAUSE,
+    keys::PAUSE_BY,
+    keys::PAUSE_REASON,
+    keys::PAUSED_FOR,
+    keys::ROLLBACK_TO,
+];
+
 /// The annotations of a placement, by decision. The first one of each has its value.
 pub const OF_PLACEMENT: [&[&str]; 3] = [
-    &[
-        keys::PAUSE,
-        keys::PAUSE_BY,
-        keys::PAUSE_REASON,
-        keys::ROLLBACK_TO,
-    ],
+    &OF_PAUSE,
     &[
         SkippableGate::Windows.skip_annotation(),
         SkippableGate::Windows.skipped_by_annotation(),

@@ -12,8 +12,8 @@ use kube::core::ApiResource;
 use kube::{Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::decisions::{
-    ApprovalTool, RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value,
-    rollback_now_request_name,
+    ApprovalTool, OF_PAUSE, RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value,
+    rollback_now_request_name, rollback_reason,
 };
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
@@ -100,6 +100,7 @@ pub async fn pause(
     reason: &str,
     target: Option<&RollbackTarget>,
 ) -> Result<(), Failure> {
+    let index = target.map(|it| it.index.to_string()).unwrap_or_default();
     let (user, target) = (
         user_name_or_default(hub).await,
         target.map(|it| json!(it).to_string()),
@@ -109,12 +110,13 @@ pub async fn pause(
         (keys::PAUSE, "true"),
         (keys::PAUSE_BY, &user),
         (keys::PAUSE_REASON, reason),
+        (keys::PAUSED_FOR, &index),
         (keys::ROLLBACK_TO, &target),
     ];
     annotate(hub, placement, &values, "pausing the placement").await
 }
 
-/// Pauses a rolling update, and takes it back. The log finds the user's own reason after the colon.
+/// Pauses a rolling update, and takes it back.
 pub async fn roll_back(
     hub: &Writer,
     placement: &Placement,
@@ -122,7 +124,7 @@ pub async fn roll_back(
     why: &str,
 ) -> Result<(), Failure> {
     let colon = if why.is_empty() { "" } else { ": " };
-    let reason = format!("rollback to version {}{colon}{why}", target.index);
+    let reason = format!("{}{colon}{why}", rollback_reason(target.index));
     pause(hub, placement, &reason, Some(target)).await
 }
 
@@ -142,14 +144,9 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
         Some(placement) => placement,
         None => objects::existing(hub.client(), key).await.ok()??,
     };
-    let values = [
-        keys::PAUSE,
-        keys::PAUSE_BY,
-        keys::PAUSE_REASON,
-        keys::ROLLBACK_TO,
-    ]
-    .into_iter()
-    .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
+    let values = OF_PAUSE
+        .into_iter()
+        .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
     let values = Vec::from_iter(values);
     let own = ListParams::default().labels(&format!("{}={}", labels::PARENT_PLACEMENT, key.name));
     let api = api_in::<PolicySnapshot>(hub.client().clone(), &key.namespace);
@@ -177,6 +174,7 @@ pub async fn resume(hub: &Writer, placement: &Placement, reason: &str) -> Result
         (keys::PAUSE, "false"),
         (keys::PAUSE_BY, &user),
         (keys::PAUSE_REASON, reason),
+        (keys::PAUSED_FOR, ""),
         (keys::ROLLBACK_TO, ""),
     ];
     annotate(hub, placement, &values, "resuming the placement").await

@@ -17,8 +17,10 @@ mod addon_status;
 mod applied_work;
 mod binding;
 mod member_cluster;
+mod pause;
 mod placement_status;
 mod run;
+mod scheduling;
 #[cfg(test)]
 mod testing;
 
@@ -26,7 +28,7 @@ use std::any::Any;
 
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::InternalMemberCluster;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, PolicySnapshot};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 
 /// Converts an object in place. One of the current form, or of a kind that never changed, stays as it is.
@@ -34,10 +36,13 @@ pub fn upgrade(object: &mut dyn Any) {
     if let Some(binding) = object.downcast_mut() {
         binding::upgrade(binding);
     } else if let Some(placement) = object.downcast_mut::<Placement>() {
+        pause::upgrade(&mut placement.metadata);
         placement
             .status
             .iter_mut()
             .for_each(placement_status::upgrade);
+    } else if let Some(policy) = object.downcast_mut::<PolicySnapshot>() {
+        pause::upgrade(&mut policy.metadata);
     } else if let Some(copy) = object.downcast_mut::<ClusterResourcePlacementStatus>() {
         placement_status::upgrade(&mut copy.source_status);
     } else if let Some(work) = object.downcast_mut() {

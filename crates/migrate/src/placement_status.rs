@@ -6,6 +6,7 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_status::conditions::find;
 
 pub(crate) fn upgrade(status: &mut PlacementStatus) {
+    crate::scheduling::upgrade(status);
     for condition in status.conditions.iter_mut().flatten() {
         if condition.type_ == condition_types::STATUS_TRUNCATED && condition.reason.contains(':') {
             status.omitted = Some(omitted_in_reason(&condition.reason));

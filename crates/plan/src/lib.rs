@@ -87,7 +87,6 @@ pub mod identifier;
 pub mod images;
 mod kept_crds;
 pub mod left_apps;
-mod legacy;
 pub mod lists;
 pub mod loaded;
 pub mod log;

@@ -26,8 +26,6 @@ use crate::variables::ClusterVariable;
 pub const CHECKSUM: &str = "wlvchecksumx";
 const KIND: &str = "ClusterValues";
 
-const ABSENT: &str = "this version has no variant";
-
 /// The rules and the variants of one render. It is part of the version, so an old version chooses by its own rules.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct VariantTable {
@@ -229,12 +227,21 @@ impl VariantTable {
         Digest::of_json(&json!(self.choose_variant(cluster))).to_string()
     }
 
+    /// Whether the hub may still be rendering a cluster's variant. The version with it follows by itself.
+    #[must_use]
+    pub fn awaits_variant(&self, cluster: Cluster<'_>) -> bool {
+        matching_rule_names(&self.rules, cluster).is_ok_and(|rules| {
+            let variant = self.variants.iter().find(|it| it.rules == rules);
+            variant.is_none_or(|it| it.state != VariantState::Rendered && it.error.is_none())
+        })
+    }
+
     fn choose_variant(&self, cluster: Cluster<'_>) -> Result<VariantChoice, String> {
         let rules = matching_rule_names(&self.rules, cluster)?;
         let name = variant_name(&rules);
         let absent = || {
             format!(
-                "{ABSENT} {name} of clusterValues; roll out the next version, or see why there is none: \
+                "this version has no variant {name} of clusterValues; roll out the next version, or see why there is none: \
                  windlass status addon/{}",
                 self.addon
             )
@@ -254,12 +261,6 @@ impl VariantTable {
             (_, None) => Err(absent()),
         }
     }
-}
-
-/// Whether a refusal is about a variant that the hub may be rendering. The version with it follows by itself.
-#[must_use]
-pub fn may_be_rendering(refusal: &str) -> bool {
-    refusal.contains(ABSENT)
 }
 
 #[must_use]

@@ -8,6 +8,7 @@ use windlass_api::quantity::Quantity;
 
 use crate::property::{Property, PropertyRequirement, find_contradiction};
 use crate::selector::Selector;
+use crate::unselected::Obstacle;
 use crate::view::ClusterView;
 
 fn cluster_affinity(policy: Option<&PlacementPolicy>) -> Option<&ClusterAffinity> {
@@ -91,7 +92,7 @@ impl<'a> RequiredAffinity<'a> {
 
     /// Whether the cluster matches. Without terms, every cluster matches. A term that can't be evaluated does not
     /// match. The reason names the first such term if no other one matches.
-    pub(crate) fn check(&self, cluster: &ClusterView<'_>) -> Result<(), String> {
+    pub(crate) fn check(&self, cluster: &ClusterView<'_>) -> Result<(), Obstacle> {
         if self.terms.is_empty() {
             return Ok(());
         }
@@ -107,11 +108,8 @@ impl<'a> RequiredAffinity<'a> {
                 Err(error) => first_error = first_error.or(Some((index + 1, error))),
             }
         }
-        let text = "cluster does not match any required affinity term";
-        Err(match first_error {
-            Some((number, error)) => format!("{text} (term {number}: {error})"),
-            None => text.to_owned(),
-        })
+        let error = first_error.map(|(number, error)| format!("term {number}: {error}"));
+        Err(Obstacle::Affinity(error))
     }
 }
 

@@ -11,6 +11,7 @@ use crate::affinity::RequiredAffinity;
 use crate::eligibility::{self, Ineligible};
 use crate::reason;
 use crate::taint;
+use crate::unselected::Obstacle;
 use crate::view::{ClusterView, ExistingBinding, Namespaces, SchedulingView};
 
 /// The scheduling input, sorted and indexed.
@@ -33,9 +34,9 @@ pub(crate) enum FilterResult {
     /// The cluster can get the placement. Without a new heartbeat, that lasts until this time.
     Fits(Timestamp),
     /// Only a temporary problem keeps the cluster from getting the placement.
-    Paused(String),
+    Paused(Obstacle),
     /// The cluster can't get the placement.
-    Unfit(String),
+    Unfit(Obstacle),
 }
 
 impl<'a> SchedulingContext<'a> {
@@ -124,20 +125,22 @@ impl<'a> SchedulingContext<'a> {
         let home = self.namespace_presence(cluster);
         let lasting = taint.is_some() || home == NamespacePresence::Absent;
         match self.eligibility(cluster) {
-            Err(why) if why.is_passing() && !lasting => FilterResult::Paused(why.to_string()),
-            Err(why) => FilterResult::Unfit(why.to_string()),
+            Err(why) if why.is_passing() && !lasting => {
+                FilterResult::Paused(Obstacle::Ineligible(why))
+            }
+            Err(why) => FilterResult::Unfit(Obstacle::Ineligible(why)),
             Ok(until) => match (home, taint) {
-                (NamespacePresence::Absent, _) => FilterResult::Unfit(
-                    reason::missing_namespace_message(self.namespace.unwrap_or_default()),
-                ),
+                (NamespacePresence::Absent, _) => FilterResult::Unfit(reason::missing_namespace(
+                    self.namespace.unwrap_or_default(),
+                )),
                 (NamespacePresence::Unknown, None) => {
-                    FilterResult::Paused(reason::NAMESPACES_MISSING.to_owned())
+                    FilterResult::Paused(reason::unreported_namespaces())
                 }
                 (NamespacePresence::Unknown, Some(_)) => {
-                    FilterResult::Unfit(reason::NAMESPACES_MISSING.to_owned())
+                    FilterResult::Unfit(reason::unreported_namespaces())
                 }
                 (NamespacePresence::Present, Some(taint)) => {
-                    FilterResult::Unfit(reason::untolerated_taint_message(taint))
+                    FilterResult::Unfit(Obstacle::Taint(taint.clone()))
                 }
                 (NamespacePresence::Present, None) => FilterResult::Fits(until),
             },

@@ -5,6 +5,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::snapshot::ClusterDecision;
 
 use crate::reason;
+use crate::unselected::Unselected;
 
 /// Maximum number of decisions in a policy snapshot's status (a limit of the schema).
 pub const MAX_DECISIONS: usize = 1000;
@@ -18,11 +19,13 @@ pub struct Schedule {
     pub selected: Vec<ClusterDecision>,
     /// Why each other cluster was not selected: first the clusters with a lower score, best first, then those that a
     /// filter rejects, by name. The list is complete; objects contain only a part ([`Self::shown`]).
-    pub unselected: Vec<ClusterDecision>,
+    pub unselected: Vec<Unselected>,
     /// Whether there are as many clusters as the policy requires. Always true for PickAll.
     pub fulfilled: bool,
     /// Message of the Scheduled condition.
     pub message: String,
+    /// The end of that message, if users should see it although the policy is fulfilled.
+    pub advice: Option<String>,
     /// When the reasons may change even if nothing else changes: a cluster that was not selected stops being
     /// eligible. Selected clusters stay selected, so this never changes the selection itself.
     pub wake_at: Option<Timestamp>,
@@ -35,7 +38,7 @@ impl Schedule {
     /// The unselected clusters that objects list: the first [`MAX_UNSELECTED`], and at most [`MAX_DECISIONS`]
     /// decisions in total.
     #[must_use]
-    pub fn shown(&self) -> &[ClusterDecision] {
+    pub fn shown(&self) -> &[Unselected] {
         let room = MAX_UNSELECTED.min(MAX_DECISIONS.saturating_sub(self.selected.len()));
         self.unselected.get(..room).unwrap_or(&self.unselected)
     }
@@ -43,14 +46,15 @@ impl Schedule {
     /// The decisions for the policy snapshot's status: selected ones first, at most [`MAX_DECISIONS`].
     #[must_use]
     pub fn decisions(&self) -> Vec<ClusterDecision> {
-        let all = self.selected.iter().chain(self.shown());
+        let shown = self.shown().iter().map(|it| &it.decision);
+        let all = self.selected.iter().chain(shown);
         all.take(MAX_DECISIONS).cloned().collect()
     }
 
     /// Creates a schedule, and sorts the selected clusters.
     pub(crate) fn new(
         mut selected: Vec<ClusterDecision>,
-        unselected: Vec<ClusterDecision>,
+        unselected: Vec<Unselected>,
         fulfilment: PolicyFulfilment,
     ) -> Self {
         selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
@@ -59,6 +63,7 @@ impl Schedule {
             unselected,
             fulfilled: fulfilment.is_fulfilled,
             message: fulfilment.message,
+            advice: None,
             wake_at: None,
             trouble: Vec::new(),
         }

@@ -34,20 +34,25 @@ impl Ineligible {
     pub const fn is_passing(self) -> bool {
         !matches!(self, Self::Leaving)
     }
+
+    pub(crate) const fn predicate(self) -> &'static str {
+        match self {
+            Self::Leaving => "is leaving the fleet",
+            Self::AgentNotOnline => "has not come online yet, or its first report is incomplete",
+            Self::NoRecentHeartbeat => "has not sent a heartbeat within the last 5 minutes",
+            Self::NotJoined => "has not joined the fleet",
+            Self::HealthNotReported => "has not reported its health yet",
+            Self::UnhealthyTooLong => "has been unhealthy for more than 5 minutes",
+        }
+    }
 }
 
 impl fmt::Display for Ineligible {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Leaving => "cluster is leaving the fleet",
-            Self::AgentNotOnline => {
-                "cluster's member agent has not come online yet, or its first report is incomplete"
-            }
-            Self::NoRecentHeartbeat => "cluster has not sent a heartbeat within the last 5 minutes",
-            Self::NotJoined => "cluster has not joined the fleet",
-            Self::HealthNotReported => "cluster has not reported its health yet",
-            Self::UnhealthyTooLong => "cluster has been unhealthy for more than 5 minutes",
-        })
+        match self {
+            Self::AgentNotOnline => write!(f, "cluster's member agent {}", self.predicate()),
+            _ => write!(f, "cluster {}", self.predicate()),
+        }
     }
 }
 

@@ -34,6 +34,7 @@ mod schedule;
 pub mod selector;
 mod spread;
 mod taint;
+mod unselected;
 mod view;
 
 pub use decision::{MAX_DECISIONS, MAX_UNSELECTED, Schedule};
@@ -41,6 +42,7 @@ pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE, may_become_eligi
 pub use reason::with_short_reason;
 pub use schedule::schedule;
 pub use taint::tolerates;
+pub use unselected::{Obstacle, Unselected};
 pub use view::{
     ClusterView, ExistingBinding, Health, Membership, NAMESPACES_COLLECTED, Namespaces,
     SchedulingView,

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
-use windlass_api::snapshot::ClusterDecision;
 
 use crate::affinity::PreferredAffinity;
 use crate::context::{FilterResult, SchedulingContext};
@@ -14,6 +13,7 @@ use crate::eligibility::saturating_add_duration;
 use crate::pool::{CandidatePool, CandidateRank, SchedulingCandidate};
 use crate::reason;
 use crate::spread::{TopologyDomains, TopologySpread};
+use crate::unselected::{Obstacle, Unselected};
 use crate::view::{ClusterView, ExistingBinding};
 
 /// Keeps the clusters that this policy has selected. If N has decreased, drops some of them; otherwise adds the best
@@ -142,7 +142,9 @@ fn run_filters_with_health(
     let is_unhealthy = cluster.membership.health.is_some_and(|it| !it.healthy);
     match context.run_filters(cluster) {
         // Another cluster can run the placement now.
-        FilterResult::Fits(_) if is_unhealthy => FilterResult::Paused(reason::UNHEALTHY.to_owned()),
+        FilterResult::Fits(_) if is_unhealthy => {
+            FilterResult::Paused(Obstacle::Other("is unhealthy".to_owned()))
+        }
         fit => fit,
     }
 }
@@ -156,7 +158,7 @@ fn partition_candidates<'a>(
     wanted: usize,
 ) -> (
     Vec<(TopologyDomains, SchedulingCandidate<'a>)>,
-    Vec<ClusterDecision>,
+    Vec<Unselected>,
 ) {
     let mut candidates = Vec::new();
     let mut filtered = Vec::new();
@@ -182,7 +184,7 @@ fn partition_candidates<'a>(
                 (Timestamp::MAX, Some(why))
             }
             FilterResult::Paused(why) | FilterResult::Unfit(why) => {
-                filtered.push(reason::filtered_decision(cluster.name, &why));
+                filtered.push(Unselected::filtered(cluster.name, why));
                 continue;
             }
         };
@@ -208,8 +210,8 @@ fn partition_candidates<'a>(
 fn unpicked_decisions(
     pool: CandidatePool<'_>,
     spread: &TopologySpread<'_>,
-    filtered: &mut Vec<ClusterDecision>,
-) -> (Vec<ClusterDecision>, Option<Timestamp>) {
+    filtered: &mut Vec<Unselected>,
+) -> (Vec<Unselected>, Option<Timestamp>) {
     let mut runners_up = Vec::new();
     let mut wake_at: Option<Timestamp> = None;
     for (signature, group) in pool.into_remaining() {
@@ -217,11 +219,11 @@ fn unpicked_decisions(
         for candidate in group {
             match (&candidate.ineligible_reason, score) {
                 (Some(why), _) => {
-                    filtered.push(reason::filtered_decision(candidate.rank.name, why));
+                    filtered.push(Unselected::filtered(candidate.rank.name, why.clone()));
                 }
-                (None, Err(constraint)) => filtered.push(reason::filtered_decision(
+                (None, Err(constraint)) => filtered.push(Unselected::filtered(
                     candidate.rank.name,
-                    &reason::spread_violation_message(constraint),
+                    reason::spread_violation(constraint),
                 )),
                 (None, Ok(score)) => {
                     runners_up.push((score, candidate.rank.affinity, candidate.rank.name));
@@ -238,7 +240,7 @@ fn unpicked_decisions(
     let decisions = runners_up
         .into_iter()
         .rev()
-        .map(|(score, affinity, name)| reason::outscored_decision(name, affinity, score))
+        .map(|(score, affinity, name)| Unselected::outscored(name, reason::score(affinity, score)))
         .collect();
     (decisions, wake_at)
 }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use windlass_api::collections::StableSort;
 
 use crate::spread::{TopologyDomains, TopologySpread};
+use crate::unselected::Obstacle;
 
 /// A cluster that may be selected.
 pub(crate) struct SchedulingCandidate<'a> {
@@ -13,7 +14,7 @@ pub(crate) struct SchedulingCandidate<'a> {
     /// Until when the cluster stays eligible without another heartbeat.
     pub(crate) until: Timestamp,
     /// Why the cluster is not eligible, if it is not.
-    pub(crate) ineligible_reason: Option<String>,
+    pub(crate) ineligible_reason: Option<Obstacle>,
 }
 
 /// The order among clusters with the same spread: the last one is the best.

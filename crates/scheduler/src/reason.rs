@@ -1,14 +1,11 @@
 //! Messages that explain scheduling decisions.
 
-use windlass_api::member::Taint;
 use windlass_api::placement::TopologySpreadConstraint;
 use windlass_api::snapshot::{ClusterDecision, ClusterScore};
 use windlass_api::text;
 
-use crate::eligibility::Ineligible;
+use crate::unselected::Obstacle;
 
-/// The status of a cluster that a filter rejects.
-const UNSCHEDULABLE: &str = "ClusterUnschedulable";
 const PICKED: &str = "picked by scheduling policy";
 
 pub(crate) fn score(affinity: i32, spread: i32) -> ClusterScore {
@@ -69,73 +66,24 @@ pub fn with_short_reason(decision: &ClusterDecision) -> ClusterDecision {
     }
 }
 
-/// The cluster is eligible, but others have a higher score.
-pub(crate) fn outscored_decision(cluster: &str, affinity: i32, spread: i32) -> ClusterDecision {
-    ClusterDecision {
-        cluster_name: cluster.to_owned(),
-        selected: false,
-        cluster_score: Some(score(affinity, spread)),
-        reason: format!(
-            "cluster \"{cluster}\" does not score high enough (affinity score: {affinity}, topology spread score: {spread})"
-        ),
-    }
-}
-
-fn unselected_decision(cluster: &str, reason: String) -> ClusterDecision {
-    ClusterDecision {
-        cluster_name: cluster.to_owned(),
-        selected: false,
-        cluster_score: None,
-        reason,
-    }
-}
-
-/// A filter rejects the cluster.
-pub(crate) fn filtered_decision(cluster: &str, why: &str) -> ClusterDecision {
-    unselected_decision(cluster, format!("{UNSCHEDULABLE}, {why}"))
-}
-
-/// PickFixed names the cluster, but it can't get resources now.
-pub(crate) fn not_eligible_decision(cluster: &str, why: Ineligible) -> ClusterDecision {
-    unselected_decision(
-        cluster,
-        format!("cluster \"{cluster}\" can't take resources yet: {why}"),
-    )
-}
-
-/// PickFixed names the cluster, but it is not in the fleet.
-pub(crate) fn not_found_decision(cluster: &str) -> ClusterDecision {
-    unselected_decision(
-        cluster,
-        format!("cluster \"{cluster}\" is named by the policy but is not in the fleet"),
-    )
-}
-
 /// The cluster announces a report of its namespaces, but there is none yet.
-pub(crate) const NAMESPACES_MISSING: &str =
-    "cluster has not reported its namespaces, so the placement's namespace may be missing";
-pub(crate) const UNHEALTHY: &str = "cluster is unhealthy";
-
-pub(crate) fn missing_namespace_message(namespace: &str) -> String {
-    format!(
-        "cluster does not have the placement's namespace {namespace:?}; place the namespace first"
-    )
+pub(crate) fn unreported_namespaces() -> Obstacle {
+    let text = "has not reported its namespaces, so the placement's namespace may be missing";
+    Obstacle::Other(text.to_owned())
 }
 
-pub(crate) fn untolerated_taint_message(taint: &Taint) -> String {
-    let value = taint.value.as_deref().unwrap_or_default();
-    format!(
-        "taint {{key: {:?}, value: {value:?}, effect: {:?}}} is not tolerated",
-        taint.key, taint.effect
-    )
+pub(crate) fn missing_namespace(namespace: &str) -> Obstacle {
+    Obstacle::Other(format!(
+        "does not have the placement's namespace {namespace:?}; place the namespace first"
+    ))
 }
 
-pub(crate) fn spread_violation_message(constraint: &TopologySpreadConstraint) -> String {
-    format!(
-        "cluster would break the topology spread constraint on {:?} (max skew {})",
+pub(crate) fn spread_violation(constraint: &TopologySpreadConstraint) -> Obstacle {
+    Obstacle::Other(format!(
+        "would break the topology spread constraint on {:?} (max skew {})",
         constraint.topology_key,
         constraint.max_skew.unwrap_or(1)
-    )
+    ))
 }
 
 /// Exactly KubeFleet's text, so that a hub that takes over from KubeFleet does not rewrite its snapshots.

@@ -9,6 +9,7 @@ use crate::context::{FilterResult, SchedulingContext};
 use crate::decision::{PolicyFulfilment, Schedule};
 use crate::pick_n;
 use crate::reason;
+use crate::unselected::Unselected;
 use crate::view::SchedulingView;
 
 /// Selects the clusters of a placement.
@@ -48,7 +49,7 @@ fn pick_all(context: &SchedulingContext<'_>) -> Schedule {
                 selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)));
             }
             FilterResult::Paused(why) | FilterResult::Unfit(why) => {
-                unselected.push(reason::filtered_decision(cluster.name, &why));
+                unselected.push(Unselected::filtered(cluster.name, why));
             }
         }
     }
@@ -71,7 +72,8 @@ fn pick_fixed(context: &SchedulingContext<'_>) -> Schedule {
     let mut missing = Vec::new();
     for name in &names {
         let Some(cluster) = context.cluster(name) else {
-            missing.push(reason::not_found_decision(name));
+            let why = "is named by the policy but is not in the fleet";
+            missing.push(Unselected::named(name, why.to_owned()));
             continue;
         };
         match context.eligibility(cluster) {
@@ -79,7 +81,10 @@ fn pick_fixed(context: &SchedulingContext<'_>) -> Schedule {
             Err(why) if why.is_passing() && context.is_placed_on(name) => {
                 selected.push(reason::picked_by_name_decision(name));
             }
-            Err(why) => ineligible.push(reason::not_eligible_decision(name, why)),
+            Err(why) => ineligible.push(Unselected::named(
+                name,
+                format!("can't take resources yet: {why}"),
+            )),
         }
     }
     ineligible.append(&mut missing);

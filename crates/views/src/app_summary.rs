@@ -30,7 +30,6 @@ use crate::overview::{
 use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
 use crate::placement::{self, entries, rollback};
-use crate::scheduling::why_not_picked;
 use crate::table::line;
 use crate::timeouts::Clocks;
 use crate::tone::Tone;
@@ -217,9 +216,9 @@ fn note_lines(placement: &Placement, messages: &[&str], evidence: &ClusterEviden
 
 /// Why other clusters don't fill the places that the policy has left.
 fn unpicked_line(placement: &Placement) -> Option<String> {
-    let unfilled = entries(placement).iter();
-    let unfilled = unfilled.filter(|it| it.cluster_name.is_none());
-    let reasons = unfilled.filter_map(placement::cluster_summary_condition);
-    let reasons = BTreeSet::from_iter(reasons.map(|it| why_not_picked(&it.message, "")));
+    let reasons = entries(placement)
+        .iter()
+        .filter_map(|it| it.not_picked.as_deref());
+    let reasons = BTreeSet::from_iter(reasons.map(line));
     (!reasons.is_empty()).then(|| format!("not picked: {}", text::some_of(reasons, REASONS)))
 }

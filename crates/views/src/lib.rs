@@ -23,7 +23,6 @@ pub mod placement_list;
 pub mod reference;
 pub mod run;
 pub mod running;
-pub mod scheduling;
 pub mod table;
 #[cfg(test)]
 mod testing;

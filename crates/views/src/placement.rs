@@ -222,7 +222,7 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
         .filter(|condition| shown.is_none_or(|shown| shown.type_ != condition.type_))
         .filter_map(|condition| match &*condition.type_ {
             type_ if type_ == placement_scheduled(scope) => {
-                condition.message.split_once("; ").map(|(_, notes)| notes)
+                placement.status.as_ref()?.scheduling_notes.as_deref()
             }
             type_ if type_ == placement_deletion_held(scope) && condition.status == "True" => {
                 Some(&*condition.message)

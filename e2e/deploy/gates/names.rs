@@ -69,6 +69,8 @@ pub(super) fn names_cover_reasons_versions_and_states(bed: &Bed) {
         for (values, expected) in [
             (json!({"pause-reason": "b"}), own_name),
             (json!({"pause-reason": null}), own_name),
+            (json!({"paused-for": "3"}), own_name),
+            (json!({"paused-for": "3", "pause-by": "tenant"}), ""),
             (json!({"pause-reason": "b", "pause-by": "tenant"}), ""),
             (json!({"pause": "true", "pause-by": null}), ""),
             (
@@ -86,7 +88,12 @@ pub(super) fn names_cover_reasons_versions_and_states(bed: &Bed) {
         ] {
             bed.expect_patch("tenant", scope.placement, &marks(values), expected);
         }
-        write(json!({"placed-by": null, "placed-content": null}));
+        write(json!({"pause-reason": "rollback to version 3"}));
+        for (version, expected) in [("3", ""), ("4", own_name)] {
+            let patch = marks(json!({ "paused-for": version }));
+            bed.expect_patch("tenant", scope.placement, &patch, expected);
+        }
+        write(json!({"pause-reason": "a", "placed-by": null, "placed-content": null}));
         let run = bed.only(scope.runs);
         let generation = bed.fleet.get("hub", &run, "{.metadata.generation}");
         let next = generation.parse::<u64>().unwrap() + 1;

@@ -28,6 +28,9 @@ pub struct PlacementStatus {
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
+    /// Extension: the problems and omissions that the message of Scheduled names after its count of clusters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheduling_notes: Option<String>,
     /// Extension: what this status has no entries for, while the condition StatusTruncated is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted: Option<OmittedEntries>,
@@ -143,6 +146,9 @@ pub struct PerClusterPlacementStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
+    /// Extension: in an entry without a cluster, why the scheduler has not picked one of the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_picked: Option<String>,
     /// The cluster's conditions.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Vec<schema::Condition>>")]

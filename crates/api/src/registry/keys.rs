@@ -38,6 +38,10 @@ entries! {
             /// Why it is paused, or was resumed.
             PAUSE_REASON = "windlass.dev/pause-reason", Annotation(Text);
         }
+        on "a placement" by "a command or the hub" {
+            /// Number of the version that the pause keeps the clusters on, if a rollback has paused the placement.
+            PAUSED_FOR = "windlass.dev/paused-for", Annotation(Text);
+        }
         on "a placement" by "a command" {
             /// The version, hash and overrides that a rolling update goes back to.
             ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);

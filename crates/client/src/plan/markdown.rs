@@ -152,7 +152,8 @@ impl View {
 
     fn problems(&self) -> Vec<String> {
         let scheduled = self.preview.scheduled.iter();
-        let notable = scheduled.filter(|it| it.status != "True" || it.message.contains("; "));
+        let notable =
+            scheduled.filter(|it| it.status != "True" || self.preview.has_scheduling_notes);
         let mut all = Vec::from_iter(notable.map(|it| it.message.clone()));
         all.extend(self.warnings.iter().cloned());
         all.extend(self.outline.iter().flat_map(|it| it.problems.clone()));

@@ -368,6 +368,7 @@ mod tests {
             affinity_score: score,
             topology_spread_score: score.map(|_| -1),
             reason: reason.to_owned(),
+            why_not: None,
         }
     }
 
@@ -393,6 +394,7 @@ mod tests {
             name: "web".to_owned(),
             exists: true,
             deleting: None,
+            has_scheduling_notes: false,
             scheduled: serde_json::from_value(json!({"type": "ClusterResourcePlacementScheduled",
                 "status": "True", "reason": "SchedulingPolicyFulfilled", "message": "found\n2",
                 "lastTransitionTime": "2026-01-01T00:00:00Z"}))

@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 
-use windlass_api::registry::keys;
+use windlass_api::decisions::OF_PAUSE;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::rolling::RollingUpdateRollback;
@@ -37,15 +37,9 @@ pub fn pause(placement: &Placement) -> Confirmation {
 }
 
 /// Binds a prompt to the current pause, or to the lack of one.
-fn pause_terms(placement: &Placement) -> [String; 4] {
+fn pause_terms(placement: &Placement) -> [String; OF_PAUSE.len()] {
     let all = placement.annotations();
-    [
-        keys::PAUSE,
-        keys::PAUSE_BY,
-        keys::PAUSE_REASON,
-        keys::ROLLBACK_TO,
-    ]
-    .map(|key| all.get(key).cloned().unwrap_or_default())
+    OF_PAUSE.map(|key| all.get(key).cloned().unwrap_or_default())
 }
 
 /// Names the latest version. Without `versions` in its status, only a rolling update reports the latest index.
@@ -112,6 +106,7 @@ pub fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirm
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
+    use windlass_api::registry::keys;
 
     use serde_json::{Value, json};
     use windlass_api::decisions::RollbackTarget;

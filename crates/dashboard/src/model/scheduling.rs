@@ -40,6 +40,7 @@ pub fn explain_scheduling(mut observed: ObservedState, search: &str) -> Scheduli
     let bound = bindings.map(|binding| binding.spec.cluster_decision.clone());
     let all = computed
         .into_iter()
+        .map(|it| it.decision)
         .chain(bound)
         .chain(status.cluster_decisions.unwrap_or_default());
     let matching = all.filter(|decision| decision.cluster_name.contains(search));

@@ -164,7 +164,7 @@ impl AddonPreviewer<'_> {
             archive: &archive.bytes,
             scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
             fleet: &rendering::group_clusters_by_values(addon, &members)
-                .map_err(|it| it.message)?,
+                .map_err(|it| it.message.full)?,
             previous: &previous,
             previous_version: rendering::rendered_version(addon, known),
             scope: RenderScope::All,

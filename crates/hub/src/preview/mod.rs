@@ -54,7 +54,7 @@ use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::{ObjectId, Placed};
-use windlass_scheduler::Schedule;
+use windlass_scheduler::{Obstacle, Schedule};
 use windlass_status::freshness::lag;
 
 use self::change_forecast::ChangeForecast;
@@ -111,6 +111,9 @@ pub struct Preview {
     pub deleting: Option<Deleting>,
     /// The placement's Scheduled condition, as the hub would write it; `None` if the placement is being deleted.
     pub scheduled: Option<Condition>,
+    /// Whether its message says more than how many clusters were found.
+    #[serde(skip)]
+    pub has_scheduling_notes: bool,
     /// The decisions; none if the condition says why there are none, or if the placement is being deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decided: Option<Decided>,
@@ -248,6 +251,9 @@ pub struct Cluster {
     pub topology_spread_score: Option<i32>,
     /// The reason, with the same text as in the placement's status.
     pub reason: String,
+    /// Why the scheduler has not picked the cluster, in our words.
+    #[serde(skip)]
+    pub why_not: Option<String>,
 }
 
 /// Whether a cluster gets, keeps or loses the placement.
@@ -280,6 +286,7 @@ pub fn preview(
         exists: live.exists,
         deleting: deleting::preview_deletion(live, now),
         scheduled: None,
+        has_scheduling_notes: false,
         decided: None,
     };
     let scheduling = match &live.selection {
@@ -352,13 +359,15 @@ fn fill_preview(
     let goal = DesiredPlacement::of(&live.picture);
     let (_, reason) = verdict(&goal.schedule);
     let content = variants::snapshot_content(live, &goal.latest, selection);
-    let mut messages = vec![goal.schedule.message.clone()];
-    messages.extend(notes(live, selection, &content, &goal.schedule));
+    let notes = notes(live, selection, &content, &goal.schedule);
     let scheduling = Scheduling::Decided {
         fulfilled: goal.schedule.fulfilled,
         reason: reason.as_str(),
-        message: &messages.join("; "),
+        message: &goal.schedule.message,
+        advice: goal.schedule.advice.as_deref(),
+        notes: &notes,
     };
+    preview.has_scheduling_notes = !notes.is_empty() || goal.schedule.advice.is_some();
     preview.scheduled = scheduled_condition(live, scheduling, now);
     let (simulated, schedule, variants) = simulate_change(live, gates, &goal.schedule, &content);
     let manifests = selection.manifests.iter();
@@ -495,8 +504,9 @@ fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Clust
         .map(|binding| binding.spec.target_cluster.as_str())
         .collect();
     let mut known: BTreeMap<&str, Cluster> = BTreeMap::new();
-    let decisions = schedule.selected.iter().chain(&schedule.unselected);
-    for decision in decisions {
+    let picked = schedule.selected.iter().map(|it| (it, None));
+    let others = schedule.unselected.iter();
+    for (decision, obstacle) in picked.chain(others.map(|it| (&it.decision, Some(&it.obstacle)))) {
         let name = decision.cluster_name.as_str();
         let fate = match (decision.selected, held.contains(name)) {
             (true, true) => Fate::Kept,
@@ -506,7 +516,7 @@ fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Clust
         };
         known
             .entry(name)
-            .or_insert_with(|| cluster_from_decision(decision, fate));
+            .or_insert_with(|| cluster_from_decision(decision, obstacle, fate));
     }
     for name in held {
         known.entry(name).or_insert_with(|| Cluster {
@@ -515,6 +525,7 @@ fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Clust
             affinity_score: None,
             topology_spread_score: None,
             reason: "the policy no longer names it, or it has left the fleet".to_owned(),
+            why_not: None,
         });
     }
     let mut all: Vec<Cluster> = known.into_values().collect();
@@ -522,7 +533,11 @@ fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Clust
     all
 }
 
-fn cluster_from_decision(decision: &ClusterDecision, fate: Fate) -> Cluster {
+fn cluster_from_decision(
+    decision: &ClusterDecision,
+    obstacle: Option<&Obstacle>,
+    fate: Fate,
+) -> Cluster {
     Cluster {
         name: decision.cluster_name.clone(),
         fate,
@@ -533,5 +548,6 @@ fn cluster_from_decision(decision: &ClusterDecision, fate: Fate) -> Cluster {
             .cluster_score
             .and_then(|score| score.topology_spread_score),
         reason: decision.reason.clone(),
+        why_not: obstacle.map(Obstacle::summary),
     }
 }

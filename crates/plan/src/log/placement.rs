@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::ResourceExt;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::decisions::{
-    RollbackTarget, SKIP_ENDED, SKIP_LATEST, SkippableGate, is_pausing_value,
+    RollbackTarget, SKIP_ENDED, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_reason,
 };
 use windlass_api::log::LogAction;
 use windlass_api::moves::MoveReason;
@@ -76,10 +76,7 @@ fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
         ""
     };
     // The reason of a rollback starts with what the message already says. A resume by hand leaves the pause's reason.
-    let rest = index.and_then(|index| {
-        let said = reason.strip_prefix(&format!("rollback to version {index}"));
-        said.or_else(|| reason.strip_prefix(&crate::legacy::rollback_reason(index)))
-    });
+    let rest = index.and_then(|index| reason.strip_prefix(&rollback_reason(index)));
     let reason = match rest {
         _ if !is_paused && user.is_empty() => "",
         Some("") => "",

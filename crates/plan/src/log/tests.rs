@@ -110,7 +110,6 @@ fn log_has_each_decision_once() {
         ),
         (vec![unnamed], vec![]),
         (vec![back("rollback to version 1")], vec![went_back]),
-        (vec![back("rollback to index 1")], vec![went_back]),
         (
             vec![back("rollback to version 1: slow")],
             vec![&with_reason],

@@ -13,7 +13,9 @@ pub(super) mod target;
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate, by_user_suffix};
+use windlass_api::decisions::{
+    SKIP_ENDED, SKIP_LATEST, SkippableGate, by_user_suffix, rollback_reason,
+};
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
@@ -21,7 +23,7 @@ use windlass_rollout::run::is_initialized;
 use windlass_status::runs::{clusters, find, index_used};
 
 use super::cluster::admission::{
-    is_paused_for_other_target, is_requested_rollback, pause_reason, unproven_clusters,
+    is_paused_for_other_target, is_requested_rollback, unproven_clusters,
 };
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
@@ -56,10 +58,12 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
     let mut runs = context.observed.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
         let user = run.annotations().get(keys::REQUESTED_BY).cloned();
+        let index = index_used(run).unwrap_or_default();
         let pause = [
             (keys::PAUSE, "true".to_owned()),
             (keys::PAUSE_BY, user.unwrap_or_default()),
-            (keys::PAUSE_REASON, pause_reason(run)),
+            (keys::PAUSE_REASON, rollback_reason(index)),
+            (keys::PAUSED_FOR, index.to_string()),
         ];
         next.0.extend(pause);
     }

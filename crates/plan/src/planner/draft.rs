@@ -46,6 +46,7 @@ impl<'a> PlanDraft<'a> {
             schedule: Schedule {
                 selected: Vec::new(),
                 unselected: Vec::new(),
+                advice: None,
                 fulfilled: true,
                 message: String::new(),
                 wake_at: None,

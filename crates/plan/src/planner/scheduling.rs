@@ -278,7 +278,7 @@ fn choose_clusters(
         select_follower_copies(&mut schedule.selected, &followers);
     }
     if let Some(surplus) = &surplus {
-        schedule.message = surplus.message(observed);
+        surplus.explain(observed, &mut schedule);
     }
     let has_surplus = surplus.is_some();
     ChosenClusters {

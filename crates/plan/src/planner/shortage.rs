@@ -16,8 +16,8 @@ use kube_core::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy, PlacementType};
 use windlass_api::{LabelSelector, text};
-use windlass_scheduler::Schedule;
 use windlass_scheduler::selector::matches;
+use windlass_scheduler::{Obstacle, Schedule};
 
 use super::observed_state::{ClusterShortage, ObservedState};
 
@@ -161,7 +161,13 @@ fn why_not_selected(
     let candidates = BTreeSet::from_iter(candidates.filter_map(|it| it.metadata.name.as_deref()));
     let mut decisions = schedule.unselected.iter();
     let first = decisions.find(|it| candidates.contains(it.cluster_name.as_str()))?;
-    let why = first.reason.trim_start_matches("ClusterUnschedulable, ");
+    let why = match (
+        policy.placement_type == Some(PlacementType::PickFixed),
+        &first.obstacle,
+    ) {
+        (true, _) | (_, Obstacle::Outscored) => first.reason.clone(),
+        (false, obstacle) => obstacle.to_string(),
+    };
     Some(format!("{} is left out ({why})", first.cluster_name))
 }
 

@@ -12,10 +12,10 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_aggregator::{Aggregate, Scheduling, StatusForm};
 use windlass_api::conditions::SCHEDULED;
-use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
+use windlass_api::placement::{PlacementStatus, PlacementType, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
-use windlass_scheduler::with_short_reason;
+use windlass_scheduler::{Schedule, with_short_reason};
 use windlass_status::conditions::find;
 
 use self::aggregation::aggregate;
@@ -90,21 +90,24 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
         .selected
         .iter()
         .map(|one| decision_for_display(observed, one));
-    let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
+    let mut decisions: Vec<_> = selected
+        .chain(schedule.shown().iter().map(|it| it.decision.clone()))
+        .collect();
     scheduled_copies::append_move_roles_to_reasons(&observed.bindings, &mut decisions);
     replicas::append_counts_to_reasons(&observed.bindings, &mut decisions);
-    let mut message = vec![schedule.message.clone()];
-    message.extend(scheduling_notes(observed));
-    message.extend(plan.report.last_copy.iter().map(|it| it.message.clone()));
-    message.extend(schedule.trouble.iter().cloned());
-    message.extend(observed.overrides.notes(&observed.bindings));
+    let mut notes = scheduling_notes(observed);
+    notes.extend(plan.report.last_copy.iter().map(|it| it.message.clone()));
+    notes.extend(schedule.trouble.iter().cloned());
+    notes.extend(observed.overrides.notes(&observed.bindings));
     let refused = observed.refused.as_ref();
-    message.extend(refused.map(|why| format!("{} stays in use: {why}", latest.name)));
+    notes.extend(refused.map(|why| format!("{} stays in use: {why}", latest.name)));
     let outcome = Outcome {
         scheduling: Scheduling::Decided {
             fulfilled: schedule.fulfilled,
             reason: verdict(schedule).1.as_str(),
-            message: &message.join("; "),
+            message: &schedule.message,
+            advice: schedule.advice.as_deref(),
+            notes: &notes,
         },
         in_force: None,
         decisions: &decisions,
@@ -117,6 +120,7 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
         run: plan.runs.rolling.as_deref(),
     };
     let mut status = aggregate(observed, &outcome, &plan.report.versions).status;
+    explain_unfilled_entries(observed, schedule, &mut status);
     set_from_bindings(observed, &mut status);
     set_deletion_held(observed, &mut status);
     set_retained(observed, &plan.report, &mut status);
@@ -124,6 +128,25 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
     StatusDraft {
         status,
         missing: contents.missing,
+    }
+}
+
+/// The n-th entry without a cluster is about the n-th cluster that is not selected.
+fn explain_unfilled_entries(
+    observed: &ObservedState,
+    schedule: &Schedule,
+    status: &mut PlacementStatus,
+) {
+    let is_by_name =
+        observed.policy().and_then(|it| it.placement_type) == Some(PlacementType::PickFixed);
+    let entries = status.placement_statuses.iter_mut().flatten();
+    let unfilled = entries.filter(|it| it.cluster_name.is_none());
+    for (entry, unselected) in unfilled.zip(schedule.shown()) {
+        let why = unselected.obstacle.summary();
+        entry.not_picked = Some(match is_by_name {
+            true => format!("\"{}\" {why}", unselected.cluster_name),
+            false => why,
+        });
     }
 }
 

@@ -20,6 +20,7 @@ use windlass_api::text;
 use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::is_container;
 use windlass_scheduler::ExistingBinding;
+use windlass_scheduler::Schedule;
 use windlass_status::conditions::{find, status};
 
 use super::choice::{ChosenUnder, CurrentPolicy};
@@ -134,17 +135,20 @@ pub(super) struct Surplus {
 }
 
 impl Surplus {
-    pub fn message(&self, observed: &ObservedState) -> String {
+    pub fn explain(&self, observed: &ObservedState, schedule: &mut Schedule) {
         let Self { copies, cause } = self;
         // A ResourcePlacement can't be evicted.
         let evict = match observed.placement.metadata.namespace {
             None => ", or evict it, which deletes its data at once",
             Some(_) => "",
         };
-        format!(
-            "{copies} copies stay, which is more than the policy asks for, because {cause}; to remove a copy, exclude \
-             its cluster in spec.policy{evict}; to keep all, set numberOfClusters to {copies}"
-        )
+        let advice = format!(
+            "to remove a copy, exclude its cluster in spec.policy{evict}; to keep all, set numberOfClusters to {copies}"
+        );
+        schedule.message = format!(
+            "{copies} copies stay, which is more than the policy asks for, because {cause}; {advice}"
+        );
+        schedule.advice = Some(advice);
     }
 }
 

@@ -35,7 +35,7 @@ fn cluster_must_match_all_parts_of_at_least_one_term() {
     ]}}}}));
     let result = run(&policy, &fleet, &[]);
     assert_eq!(names(&result.selected), ["a", "d"]);
-    assert_eq!(names(&result.unselected), ["b", "c"]);
+    assert_eq!(crate::common::unselected_names(&result), ["b", "c"]);
     assert_eq!(
         result.unselected[0].reason,
         "ClusterUnschedulable, cluster does not match any required affinity term"

@@ -43,7 +43,7 @@ fn pick_all_keeps_clusters_that_the_current_policy_selected() {
         ["labels-changed", "new", "silent", "tainted"]
     );
     assert_eq!(
-        names(&result.unselected),
+        crate::common::unselected_names(&result),
         ["leaving", "new-silent", "new-tainted"]
     );
 }
@@ -182,7 +182,11 @@ fn pick_fixed_selects_named_clusters_that_are_eligible_or_bound() {
     for (named, existing, selected, unselected, fulfilled) in rows {
         let result = run(&fixed(named), &fleet, &existing);
         assert_eq!(names(&result.selected), selected, "{named:?}");
-        assert_eq!(names(&result.unselected), unselected, "{named:?}");
+        assert_eq!(
+            crate::common::unselected_names(&result),
+            unselected,
+            "{named:?}"
+        );
         assert_eq!(result.fulfilled, fulfilled, "{named:?}: {}", result.message);
     }
     let result = run(&fixed(&["a", "nowhere"]), &fleet, &[]);
@@ -197,7 +201,7 @@ fn pick_n_breaks_ties_in_favour_of_the_larger_name() {
     let fleet = ["a", "b", "c", "d"].map(cluster);
     let result = run(&pick_n(2), &fleet, &[]);
     assert_eq!(names(&result.selected), ["c", "d"]);
-    assert_eq!(names(&result.unselected), ["b", "a"]);
+    assert_eq!(crate::common::unselected_names(&result), ["b", "a"]);
     assert_eq!(
         result.unselected[0].reason,
         "cluster \"b\" does not score high enough (affinity score: 0, topology spread score: 0)"
@@ -442,7 +446,7 @@ fn spread_without_feasible_clusters_is_unfulfilled() {
     let fleet = [zoned("a", "a").silent(), zoned("b", "b").taint("k", "v")];
     let result = run(&spread(3, &zone), &fleet, &[]);
     assert!(result.selected.is_empty() && !result.fulfilled);
-    assert_eq!(names(&result.unselected), ["a", "b"]);
+    assert_eq!(crate::common::unselected_names(&result), ["a", "b"]);
     assert!(
         result.message.ends_with("found 0 of 3 clusters"),
         "{}",

@@ -254,7 +254,7 @@ proptest! {
     ) {
         let result = run(&policy, &fleet, &existing);
         let mut decided = names(&result.selected);
-        decided.extend(names(&result.unselected));
+        decided.extend(crate::common::unselected_names(&result));
         decided.sort_unstable();
         let all: Vec<_> = fleet.iter().map(|c| c.name.as_str()).collect();
         prop_assert_eq!(decided, all);

@@ -80,7 +80,7 @@ fn status_shows_scheduling_and_protection_notes() {
             reported("ClusterResourcePlacementAvailable", "all; is well"),
             reported("ClusterResourcePlacementDeletionHeld", "Namespace web stays"),
             condition("ClusterResourcePlacementOther", "True", "R", "somebody's"),
-        ] });
+        ], "schedulingNotes": "web-3 stays in use: no; one more" });
     let text = of_clusters(
         &placement("web", &status),
         now(),

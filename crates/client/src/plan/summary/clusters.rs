@@ -8,7 +8,6 @@ use windlass_api::scoped::Placement;
 use windlass_hub::preview::{Decided, Deleting, End, Fate, Outcome};
 use windlass_views::groups::{self, Group, SharedText};
 use windlass_views::overview::{ClusterContext, CopyState, PlacementWithEntries};
-use windlass_views::scheduling::why_not_picked;
 use windlass_views::table::{cells, line};
 
 use super::super::ending;
@@ -54,7 +53,7 @@ pub(super) fn choices(decided: &Decided, placement: &Arc<Placement>) -> String {
     let troubles = troubles(decided, placement);
     let news = decided.clusters.iter().map(|it| {
         let trouble = troubles.get(&it.name).copied();
-        let why_not = || why_not_picked(&it.reason, &it.name);
+        let why_not = || windlass_views::table::line(it.why_not.as_ref().unwrap_or(&it.reason));
         let (rank, result, details) = match it.fate {
             Fate::Dropped => (0, "dropped", why_not()),
             Fate::Picked => (1, "picked", trouble.unwrap_or_default().to_owned()),

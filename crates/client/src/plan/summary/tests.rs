@@ -30,6 +30,7 @@ fn cluster(name: &str, fate: Fate, reason: &str) -> Cluster {
         affinity_score: Some(7),
         topology_spread_score: Some(0),
         reason: reason.to_owned(),
+        why_not: None,
     }
 }
 
@@ -74,6 +75,7 @@ fn update(clusters: &[String]) -> View {
         "message": "found all", "lastTransitionTime": "2026-01-01T00:00:00Z"});
     View {
         preview: Preview {
+            has_scheduling_notes: false,
             kind: "ClusterResourcePlacement".to_owned(),
             namespace: None,
             name: "shop".to_owned(),
@@ -175,7 +177,10 @@ fn a_cluster_that_cannot_be_updated_is_a_warning_and_has_its_own_row() {
         }));
     decided.clusters.extend(["a", "b"].map(|name| {
         let why = format!("cluster \"{name}\" does not score high enough (affinity score: 7)");
-        cluster(name, Fate::Unpicked, &why)
+        Cluster {
+            why_not: Some("the policy prefers other clusters".to_owned()),
+            ..cluster(name, Fate::Unpicked, &why)
+        }
     }));
     let found = view.summary(&[], false);
     assert_eq!(

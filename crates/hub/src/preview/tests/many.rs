@@ -86,13 +86,19 @@ fn carry_out(hub: &mut Hub) -> PlacementPlan {
 
 fn status(hub: &Hub, plan: &PlacementPlan) -> Aggregate {
     let live = hub.live();
-    let shown = plan.schedule.selected.iter().chain(plan.schedule.shown());
+    let shown = plan
+        .schedule
+        .selected
+        .iter()
+        .chain(plan.schedule.shown().iter().map(|it| &it.decision));
     let decisions: Vec<_> = shown.cloned().collect();
     let outcome = Outcome {
         scheduling: Scheduling::Decided {
             fulfilled: plan.schedule.fulfilled,
             reason: verdict(&plan.schedule).1.as_str(),
             message: &plan.schedule.message,
+            advice: None,
+            notes: &[],
         },
         in_force: None,
         decisions: &decisions,

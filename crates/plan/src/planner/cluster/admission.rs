@@ -234,29 +234,13 @@ pub(in crate::planner) fn is_requested_rollback(run: &UpdateRun) -> bool {
     all.contains_key(keys::REQUESTED_BY) && !all.contains_key(keys::RETRY_OF)
 }
 
-/// The reason with which the hub pauses a placement for a rollback.
-pub(in crate::planner) fn pause_reason(run: &UpdateRun) -> String {
-    pause_reason_for(runs::index_used(run).unwrap_or_default())
-}
-
-fn pause_reason_for(index: u64) -> String {
-    format!("rollback to version {index}")
-}
-
 /// Whether the placement is paused for a rollback to another version than that of this run.
 pub(in crate::planner) fn is_paused_for_other_target(
     context: &PlanContext<'_>,
     run: &UpdateRun,
 ) -> bool {
-    let decided = &context.observed.decided;
-    let reason = decided.get(keys::PAUSE_REASON).unwrap_or_default();
-    let named = reason.rsplit(' ').next().and_then(|it| it.parse().ok());
-    decided.is_paused()
-        && named.is_some_and(|index| {
-            Some(index) != runs::index_used(run)
-                && (reason == pause_reason_for(index)
-                    || reason == crate::legacy::rollback_reason(index))
-        })
+    let named = context.observed.decided.paused_for();
+    named.is_some_and(|index| Some(index) != runs::index_used(run))
 }
 
 /// Whether the pause is the one that the hub has written for this very run. Whoever can imitate that can also resume.
@@ -266,9 +250,7 @@ fn is_paused_for(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         .as_ref()
         .and_then(|it| runs::find(&it.conditions, RunCondition::Initialized));
     let times = paused_condition(&context.observed.placement).zip(initialized);
-    let earlier = crate::legacy::rollback_reason(runs::index_used(run).unwrap_or_default());
-    let reason = context.observed.decided.get(keys::PAUSE_REASON);
-    reason.is_some_and(|it| it == pause_reason(run) || it == earlier)
+    context.observed.decided.paused_for() == Some(runs::index_used(run).unwrap_or_default())
         && times
             .is_none_or(|(pause, run)| pause.last_transition_time.0 >= run.last_transition_time.0)
 }

@@ -10,6 +10,7 @@ use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
+use windlass_scheduler::Unselected;
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_scheduler::{ClusterView, Schedule};
 
@@ -165,8 +166,8 @@ fn candidates_with_capacity(
     let mut result = schedule_with_policy(observed, Some(&policy), &views, &existing);
     let is_new = |decision: &ClusterDecision| !taken.contains(&*decision.cluster_name);
     result.selected.retain(is_new);
-    result.unselected.retain(is_new);
-    let why = |it: &ClusterDecision| {
+    result.unselected.retain(|it| is_new(it));
+    let why = |it: &Unselected| {
         let why = obstacles.get(&*it.cluster_name).unwrap_or(&it.reason);
         format!("{} ({why})", it.cluster_name)
     };
@@ -207,7 +208,7 @@ pub(super) fn validate_target_cluster(
     let mut all = observed.policy().cloned().unwrap_or_default();
     all.placement_type = Some(PlacementType::PickAll);
     let mut result = schedule_with_policy(observed, Some(&all), &view, &[]);
-    let why = result.unselected.pop().map(|it| it.reason);
+    let why = result.unselected.pop().map(|it| it.decision.reason);
     let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
     let scored = schedule
         .unselected

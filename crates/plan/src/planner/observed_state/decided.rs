@@ -67,6 +67,14 @@ impl Decided {
         Pause::new(self.get(keys::PAUSE_BY), self.get(keys::PAUSE_REASON)).to_string()
     }
 
+    /// The version of the rollback that has paused the placement.
+    pub fn paused_for(&self) -> Option<u64> {
+        self.get(keys::PAUSED_FOR)
+            .filter(|_| self.is_paused())?
+            .parse()
+            .ok()
+    }
+
     /// The version that a paused rolling update goes back to.
     pub fn rollback_target(&self) -> Option<RollbackTarget> {
         serde_json::from_str(self.get(keys::ROLLBACK_TO).filter(|_| self.is_paused())?).ok()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_api::snapshot::ClusterDecision;
+use windlass_scheduler::Unselected;
 
 /// An automatic run or a rolling update that is needed, and since when.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Due {
 #[derive(Clone, Debug)]
 pub struct OtherClusters {
     pub(in crate::planner) inputs: u64,
-    pub(in crate::planner) unselected: Vec<ClusterDecision>,
+    pub(in crate::planner) unselected: Vec<Unselected>,
     pub(in crate::planner) wake_at: Option<Timestamp>,
     pub(in crate::planner) trouble: Vec<String>,
     pub(in crate::planner) ineligible: BTreeSet<String>,

@@ -21,13 +21,13 @@ use windlass_api::placement::{FailedResourcePlacement, PlacementStatus};
 use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Scope};
-use windlass_render::is_cluster_scoped;
-use windlass_render::variants::may_be_rendering;
+use windlass_render::cluster_rules::ClusterRules;
+use windlass_render::{Cluster, is_cluster_scoped};
 use windlass_status::conditions::{NewCondition, remove, set};
 use windlass_status::freshness::lag;
 
 use super::{addon_of, cluster_shortage};
-use crate::binding_status::refused::{self, is_refused};
+use crate::binding_status::refused::is_refused;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::PlacementPlan;
 use crate::planner::summary::outdated_clusters;
@@ -47,7 +47,7 @@ pub(super) fn is_reached(
     if readiness.is_blocked() {
         let is_refusal = |it: &Binding| match Cause::parse(&readiness.reason) {
             Some(Cause::OverrideFailed | Cause::SyncFailed) => {
-                is_refused(it) && !refused::why(it).is_some_and(may_be_rendering)
+                is_refused(it) && !awaits_variant(observed, it)
             }
             Some(Cause::ApplyFailed) => failed_objects(it).any(is_invalid),
             _ => false,
@@ -61,6 +61,16 @@ pub(super) fn is_reached(
         (_, reasons::PROGRESSING) => plan.report.turn.as_ref().is_some_and(|it| it.is_endless),
         _ => cluster_shortage(&plan.report, readiness).is_some_and(|it| it.needs_change),
     }
+}
+
+fn awaits_variant(observed: &ObservedState, binding: &Binding) -> bool {
+    let (overrides, name) = (&observed.overrides, binding.spec.target_cluster.as_str());
+    let labels = overrides.labels(name);
+    let rules = overrides.cluster_rules(&binding.spec.resource_snapshot_name);
+    rules.iter().any(|it| match it {
+        ClusterRules::Variants(table) => table.awaits_variant(Cluster { name, labels }),
+        ClusterRules::Override(_) => false,
+    })
 }
 
 /// Whether a cluster that answers has reported such a refusal of the latest version.

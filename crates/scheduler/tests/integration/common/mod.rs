@@ -172,6 +172,14 @@ pub fn run(
     schedule(&view, NOW)
 }
 
+pub fn unselected_names(schedule: &windlass_scheduler::Schedule) -> Vec<&str> {
+    schedule
+        .unselected
+        .iter()
+        .map(|d| d.cluster_name.as_str())
+        .collect()
+}
+
 pub fn names(decisions: &[ClusterDecision]) -> Vec<&str> {
     decisions.iter().map(|d| d.cluster_name.as_str()).collect()
 }
