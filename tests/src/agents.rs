@@ -25,6 +25,7 @@ use crate::time::{self, Tasks};
 
 /// The delay before an agent retries.
 const RETRY: Duration = Duration::from_millis(100);
+const HEARTBEAT: Duration = Duration::from_secs(1);
 
 /// The fake agents of all clusters. They stop when this is dropped.
 pub struct Agents {
@@ -51,23 +52,52 @@ impl Agents {
     /// If the hub's API server is unreachable.
     #[must_use]
     pub fn start(fleet: &Fleet) -> Self {
+        let agents = Self::connect(fleet);
+        // The members of a suite in pull mode have our agent.
+        let own: Vec<String> = fleet.agents().keys().cloned().collect();
+        let own = own.iter().filter(|_| crate::is_pull());
+        let others = own.map(|name| format!("metadata.namespace!=fleet-member-{name}"));
+        agents.watch(&others.collect::<Vec<_>>().join(","));
+        agents
+    }
+
+    /// Starts only the agent of one member. It applies its Works there, reports what it sees, and sends heartbeats.
+    #[must_use]
+    pub fn on_member(fleet: &Fleet, name: &str) -> Self {
+        let agents = Self::connect(fleet);
+        agents.apply_on(name, &fleet.kubeconfig(name));
+        agents.behave(name, Behaviour::Observes);
+        agents.watch(&format!("metadata.namespace=fleet-member-{name}"));
+        let cluster = Arc::clone(&agents.shared.clusters.lock()[name]);
+        agents.tasks.spawn(async move {
+            loop {
+                clock::sleep(HEARTBEAT).await;
+                cluster.agent.lock().await.beat();
+                cluster.changed.notify_one();
+            }
+        });
+        agents
+    }
+
+    fn connect(fleet: &Fleet) -> Self {
         let tasks = Tasks::new();
         let shared = Arc::new(Shared {
             hub: tasks.block_on(connect(&fleet.kubeconfig("hub"))),
             clusters: Mutex::default(),
         });
-        // The members of a suite in pull mode have our agent.
-        let own: Vec<String> = fleet.agents().keys().cloned().collect();
-        let own = own.iter().filter(|_| crate::is_pull());
-        let others = own.map(|name| format!("metadata.namespace!=fleet-member-{name}"));
-        let served = watcher::Config::default().fields(&others.collect::<Vec<_>>().join(","));
+        Self { shared, tasks }
+    }
+
+    /// Serves the objects that a field selector matches.
+    fn watch(&self, fields: &str) {
+        let served = watcher::Config::default().fields(fields);
         for kind in [
             ApiResource::erase::<InternalMemberCluster>(&()),
             ApiResource::erase::<Work>(&()),
         ] {
-            tasks.spawn(Arc::clone(&shared).watch(kind, served.clone()));
+            let watch = Arc::clone(&self.shared).watch(kind, served.clone());
+            self.tasks.spawn(watch);
         }
-        Self { shared, tasks }
     }
 
     /// Changes an agent, and lets it act on that.

@@ -38,6 +38,7 @@ pub mod shop;
 mod simulated;
 mod task;
 pub mod time;
+pub mod upgrades;
 mod waiting;
 
 use std::collections::BTreeMap;
@@ -193,7 +194,10 @@ impl Fleet {
 
     /// Runs later commands, hubs and agents with another binary. Those that run already keep theirs.
     pub fn use_binary(&mut self, path: PathBuf) {
-        self.binary = path;
+        // A shell finds it only by this name.
+        self.binary = self.dir.join("windlass");
+        drop(std::fs::remove_file(&self.binary));
+        std::os::unix::fs::symlink(path, &self.binary).expect("a link can be made");
     }
 
     /// The path of a control plane's kubeconfig.
@@ -521,6 +525,12 @@ impl Fleet {
             }
             String::new()
         })
+    }
+
+    fn simulated_servers(&self) -> BTreeMap<String, windlass_sim::Server> {
+        let simulated = self.simulated.as_ref().expect("the fleet is simulated");
+        let simulated = simulated.lock().unwrap_or_else(PoisonError::into_inner);
+        simulated.servers.clone()
     }
 
     /// Stops or starts an API server of the fleet.

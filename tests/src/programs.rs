@@ -80,6 +80,12 @@ pub fn earlier_binary() -> PathBuf {
     located_by("hack/earlier-binary", &[])
 }
 
+/// Like [`earlier_binary`], for any release.
+#[must_use]
+pub fn binary_of_release(release: &str) -> PathBuf {
+    located_by("hack/earlier-binary", &[release])
+}
+
 /// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
 pub struct MutatingPolicies {
     /// The policy's API version. `None` before Kubernetes 1.34.

@@ -12,7 +12,7 @@ use crate::time::{self, Tasks};
 
 /// The simulated API servers. They stop when this is dropped.
 pub(crate) struct Simulated {
-    servers: BTreeMap<String, Server>,
+    pub(crate) servers: BTreeMap<String, Server>,
     backups: BTreeMap<String, Backup>,
     // Keeps the servers running.
     _runtime: Tasks,
@@ -98,6 +98,8 @@ impl Simulated {
             "start" => server.set_up(true),
             "pause" => server.set_frozen(true),
             "resume" => server.set_frozen(false),
+            // Otherwise, a workload that waits for a node gets another try only when it is written.
+            "reschedule" => server.set_workloads(Workloads::default()),
             "backup" => drop(self.backups.insert(name.to_owned(), server.backup())),
             "restore" => server.restore(&self.backups[name]),
             other => panic!("{other} is not simulated"),

@@ -102,7 +102,7 @@ pub(crate) fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'sta
 }
 
 /// Lets virtual time pass as fast as real time, for work that involves another process.
-pub(crate) fn at_real_speed<T>(work: impl FnOnce() -> T) -> T {
+pub fn at_real_speed<T>(work: impl FnOnce() -> T) -> T {
     if !is_virtual() || IS_AT_REAL_SPEED.replace(true) {
         return work();
     }

@@ -10,7 +10,7 @@
 //! | `call`, `selector`, `proto` | parse requests |
 //! | `read`, `watch`, `table`, [`jsonpath`], `discovery` | serve reads |
 //! | `write`, `patch`, `strategic`, `scale`, `delete` | serve writes |
-//! | `store`, `state`, `events` | store objects and their history |
+//! | `store`, `state`, `events`, `contents` | store objects and their history; save and load them |
 //! | [`builtin`], `types`, `decode`, `defaults`, `checks` | decode, default and validate built-in kinds |
 //! | `schema_check` | check manifests against the same schemas, for `windlass place` and `windlass plan` |
 //! | `user`, `roles`, `admission` | identify the sender, and enforce RBAC and admission policies |
@@ -30,6 +30,7 @@ pub mod builtin;
 mod call;
 mod checks;
 mod conditions;
+mod contents;
 mod control;
 mod crashes;
 mod custom;
@@ -70,6 +71,7 @@ mod watch;
 mod workloads;
 mod write;
 
+pub use contents::Contents;
 pub use kinds::text;
 pub use listen::Certificate;
 pub use server::{Answer, Backup, Node, Server};

@@ -196,6 +196,17 @@ impl VersionedStore {
         object
     }
 
+    /// Stores an object with the resourceVersion that it has.
+    pub(crate) fn put_unchanged(&mut self, resource: &str, object: Value) {
+        let own: u64 = text(&object, "/metadata/resourceVersion")
+            .parse()
+            .unwrap_or(1);
+        let latest = self.revision.max(own);
+        self.revision = own.saturating_sub(1);
+        self.put(resource, object);
+        self.revision = latest;
+    }
+
     /// Removes an object, and returns its last state.
     pub(crate) fn remove(&mut self, resource: &str, key: &str) -> Option<StoredValue> {
         let old = self.tables.get_mut(resource)?.objects.remove(key)?;

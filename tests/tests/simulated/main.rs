@@ -59,6 +59,7 @@ mod protect;
 mod pulled;
 mod rebalance;
 mod recover;
+mod releases;
 mod removal_order;
 mod replicas;
 mod restore;
@@ -137,6 +138,7 @@ fn main() -> std::process::ExitCode {
         pulled::tests(),
         rebalance::tests(),
         recover::tests(),
+        releases::tests(),
         replicas::tests(),
         removal_order::tests(),
         restore::tests(),

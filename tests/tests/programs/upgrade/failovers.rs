@@ -1,9 +1,9 @@
 //! An upgrade in the middle of failovers. member-3 has the apps and fails, and member-2 replaces it.
 
+use windlass_tests::upgrades::{App, EXTERNAL, ROLLING, rest};
 use windlass_tests::{Fleet, eventually};
 
-use super::app::{self, App, EXTERNAL, ROLLING};
-use super::{earlier_fleet, rest, upgrade};
+use super::{earlier_fleet, upgrade};
 
 /// On a tie, PickN chooses the last name.
 const HOME: &str = "member-3";
@@ -91,9 +91,8 @@ fn failed_over(name: &str) -> Fleet {
 /// Lets the last failover finish.
 fn add_pool(fleet: &Fleet) {
     fleet.kubectl("member-2", "label node node-1 pool=new");
-    let app = App::named(fleet, "moving");
-    app.reschedule(&["member-2"]);
-    app.wait_for("Failover", "FailedOver");
+    fleet.control("reschedule", "member-2");
+    App::named(fleet, "moving").wait_for("Failover", "FailedOver");
 }
 
 /// Starts HOME, and returns the UIDs of the objects that must stay there.
@@ -103,8 +102,7 @@ fn recover(fleet: &Fleet) -> [String; 6] {
     eventually("the member answers", || {
         !found.insert(uids(fleet)).contains(&"-".to_owned())
     });
-    app::wait_for(
-        fleet,
+    fleet.wait_for_reason(
         &format!("cluster {HOME}"),
         "Healthy",
         "MemberClusterHealthy",

@@ -2,9 +2,9 @@
 
 use windlass_tests::Fleet;
 use windlass_tests::checks::{FakePrometheus, Sample};
+use windlass_tests::upgrades::{App, EXTERNAL, MEMBERS, ROLLING, apply, rest};
 
-use super::app::{self, App, EXTERNAL, ROLLING};
-use super::{MEMBERS, earlier_fleet, rest, upgrade};
+use super::{earlier_fleet, upgrade};
 
 const ROLLBACK: &str = "failureThreshold: {maxFailures: 0, onExceeded: Rollback}";
 /// No node has this label until after the upgrade.
@@ -40,6 +40,7 @@ pub fn rollouts_continue_after_an_upgrade() {
     upgrade(&mut fleet, &[]);
     for member in MEMBERS {
         fleet.kubectl(member, "label node node-1 pool=new");
+        fleet.control("reschedule", member);
     }
     play(&fleet, 1);
     rest(&fleet);
@@ -56,14 +57,14 @@ fn tenant_rests(fleet: &Fleet, _: &FakePrometheus) {
     let spec = format!(
         "resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: app}}], {ROLLING}"
     );
-    app::apply(
+    apply(
         fleet,
         "ResourcePlacement",
         "name: tenant, namespace: tenant",
         &spec,
     );
     app.runs_versions("1 1 1");
-    app::wait_for(fleet, "rp tenant -n tenant", "Ready", "ResourceAvailable");
+    fleet.wait_for_reason("rp tenant -n tenant", "Ready", "ResourceAvailable");
 }
 
 fn tenant_changes(fleet: &Fleet, _: &FakePrometheus) {
@@ -88,7 +89,6 @@ fn rolling_update_is_blocked(fleet: &Fleet, _: &FakePrometheus) {
 
 fn rolling_update_ends(fleet: &Fleet, _: &FakePrometheus) {
     let app = App::named(fleet, "rolling");
-    app.reschedule(&MEMBERS);
     app.wait_for("Ready", "ResourceAvailable");
     let pools = app.read(
         &MEMBERS,
@@ -127,7 +127,6 @@ fn canary_is_being_updated(fleet: &Fleet, _: &FakePrometheus) {
 
 fn run_passes_the_canary(fleet: &Fleet, _: &FakePrometheus) {
     let app = App::named(fleet, "updating");
-    app.reschedule(&MEMBERS[..1]);
     app.has_runs("0/Succeeded");
     app.runs_versions("1 1 1");
     app.wait_for("Ready", "ResourceAvailable");
@@ -175,7 +174,8 @@ fn automatic_run_has_failed(fleet: &Fleet, _: &FakePrometheus) {
 
 fn new_cluster_gets_the_last_success(fleet: &Fleet, _: &FakePrometheus) {
     let app = App::named(fleet, "failed");
-    app.wait_for("VersionNotRolledOut", "Index:1");
+    let is_held_back = fleet.condition("crp failed", "VersionNotRolledOut", "status");
+    assert_eq!(is_held_back, "True");
     place_failed(fleet, &MEMBERS);
     app.runs_versions("1a 1a 1a");
     app.has_runs("0/Failed 0/Succeeded 1/Failed");

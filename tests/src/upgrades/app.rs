@@ -1,11 +1,12 @@
 //! A Namespace with a ConfigMap, and the placement and the class of the same name.
 
-use windlass_tests::manifests::Placement;
-use windlass_tests::{Fleet, eventually, manifests};
-
 use super::MEMBERS;
+use crate::manifests::Placement;
+use crate::{Fleet, eventually, manifests};
 
+/// The strategy of a placement with update runs.
 pub const EXTERNAL: &str = "strategy: {type: External}";
+/// The strategy of a placement that updates one member at a time.
 pub const ROLLING: &str =
     "strategy: {rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}}";
 
@@ -18,15 +19,7 @@ pub fn apply(fleet: &Fleet, kind: &str, metadata: &str, spec: &str) {
     );
 }
 
-/// Waits until a condition of an object on the hub has a reason.
-pub fn wait_for(fleet: &Fleet, object: &str, type_: &str, reason: &str) {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].reason}}");
-    eventually(
-        &format!("{type_} of {object} has the reason {reason}"),
-        || fleet.get("hub", object, &path) == reason,
-    );
-}
-
+/// An app whose objects are on the hub. Its Namespace, placement and class have its name.
 #[derive(Clone, Copy)]
 pub struct App<'a> {
     fleet: &'a Fleet,
@@ -45,6 +38,7 @@ impl<'a> App<'a> {
         Self { fleet, name }.push("1")
     }
 
+    /// Writes a version into the ConfigMap.
     pub fn push(self, version: &str) -> Self {
         let metadata = format!("metadata: {{name: app, namespace: {}}}", self.name);
         self.fleet.apply(
@@ -68,18 +62,6 @@ impl<'a> App<'a> {
         );
         self.fleet.apply("hub", &manifest);
         self
-    }
-
-    /// Gives the Deployments that wait for a node on these members another try. A simulated cluster schedules a
-    /// workload only when it is written, so they are deleted and get repaired.
-    pub fn reschedule(self, members: &[&str]) {
-        let pool = "{.spec.template.spec.nodeSelector.pool}";
-        let waits = |member: &&&str| self.read(&[member], "deploy web", pool) != "-";
-        // The first deletion lets a rollout continue, so find them all first.
-        for member in Vec::from_iter(members.iter().filter(waits)) {
-            self.fleet
-                .kubectl(member, &format!("delete deploy web -n {}", self.name));
-        }
     }
 
     /// Makes an override add a tag to the ConfigMap. The tag `bad` can't be applied.
@@ -112,6 +94,7 @@ impl<'a> App<'a> {
         self
     }
 
+    /// Writes the class.
     pub fn set_class(self, spec: &str) {
         let head = "apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass";
         self.fleet.apply(
@@ -149,6 +132,7 @@ impl<'a> App<'a> {
         );
     }
 
+    /// Waits until the hub has stored a version.
     pub fn wait_for_snapshot(self, index: u8) {
         let snapshot = format!("clusterresourcesnapshot {}-{index}-snapshot", self.name);
         eventually(&format!("{snapshot} exists"), || {
@@ -161,9 +145,8 @@ impl<'a> App<'a> {
 
     /// The name and `INDEX/REASON` of each run, sorted by the latter. The reason is that of Progressing.
     fn runs(self) -> Vec<[String; 2]> {
-        let list = self.fleet.kubectl("hub", "get csur -o json");
-        let list: serde_json::Value = serde_json::from_str(&list).unwrap();
-        let all = list["items"].as_array().unwrap().iter();
+        let list = self.fleet.object("hub", "csur");
+        let all = list["items"].as_array().expect("it is a list").iter();
         let own = all.filter(|run| run["spec"]["placementName"] == self.name);
         let mut runs = Vec::from_iter(own.map(|run| {
             let mut conditions = run["status"]["conditions"].as_array().into_iter().flatten();
@@ -175,7 +158,13 @@ impl<'a> App<'a> {
                 .as_str()
                 .unwrap_or("?");
             let state = format!("{index}/{}", reason.trim_start_matches("UpdateRun"));
-            [run["metadata"]["name"].as_str().unwrap().to_owned(), state]
+            [
+                run["metadata"]["name"]
+                    .as_str()
+                    .unwrap_or_default()
+                    .to_owned(),
+                state,
+            ]
         }));
         runs.sort_by(|a, b| a[1].cmp(&b[1]));
         runs
@@ -194,11 +183,30 @@ impl<'a> App<'a> {
             .runs()
             .into_iter()
             .find(|[_, state]| state.ends_with("/Waiting"))
-            .unwrap();
+            .expect("a run waits");
+        self.command(&format!("run approve {run}"));
+    }
+
+    /// Runs a command of `windlass` on the hub.
+    pub fn command(self, args: &str) -> Self {
+        self.output(args);
+        self
+    }
+
+    /// Like [`Self::command`], and returns its output.
+    pub fn output(self, args: &str) -> String {
         let hub = self.fleet.kubeconfig("hub").display().to_string();
-        self.fleet
-            .windlass(&["run", "approve", &run, "--kubeconfig", &hub])
-            .unwrap();
+        let all = Vec::from_iter(args.split(' ').chain(["--kubeconfig", &hub]));
+        let output = self.fleet.windlass(&all);
+        output.unwrap_or_else(|error| panic!("windlass {args}: {error}"))
+    }
+
+    /// Deletes the placement, and waits until the members have lost the app.
+    pub fn remove(self) {
+        let name = self.name;
+        self.fleet.kubectl("hub", &format!("delete crp {name}"));
+        self.has(&format!("namespace {name}"), "{.kind}", "- - -");
+        self.has(&format!("appliedwork {name}-work"), "{.kind}", "- - -");
     }
 
     /// A field of an object on each of these members, or `-`.
@@ -221,15 +229,32 @@ impl<'a> App<'a> {
         self.has("deploy web", "{.spec.replicas}", expected);
     }
 
-    fn has(self, object: &str, path: &str, expected: &str) {
+    /// Waits until a field of an object has these values on the first members.
+    pub fn has(self, object: &str, path: &str, expected: &str) {
         let members = &MEMBERS[..expected.split(' ').count()];
         eventually(&format!("{path} of {} is {expected}", self.name), || {
             self.read(members, object, path) == expected
         });
     }
 
+    /// Waits until exactly that many members have a field of an object.
+    pub fn has_on_any(self, count: usize, object: &str, path: &str) {
+        eventually(&format!("{count} of {} have {path}", self.name), || {
+            let values = self.read(&MEMBERS, object, path);
+            values.split(' ').filter(|it| *it != "-").count() == count
+        });
+    }
+
+    /// Waits until the placement is available. The first releases have no condition `Ready`.
+    pub fn is_available(self) {
+        eventually(&format!("{} is available", self.name), || {
+            crate::is_available(self.fleet, self.name)
+        });
+    }
+
     /// Waits until a condition of the placement has a reason.
     pub fn wait_for(self, type_: &str, reason: &str) {
-        wait_for(self.fleet, &format!("crp {}", self.name), type_, reason);
+        let placement = format!("crp {}", self.name);
+        self.fleet.wait_for_reason(&placement, type_, reason);
     }
 }
