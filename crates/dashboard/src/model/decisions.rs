@@ -106,10 +106,10 @@ pub fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirm
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use windlass_api::registry::keys;
 
     use serde_json::{Value, json};
     use windlass_api::decisions::RollbackTarget;
+    use windlass_api::registry::keys;
 
     use super::*;
     use crate::model::placement::ClusterContext;
