@@ -75,7 +75,7 @@ pub struct Counts {
 ///
 /// The entries of unreachable clusters are marked. That does not change the roll-up.
 #[must_use]
-pub fn aggregate_with(
+pub fn aggregate(
     view: &AggregateView<'_>,
     unreachable: &Unreachable<'_>,
     now: Timestamp,

@@ -1,7 +1,7 @@
 //! The roll-up: computes the status of a placement from its bindings, per cluster and in total. For the rules, see
 //! `#versions-per-cluster`, `#placement-conditions` and `#size-of-a-status` in docs/development/design.md.
 //!
-//! [`aggregate_with`] is one pure function. Its input is borrowed from caches ([`AggregateView`]), and its output is
+//! [`aggregate`] is one pure function. Its input is borrowed from caches ([`AggregateView`]), and its output is
 //! the status to write. It never fails, does not depend on the order of its input, and keeps the transition time of
 //! every condition whose status is unchanged.
 //!
@@ -35,7 +35,7 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate_with, omitted_clusters, order};
+pub use aggregate::{Aggregate, Counts, aggregate, omitted_clusters, order};
 pub use cluster::is_change_pending;
 pub use short::unlisted_objects;
 pub use view::{

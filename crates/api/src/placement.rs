@@ -91,7 +91,7 @@ pub use self::versions::*;
         type_ = "string",
         json_path = r#".status.conditions[?(@.type=="Ready")].message"#
     ),
-    // The released name of the column Version, for programs that look it up.
+    // The column Version again, under the name that scripts look up.
     printcolumn(
         name = "Index",
         type_ = "string",

@@ -46,10 +46,6 @@ pub struct Queue<T> {
     shared: Arc<WorkQueueInner<T>>,
 }
 
-// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
-impl<T> std::panic::UnwindSafe for Queue<T> {}
-impl<T> std::panic::RefUnwindSafe for Queue<T> {}
-
 struct WorkQueueInner<T> {
     state: Mutex<WorkQueueState<T>>,
     wake: Notify,

@@ -82,10 +82,6 @@ pub(crate) fn random() -> Option<u64> {
 #[derive(Clone, Debug, Default)]
 pub struct Process(Arc<Mutex<Vec<AbortHandle>>>);
 
-// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
-impl std::panic::UnwindSafe for Process {}
-impl std::panic::RefUnwindSafe for Process {}
-
 impl Process {
     /// Makes a task and everything that it spawns a part of this process.
     pub(crate) fn scope_task<F: Future>(

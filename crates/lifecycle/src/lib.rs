@@ -1,4 +1,4 @@
-//! The life cycle of member clusters. Only the `windlass` binary uses this crate, so nothing here is public API.
+//! The life cycle of member clusters. 
 //!
 //! The binary has the flags, the prompts and the output formats. Functions here take plain options, and print their
 //! progress through `windlass_client::stdio`.

@@ -67,10 +67,6 @@ pub struct Server {
     pub(crate) shared: Arc<ServerInner>,
 }
 
-// These traits are part of the public API, but parking_lot's locks don't implement them.
-impl std::panic::UnwindSafe for Server {}
-impl std::panic::RefUnwindSafe for Server {}
-
 /// A node to add with [`Server::add_node`].
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {

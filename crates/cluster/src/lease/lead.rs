@@ -67,10 +67,6 @@ pub struct Lead {
     _own: Option<watch::Sender<Leadership>>,
 }
 
-// The client doesn't implement these marker traits, but they are part of this type's public API.
-impl std::panic::UnwindSafe for Lead {}
-impl std::panic::RefUnwindSafe for Lead {}
-
 impl Lead {
     /// Takes part in the election for a lease after `ready` is done. Without `timing` there is no election, and this
     /// process is the leader. The name of the lease is `field_manager`, which is also used to write it. Exposes the

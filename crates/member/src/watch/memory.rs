@@ -33,10 +33,6 @@ pub struct Memory {
     pub(crate) reverts: Reverts,
 }
 
-// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
-impl std::panic::UnwindSafe for Memory {}
-impl std::panic::RefUnwindSafe for Memory {}
-
 #[derive(Default)]
 struct SyncMemoryState {
     /// The state of each object after its last apply. Every placed object has one, so both are digests.

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use windlass_aggregator::{
     Aggregate, AggregateView, BindingView, Budget, ExternalUnset, Mode, Scheduling, SnapshotView,
-    StatusForm, aggregate_with, bindings_by_cluster,
+    StatusForm, aggregate, bindings_by_cluster,
 };
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
@@ -226,7 +226,7 @@ impl World {
             run: None,
             budget: self.budget,
         };
-        aggregate_with(&view, &BTreeMap::new(), at(now))
+        aggregate(&view, &BTreeMap::new(), at(now))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::{
-    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm, aggregate_with,
+    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm, 
     bindings_by_cluster, reachable,
 };
 use windlass_api::placement::ResourceIdentifier;
@@ -90,7 +90,7 @@ pub(super) fn aggregate(
         StatusForm::Observed(_) => reachable::unreachable(&observed.clusters),
         StatusForm::KubeFleet => BTreeMap::new(),
     };
-    aggregate_with(&view, &unreachable, observed.now)
+    windlass_aggregator::aggregate(&view, &unreachable, observed.now)
 }
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
