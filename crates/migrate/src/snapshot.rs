@@ -9,9 +9,10 @@ mod hashes;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::{PLACEMENT_GROUP, labels};
+use windlass_status::kubefleet::is_namespace;
 
 pub use self::former::{Former, SelectionSteps};
 pub use self::hashes::{ResourceHashes, is_former_hash};
@@ -76,6 +77,14 @@ impl Edition {
         self > Self::Fifth
     }
 
+    /// Converts an object of a snapshot before it is compared with the hub's. `62c5b1e` stored a Namespace without the
+    /// spec that every API server gives it.
+    pub fn upgrade_namespace(self, object: &mut Value) {
+        if self == Self::First && is_namespace(object) && object.get("spec").is_none() {
+            object["spec"] = json!({"finalizers": ["kubernetes"]});
+        }
+    }
+
     /// Converts an object of a snapshot before it is opened. If an envelope has the same object under several keys, the
     /// third rules placed the first, and all others place the last.
     pub fn upgrade_envelope(self, object: &mut Value) {
@@ -119,9 +128,40 @@ fn keys_by_object(data: &Value) -> Vec<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
+
+    #[test]
+    fn only_a_namespace_of_the_first_rules_gets_a_missing_spec() {
+        let (usual, own) = (
+            json!({"finalizers": ["kubernetes"]}),
+            json!({"finalizers": []}),
+        );
+        for (edition, mut stored, spec) in [
+            (
+                Edition::First,
+                json!({"apiVersion": "v1", "kind": "Namespace"}),
+                &usual,
+            ),
+            (
+                Edition::First,
+                json!({"apiVersion": "v1", "kind": "Namespace", "spec": own}),
+                &own,
+            ),
+            (
+                Edition::First,
+                json!({"apiVersion": "v1", "kind": "Secret"}),
+                &Value::Null,
+            ),
+            (
+                Edition::Third,
+                json!({"apiVersion": "v1", "kind": "Namespace"}),
+                &Value::Null,
+            ),
+        ] {
+            edition.upgrade_namespace(&mut stored);
+            assert_eq!(&stored["spec"], spec, "{edition:?} {stored}");
+        }
+    }
 
     #[test]
     fn only_the_third_rules_get_their_duplicates_reversed() {

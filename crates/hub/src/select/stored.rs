@@ -70,6 +70,7 @@ impl StoredSnapshotContent {
             if !edition.places_what_authors_wrote() {
                 sanitise::selected(&mut object);
             }
+            edition.upgrade_namespace(&mut object);
             let manifest = Manifest::of_snapshot(object);
             let held = StoredSnapshotObject {
                 digest: manifest.digest,

@@ -53,6 +53,12 @@ fn selection_hash_matches_kubefleet() {
     assert_eq!(rows.len(), 3);
 }
 
+/// Creates the Namespace `web`, with the spec that an API server gives it.
+fn put_namespace(f: &Fixture) {
+    let spec = json!({"spec": {"finalizers": ["kubernetes"]}});
+    f.put_with("namespaces", "", "web", &json!({}), &spec);
+}
+
 fn snapshot(hash: &str, uid: &str) -> Arc<SnapshotMeta> {
     let mut meta = meta_of(Default::default());
     meta.metadata.name = Some("p-0-snapshot".to_owned());
@@ -72,7 +78,7 @@ fn snapshot(hash: &str, uid: &str) -> Arc<SnapshotMeta> {
 async fn snapshot_with_the_same_content_is_reused_in_any_form() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
-    f.put("namespaces", "", "web");
+    put_namespace(&f);
     f.put("configmaps", "web", "a");
     f.put("configmaps", "web", "b");
     let selection = f.select("p", &namespace("web")).await.unwrap();
@@ -121,7 +127,7 @@ async fn snapshot_with_the_same_content_is_reused_in_any_form() {
 async fn hub_upgrade_creates_no_new_snapshot() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
-    f.put("namespaces", "", "web");
+    put_namespace(&f);
     let asks = json!({"service.beta.openshift.io/inject-cabundle": "true"});
     let finalizer = json!({"finalizers": ["example.com/f"], "annotations": asks});
     let data = json!({"data": {"service-ca.crt": "of the hub", "mine": "1"}});
@@ -134,7 +140,9 @@ async fn hub_upgrade_creates_no_new_snapshot() {
         json!({"apiVersion": "v1", "kind": "ConfigMap", "data": data["data"],
         "metadata": {"name": name, "namespace": "web", "finalizers": ["example.com/f"], "annotations": asks}})
     };
-    let web = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
+    let bare = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
+    let mut web = bare.clone();
+    web["spec"] = json!({"finalizers": ["kubernetes"]});
     let token = json!({"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
         "metadata": {"name": "token", "namespace": "web"}});
     let mut second = config("a");
@@ -150,6 +158,7 @@ async fn hub_upgrade_creates_no_new_snapshot() {
     let reported = Digest::of_bytes(b"by earlier rules");
     for (what, stored, rules, holds) in [
         ("as before", json!([web, config("a")]), None, true),
+        ("without a spec", json!([bare, config("a")]), None, true),
         ("another object", json!([web, config("b")]), None, false),
         (
             "one more",
@@ -191,7 +200,7 @@ async fn hub_upgrade_creates_no_new_snapshot() {
 async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
-    f.put("namespaces", "", "web");
+    put_namespace(&f);
     f.put("services", "web", "s");
     let before = f.select("p", &namespace("web")).await.unwrap();
     let mut stored: Vec<Value> = before.manifests.iter().map(|m| m.object.clone()).collect();
@@ -336,7 +345,7 @@ async fn autoscaled_replica_changes_create_no_new_snapshot() {
             let f = Fixture::new().await;
             f.server.add_kind(SNAPSHOTS);
             f.server.add_kind(AUTOSCALERS);
-            f.put("namespaces", "", "web");
+            put_namespace(&f);
             f.server.put("horizontalpodautoscalers", autoscaler(of));
             f.server.put("deployments", deployment(1, "a"));
             let first = f.select("p", &namespace("web")).await.unwrap();
