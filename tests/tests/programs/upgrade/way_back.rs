@@ -7,13 +7,15 @@ use windlass_tests::{Fleet, eventually, place, programs};
 use super::{earlier_fleet, upgrade};
 
 /// What the manual says to back up, as far as this fleet has it.
-const SAVED: [&str; 7] = [
-    "namespaces changed same",
-    "configmaps,deployments -n changed",
-    "configmaps,deployments -n same",
-    "secrets -n fleet-system",
+const SAVED: [&str; 9] = [
+    "namespaces",
+    "configmaps",
+    "deployments",
+    "secrets",
     "memberclusters",
-    "resourceoverrides,clusterstagedupdatestrategies,clusterplacementlogs -A",
+    "resourceoverrides",
+    "clusterstagedupdatestrategies",
+    "clusterplacementlogs",
     "clusterresourceplacements",
 ];
 
@@ -30,7 +32,7 @@ pub fn restored_etcd_snapshot_deletes_nothing() {
 
 pub fn restored_objects_delete_nothing() {
     let mut fleet = fleet_with_apps(earlier_fleet("objects"));
-    let backup = SAVED.map(|what| saved(&fleet, what));
+    let backup = SAVED.map(|kind| saved(&fleet, kind));
     let members = upgrade_and_change(&mut fleet);
 
     // This is the hub's cluster as it was right after the installation.
@@ -56,11 +58,17 @@ fn fleet_with_apps(fleet: Fleet) -> Fleet {
     fleet
 }
 
-/// Objects as a backup tool restores them.
-fn saved(fleet: &Fleet, what: &str) -> Vec<Value> {
-    let mut objects = fleet.object("hub", what)["items"].take();
-    let objects = std::mem::take(objects.as_array_mut().unwrap());
-    Vec::from_iter(objects.into_iter().map(|mut object| {
+/// The objects of a kind, as a backup tool restores them. The hub's namespaces for its members are left out.
+fn saved(fleet: &Fleet, kind: &str) -> Vec<Value> {
+    let list = fleet.object("hub", &format!("{kind} -A"));
+    let names = list["items"].as_array().unwrap().iter().map(|item| {
+        let [name, namespace] =
+            ["name", "namespace"].map(|it| item["metadata"][it].as_str().unwrap_or("default"));
+        format!("{kind} {name} -n {namespace}")
+    });
+    let wanted = names.filter(|it| !it.contains("fleet-member-"));
+    Vec::from_iter(wanted.map(|what| {
+        let mut object = fleet.object("hub", &what);
         let old = object["metadata"].take();
         object["metadata"] = json!({"name": old["name"], "namespace": old["namespace"],
             "labels": old["labels"], "annotations": old["annotations"]});
@@ -102,7 +110,10 @@ fn members_keep_everything(fleet: &Fleet, before: &Baseline) {
 
     let orphans = App::named(fleet, "added").output("orphans");
     assert!(orphans.contains("added-work"), "{orphans}");
-    App::named(fleet, "same")
-        .push("2")
-        .runs_versions("2a 2a 2a");
+    let patch = r#"{"data":{"version":"2"}}"#;
+    fleet.kubectl(
+        "hub",
+        &format!("patch cm app -n same --type merge -p {patch}"),
+    );
+    App::named(fleet, "same").runs_versions("2a 2a 2a");
 }
