@@ -37,7 +37,8 @@ fn class(name: &str, return_after: &str) -> String {
     }
 }
 
-/// A fleet whose apps have failed over under the earlier hub. The replacement of `moving` is not available yet.
+/// A fleet whose apps have failed over under the earlier hub. `moving` has tried both other members, and is
+/// available on neither.
 fn failed_over(name: &str) -> Fleet {
     let fleet = earlier_fleet(name);
     fleet.kubectl(HOME, "label node node-1 pool=new");
@@ -72,7 +73,7 @@ fn failed_over(name: &str) -> Fleet {
         app(name).wait_for(
             "Failover",
             if name == "moving" {
-                "Moving"
+                "NoCandidate"
             } else {
                 "FailedOver"
             },
@@ -81,7 +82,7 @@ fn failed_over(name: &str) -> Fleet {
     for name in ["divided", "divided-staged"] {
         app(name).runs_replicas("3 3");
     }
-    app("moving").runs_versions("- 1a");
+    app("moving").runs_versions("1a 1a");
     app("moving").wait_for("Ready", "Unschedulable");
     // The lost cluster misses this version.
     app("back").push("2").runs_versions("- 2a");
