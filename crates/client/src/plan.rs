@@ -28,7 +28,6 @@ use windlass_api::Time;
 use windlass_api::class::class_of;
 use windlass_api::scoped::Placement;
 use windlass_cluster::clock;
-use windlass_hub::ApiFilter;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::gates::GateState;
 use windlass_hub::preview::hooks::HookGroup;
@@ -38,6 +37,7 @@ use windlass_hub::preview::{self, HubState, Preview, Proposal};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
 use windlass_plan::planner::observed_state::ClusterShortage;
+use windlass_plan::selection::rules::ApiFilter;
 
 use self::files::Others;
 use self::gates::Gates;

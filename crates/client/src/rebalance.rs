@@ -6,10 +6,10 @@ use windlass_api::moves::{REBALANCE, Route};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::record::{FAILED_OVER, MOVES_TO};
+use windlass_plan::selection::rules::ApiFilter;
 
 use crate::{Failure, api_failure, objects};
 

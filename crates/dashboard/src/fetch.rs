@@ -16,7 +16,6 @@ use windlass_client::objects::existing;
 use windlass_client::plan::{self, input};
 use windlass_client::version_diff;
 use windlass_cluster::{ApiError, clock, files};
-use windlass_hub::ApiFilter;
 use windlass_hub::preview::Target;
 use windlass_member::preview::Question;
 use windlass_plan::content::Content;
@@ -26,14 +25,15 @@ use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::named_by;
 use windlass_plan::render::Refusal;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::manifest::Manifest;
+use windlass_views::overview::unhealthy_condition;
 
 use crate::html::PageLifetime;
 use crate::model::notice::Problem;
 use crate::model::object::current_status;
-use crate::model::placement::unhealthy_condition;
 
 /// The content of one version of a placement, with envelopes opened.
 pub async fn version_content(

@@ -14,7 +14,7 @@ use axum::routing::{get, post};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, SET_COOKIE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use windlass_cluster::{ApiError, clock};
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 
 use crate::guard::{self, Refusal};
 use crate::html::layout::{ASSETS, PageLayout, User};

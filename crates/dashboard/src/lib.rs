@@ -64,7 +64,7 @@ use kube::Client;
 use kube::config::Kubeconfig;
 use tokio::net::TcpListener;
 use windlass_client::Failure;
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 
 use self::handlers::DashboardState;
 use self::route::{DashboardPage, PageRoute};

@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use windlass_api::backoff;
 use windlass_cluster::clock::{self, Instant};
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 
 use crate::delta::{SentParts, hash};
 use crate::feed::Feeds;

@@ -10,8 +10,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::addon::Addon;
-use windlass_api::addon::{AddonChart, AddonRepository};
+use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::{
@@ -19,15 +18,16 @@ use windlass_api::scoped::{
 };
 use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
-use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
 use windlass_status::runs::index_used;
 use windlass_views::log::Log;
 use windlass_views::naming::placement_text;
+use windlass_views::overview::{ClusterContext, PlacementWithEntries, unhealthy_condition};
 use windlass_views::run::may_have_checks;
 
 use crate::delta::hash;
@@ -36,7 +36,6 @@ use crate::fetch::{self, Delivery};
 use crate::html::{self, PageContent};
 use crate::model::app::App;
 use crate::model::notice::Problem;
-use crate::model::placement::{ClusterContext, PlacementWithEntries, unhealthy_condition};
 use crate::model::{addons, events, object, run, scheduling, versions};
 use crate::reader::FeedReader;
 use crate::route::{DashboardPage, PageRoute, Tab};

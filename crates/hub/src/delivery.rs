@@ -39,16 +39,16 @@ use windlass_api::placement::ReportBackStrategy;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::clock::precise_now;
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_plan::binding_status::found::waiting_copy;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission::Effect;
 use windlass_plan::owner::placement_of;
-use windlass_plan::report_back;
 use windlass_plan::report_back::ReportBackMode;
-use windlass_plan::shares;
 use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
+use windlass_plan::{report_back, shares};
 use windlass_render::Confinement;
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
@@ -72,7 +72,7 @@ use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
 use crate::pull::packs::{COMPRESSION, PackCache};
 use crate::restores::WATCH_RETRY;
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 use crate::world::World;
 
 /// Delivers bindings. Clones share their state.

@@ -113,7 +113,3 @@ pub mod world;
 
 pub use notifications::trial;
 pub use run::{FIELD_MANAGER, HubError, HubOptions, run};
-pub use windlass_aggregator::{ExternalUnset, StatusForm};
-pub use windlass_cluster::lease::step::Timing;
-pub use windlass_plan::selection::rules::ApiFilter;
-pub use windlass_render::Confinement;

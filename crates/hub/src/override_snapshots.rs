@@ -6,6 +6,7 @@ use std::time::Duration;
 use kube::{Resource, ResourceExt};
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::overrides::plan::{Facts, Fate, plan};
 
@@ -14,7 +15,7 @@ use crate::caches::overrides::cached::CachedOverrideKind;
 use crate::caches::overrides::without_effect::EffectCheckSchedule;
 use crate::caches::overrides::{BY_PARENT, newest, without_effect};
 use crate::owner::owner_reference;
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 use crate::world::World;
 
 /// Reconciles overrides. Clones share their state.

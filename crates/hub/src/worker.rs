@@ -8,7 +8,7 @@ use windlass_cluster::{ApiError, Queue, worker};
 
 use crate::observe::actors;
 
-pub use windlass_cluster::worker::Next;
+use windlass_cluster::worker::Next;
 
 /// Processes a queue until it is closed. `what` names the actor in metrics, and the key in log lines.
 pub async fn run_worker<K, F>(queue: Queue<K>, what: &'static str, process: impl Fn(K) -> F)

@@ -1,4 +1,4 @@
-//! The life cycle of member clusters. 
+//! The life cycle of member clusters.
 //!
 //! The binary has the flags, the prompts and the output formats. Functions here take plain options, and print their
 //! progress through `windlass_client::stdio`.

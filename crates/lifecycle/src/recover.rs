@@ -23,7 +23,7 @@ use windlass_client::member_credentials::{Credentials, flag_for};
 use windlass_client::{Failure, objects};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Unreadable, Writer};
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming::fleet_name;
 
 use self::source::VersionSource;

@@ -83,4 +83,3 @@ pub use removal::preview::{RemovalAction, RemovalPreview};
 pub use removal::remover::{Removal, failure_report};
 pub use sync::order::{Desired, Order};
 pub use windlass_render::manifest;
-pub use windlass_render::parent::{Parent, Rival};

@@ -8,11 +8,12 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
-use windlass_member::{Desired, Member, Order, Parent, Removal, Rival, failure_report};
+use windlass_member::{Desired, Member, Order, Removal, failure_report};
 use windlass_plan::lists::LIMIT;
 use windlass_plan::works::agent::order::Task;
 use windlass_plan::works::agent::report::{AgentReport, Deleted, Results};
 use windlass_render::availability::{Availability, HealthRules};
+use windlass_render::parent::{Parent, Rival};
 use windlass_render::report::ManifestOutcome;
 use windlass_render::sync::{Report, State, SyncedObjects};
 

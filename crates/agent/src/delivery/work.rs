@@ -12,11 +12,11 @@ use windlass_api::placement::{ReportBackStrategy, ReportBackStrategyType};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::Index;
-use windlass_member::Parent;
 use windlass_plan::works::agent::order::{AgentOrder, Part, Task, UnreadableOrder};
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
+use windlass_render::parent::Parent;
 use windlass_status::digest::Digest;
 
 /// Index of Works: their placement.

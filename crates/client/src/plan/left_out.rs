@@ -4,8 +4,9 @@ use kube::Client;
 use serde::Serialize;
 use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
-use windlass_hub::{ApiFilter, preview};
+use windlass_hub::preview;
 use windlass_plan::selection::left_out::{LeftOut, Reason};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::groups;
 use windlass_views::table::{cells, line, table};
 

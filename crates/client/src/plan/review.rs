@@ -15,11 +15,11 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Discovery, Writer};
-use windlass_hub::ApiFilter;
 use windlass_hub::addons::draft::{AddonPreview, AddonPreviewer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::proposed::{ProposedObjects, kind_of};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::ObjectId;
 
 use super::files::{Files, Others, is_gate_input, simulate_admission};

@@ -19,12 +19,12 @@ use windlass_api::text::{count, list, part_are};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, clock};
-use windlass_hub::ApiFilter;
 use windlass_hub::preview::dependents::may_place_namespace;
 use windlass_hub::preview::gates::GateState;
 use windlass_hub::preview::without::{Effect, Outage, OutageEndState, dependencies};
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::owner::placement_of;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming::{fleet_name, placement_text};
 use windlass_views::table::{by_key, cells, line, table};
 

@@ -181,8 +181,8 @@ pub fn started(running: Option<&ClusterRunning>) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::placement::ClusterContext;
     use crate::model::testing::{app, entry};
+    use windlass_views::overview::ClusterContext;
 
     #[test]
     fn a_version_is_not_on_the_clusters_that_are_only_compared() {

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use maud::{Markup, Render, html};
 use windlass_api::{ObjectKey, text};
+use windlass_views::overview::CopyState;
 use windlass_views::tone::Tone;
 
 use crate::model::Badge;
-use crate::model::placement::CopyState;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// The number of colours for versions in the stylesheet.

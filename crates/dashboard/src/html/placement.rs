@@ -2,12 +2,12 @@
 
 use maud::{Markup, html};
 use windlass_aggregator::{is_change_pending, unlisted_objects};
-use windlass_api::placement::ResourceIdentifier;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{ResourceIdentifier, VersionStatus};
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_render::data::deadline_text;
 use windlass_status::decisions::rollback_condition;
+use windlass_views::overview::{ClusterCopyView, CopyState, Overview};
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
 
@@ -18,7 +18,6 @@ use super::parts::{
 };
 use super::{PageContent, grid};
 use crate::model::app::App;
-use crate::model::placement::{ClusterCopyView, CopyState, Overview};
 use crate::model::scheduling::SchedulingTabView;
 use crate::model::versions::VersionRow;
 use crate::model::{Badge, decisions, events, object, run};

@@ -7,13 +7,13 @@ use windlass_client::decisions::is_paused;
 use windlass_plan::planner::history::is_run_of;
 use windlass_status::decisions::paused_condition;
 use windlass_views::app_summary::app_badge;
+use windlass_views::overview::{ClusterContext, CopyState, Overview, PlacementWithEntries};
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, newest_first, view};
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
 use super::Badge;
-use super::placement::{ClusterContext, CopyState, Overview, PlacementWithEntries};
 use super::run::grantable_approvals;
 
 pub struct App<'a> {

@@ -112,8 +112,8 @@ mod tests {
     use windlass_api::registry::keys;
 
     use super::*;
-    use crate::model::placement::ClusterContext;
     use crate::model::testing::{app, entry, placement};
+    use windlass_views::overview::ClusterContext;
 
     fn web(words: &str, annotations: &[(&str, &str)]) -> Placement {
         let mut web = Arc::unwrap_or_clone(placement("web", "2", words, &[]));

@@ -12,17 +12,19 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::VersionStatus;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
-use windlass_hub::members::status::{NODE_COUNT, VERSION};
+use windlass_member::properties::{NODE_COUNT, VERSION};
 use windlass_plan::cluster::is_push;
 use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
+use windlass_views::overview::{
+    ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition,
+};
 use windlass_views::running::ClusterRunning;
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
 use super::Badge;
 use super::app::App;
-use super::placement::{ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition};
 use crate::route::{PageRoute, Sort};
 
 pub struct Fleet {

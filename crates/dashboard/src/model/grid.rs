@@ -11,9 +11,9 @@ use windlass_api::run::StageConfig;
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
 use windlass_scheduler::selector;
+use windlass_views::overview::CopyState;
 
 use super::app::{App, Approval};
-use super::placement::CopyState;
 use crate::route::PageRoute;
 
 /// How many stages or values get a column of their own. More don't fit on a laptop's screen.

@@ -11,11 +11,11 @@ use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, text};
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_status::conditions::find;
+use windlass_views::overview::ClusterContext;
 use windlass_views::tone::Tone;
 
 use super::addons::addon_row;
 use super::app::App;
-use super::placement::ClusterContext;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// One kind of news, such as the apps that fail.

@@ -19,10 +19,10 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::is_true;
 use windlass_status::freshness::lag;
 use windlass_views::manifest::versions;
+use windlass_views::overview::unhealthy_condition;
 use windlass_views::tone::Tone;
 
 use super::Badge;
-use super::placement::unhealthy_condition;
 use super::versions::{LONGEST_TEXT, format_unified_diff};
 
 /// A version of a placement on a cluster.

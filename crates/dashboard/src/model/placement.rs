@@ -1,6 +1,6 @@
 //! A placement, and its state on each cluster. The commands share this model.
 
-pub use windlass_views::overview::{
+use windlass_views::overview::{
     ClusterContext, ClusterCopyView, CopyState, Overview, PlacementWithEntries,
     has_unlisted_clusters, unhealthy_condition,
 };

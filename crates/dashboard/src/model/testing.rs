@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, UpdateRun};
 
-use super::placement::PlacementWithEntries;
+use windlass_views::overview::PlacementWithEntries;
 
 pub fn object<K: DeserializeOwned>(value: Value) -> Arc<K> {
     Arc::new(serde_json::from_value(value).unwrap())

@@ -11,7 +11,7 @@ use windlass_client::version_diff::{DifferingObject, differing_objects, unified_
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::placement::Overview;
+use windlass_views::overview::Overview;
 
 /// The maximum size of one manifest or diff on a page, in bytes.
 pub const LONGEST_TEXT: usize = 256 * 1024;

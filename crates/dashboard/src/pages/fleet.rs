@@ -11,6 +11,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_cluster::Cache;
 use windlass_hub::caches::scoped::Scoped;
+use windlass_views::overview::{ClusterContext, PlacementWithEntries, has_unlisted_clusters};
 use windlass_views::placement::is_external;
 
 use super::{
@@ -22,7 +23,6 @@ use crate::html::{self, PageContent};
 use crate::model::app::App;
 use crate::model::news::{self, Headline, Knowledge, Sources};
 use crate::model::notice::{Notice, Problem};
-use crate::model::placement::{ClusterContext, PlacementWithEntries, has_unlisted_clusters};
 use crate::model::{fleet, grid};
 use crate::reader::FeedReader;
 use crate::route::{DashboardPage, PageRoute};

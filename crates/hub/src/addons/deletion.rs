@@ -20,6 +20,7 @@ use windlass_api::registry::reasons;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, text};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::pruning::may_have_dropped_objects;
 use windlass_plan::removal::{ORPHAN, confirm};
 use windlass_plan::snapshots::Group;
@@ -34,7 +35,6 @@ use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::tool_deletions::{is_addon_managed, note_if_by_tool};
-use crate::worker::Next;
 
 /// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
 /// Nor does any event tell a waiting Addon that its CustomResourceDefinition is being deleted.

@@ -21,6 +21,7 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_migrate::addon::standing_refusal;
 use windlass_plan::selection::renders::identity;
@@ -34,7 +35,7 @@ use super::progress::running::update_running_charts;
 use super::rendering::{AddonRenderJob, LoadedArchive, PackedRender};
 use super::{envelopes, placement, rendering};
 use crate::caches::addons::addon_placement_name;
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 
 /// Delay before the hub rechecks something that it does not watch ([`poll_interval`]).
 const POLL_INTERVAL: Duration = Duration::from_secs(20);

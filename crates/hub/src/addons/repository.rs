@@ -17,12 +17,13 @@ use windlass_addons::oci::KnownTags;
 use windlass_addons::{Before, Reading, Source, schedule};
 use windlass_api::addon::{AddonRepository, RepositoryStatus};
 use windlass_api::{ObjectKey, labels};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Writer, clock, testing};
 use windlass_status::Digest;
 
 use super::source::{self, SourceError};
 use super::{catalogue, jitter};
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 use crate::world::World;
 
 /// Reconciles repositories. Clones share their state.

@@ -29,6 +29,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::{CheckPhase, MetricCheckStatus, Outcome};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_cluster::providers::Providers;
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_gates::check::{Check, CheckVariableValues, Reading, StageCoverage, skipped};
 use windlass_status::conditions::time;
@@ -43,7 +44,7 @@ use crate::heartbeat::Moment;
 use crate::members::Members;
 use crate::observe::checks::{CheckMetrics, CheckSeries};
 use crate::queues::CheckQueueKey;
-use crate::worker::{self, Next};
+use crate::worker::{self};
 use crate::world::World;
 
 /// How often the actor looks in its caches at a check that may apply later. That is rare, so changes of runs and

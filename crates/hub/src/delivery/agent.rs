@@ -12,6 +12,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_member::wants::Wants;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::{RemovalWait, ignored};
@@ -38,7 +39,6 @@ use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::pull::deliver::is_report_diff;
 use crate::pull::desired_state::DesiredStateWriter;
-use crate::worker::Next;
 
 /// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);

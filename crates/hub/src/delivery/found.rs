@@ -9,6 +9,7 @@ use windlass_api::conditions::Stage;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::found::{is_provisional, status_with_copy};
 use windlass_plan::demand::Selected;
@@ -20,7 +21,6 @@ use windlass_status::conditions::is_true;
 
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
-use crate::worker::Next;
 
 /// How long a deleted binding stays for a successor that is late. None can be created while the CRD is being deleted.
 const SUCCESSOR_WAIT: Duration = Duration::from_secs(10);

@@ -9,6 +9,7 @@ use windlass_api::placement::RolloutStrategyType;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::{explain, kept_record, reason_of, reported};
 use windlass_plan::binding_status::report::desired_digest;
@@ -21,7 +22,6 @@ use windlass_status::digest::Digest;
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
-use crate::worker::Next;
 
 impl Delivery {
     /// The hub's records of a placement, for deciding whether the hub knows the version that a cluster runs.

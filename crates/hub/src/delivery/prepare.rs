@@ -7,6 +7,7 @@ use std::time::Duration;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::found::may_replace;
 use windlass_plan::binding_status::refused::UNCHANGED;
@@ -27,7 +28,6 @@ use windlass_render::sync::ApplyTerms;
 use super::health_rules::BindingHealthRules;
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
-use crate::worker::Next;
 
 /// The result of a step, or what follows if the step has ended the reconcile.
 type PrepareStepResult<T> = Result<ControlFlow<Next, T>, ApiError>;

@@ -10,17 +10,17 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::first_status::{AwaitedStatus, defines_status};
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
-use windlass_plan::shares;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Group};
 use windlass_plan::works::restarts::UsedConfig;
 use windlass_plan::works::retain::is_reported;
 use windlass_plan::works::withheld::is_refused;
-use windlass_plan::{removal, report_back};
+use windlass_plan::{removal, report_back, shares};
 use windlass_render::data::RemainingObjectsState;
 use windlass_render::deletion::Hold;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -34,7 +34,6 @@ use super::withheld::strategy_for_kubefleet;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
-use crate::worker::Next;
 
 impl Delivery {
     /// Writes the Works of a binding if necessary, and copies their agent's report to the binding.

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use windlass_api::names;
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_member::{Desired, Member, Order, failure_report};
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
-use crate::worker::Next;
 
 impl Delivery {
     /// Applies a version on the binding's cluster.

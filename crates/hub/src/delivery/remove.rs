@@ -9,6 +9,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_member::{Order, Removal, failure_report};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::has_other_placement;
@@ -23,7 +24,6 @@ use windlass_render::sync::{Report, State};
 use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::tool_deletions::is_namespace_pruned;
-use crate::worker::Next;
 
 /// The finalizers of bindings: the hub's, and one of KubeFleet's scheduler.
 const FINALIZERS: [&str; 2] = [labels::WORK_FINALIZER, labels::SCHEDULER_BINDING_FINALIZER];

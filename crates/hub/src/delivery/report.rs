@@ -6,6 +6,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::first_status::AwaitedStatus;
 use windlass_plan::binding_status::report::Report as StatusReport;
@@ -16,7 +17,6 @@ use windlass_render::sync::{Findings, Report, State, SyncedObjects};
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 use crate::mirror;
-use crate::worker::Next;
 
 impl Delivery {
     /// Writes the report on a version. `kind` says who has made it.

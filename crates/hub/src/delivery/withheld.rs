@@ -8,6 +8,7 @@ use windlass_api::decisions::Pause;
 use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::render::Refusal;
 use windlass_render::{chart_crds, generated, hooks};
@@ -16,7 +17,6 @@ use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
-use crate::worker::Next;
 
 /// How often to check whether a version must still be withheld.
 const RECHECK: Duration = Duration::from_secs(15);

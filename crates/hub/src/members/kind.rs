@@ -8,10 +8,10 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_api::registry::reasons;
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 
 use super::Members;
 use crate::installed::{crd_of, is_kind_deleted};
-use crate::worker::Next;
 
 impl Members {
     /// Whether a user has deleted a cluster's MemberCluster, as far as the hub knows. Until then, nothing on the

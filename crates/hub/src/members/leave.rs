@@ -12,6 +12,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::worker::Next;
 use windlass_member::install::Rights;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::waiting::wait_reason;
@@ -21,7 +22,6 @@ use windlass_render::parent::{Parent, Rival};
 use super::left_behind::{self, LeftBehind};
 use super::{MemberPolicy, Members, status};
 use crate::caches::BY_CLUSTER;
-use crate::worker::Next;
 
 /// How long the hub tries to remove its own rights from a leaving cluster.
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -33,6 +33,7 @@ use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels, names, text};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::refused;
 use windlass_plan::cluster::is_push;
@@ -47,7 +48,6 @@ use super::leave::{AfterRevocation, RevocationResult, remaining_rights_message};
 use super::pull::leave::reported_joined;
 use super::{DeliveryKind, Members};
 use crate::caches::BY_CLUSTER;
-use crate::worker::Next;
 
 /// Condition of a cluster that changes its mode. The message reports what the change waits for.
 pub const MIGRATING: &str = condition_types::MIGRATING;

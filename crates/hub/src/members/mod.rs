@@ -44,6 +44,7 @@ use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::providers::{Providers, TokenSource};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, RequestCounter, Writer};
 use windlass_member::Member;
 use windlass_member::claim::Elsewhere;
@@ -61,7 +62,7 @@ use self::status::Endpoint;
 use self::tokens::TokenSeries;
 use crate::heartbeat::align_probe_delay;
 use crate::observe::{Skipped, skipped};
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 use crate::world::World;
 
 /// Maximum number of clusters that are prepared for their agents at the same time.

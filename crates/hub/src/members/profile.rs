@@ -25,9 +25,10 @@ use windlass_api::profile::{
 };
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_cluster::providers::ENV_EXTENSION;
+use windlass_member::properties::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION};
 use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 
-use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION, conditions_of, member_agent_status};
+use super::status::{conditions_of, member_agent_status};
 
 /// The CRD's limits for a property.
 const LONGEST_NAME: usize = 253;

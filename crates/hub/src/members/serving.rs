@@ -8,6 +8,7 @@ use windlass_api::moves::{LOST, MoveCondition};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::clock;
+use windlass_member::properties::NODE_COUNT;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::binding_status::refused::is_refused;
 use windlass_plan::binding_status::replicas::has_waiting_pods;
@@ -17,7 +18,7 @@ use windlass_status::conditions::find;
 use windlass_status::health::is_custom;
 
 use super::Members;
-use super::status::{NODE_COUNT, condition_setter};
+use super::status::condition_setter;
 use crate::caches::BY_CLUSTER;
 
 impl Members {

@@ -10,8 +10,9 @@ use windlass_api::member::{AgentStatus, Leaving, MemberCluster, MemberClusterSta
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::{self, Usage};
-pub use windlass_member::properties::{CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, VERSION};
-use windlass_member::properties::{Custom, collected, set_value};
+use windlass_member::properties::{
+    CA_DATA, COLLECTED, Custom, ENTRYPOINT, NODE_COUNT, VERSION, collected, set_value,
+};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_status::conditions::{NewCondition, find, set};
 

@@ -23,6 +23,7 @@ use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
 use windlass_plan::planner::protection::{holds_deletion, is_protected};
@@ -39,7 +40,6 @@ use crate::caches::scoped::{api_in, get_live};
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::observe::actors::kept;
 use crate::tool_deletions::note_if_by_tool;
-use crate::worker::Next;
 
 /// The hub's finalizers, and KubeFleet's.
 const FINALIZERS: [&str; 2] = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];

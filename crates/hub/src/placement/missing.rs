@@ -10,11 +10,11 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 use windlass_status::transitions::Transition;
 
 use super::actor::Actor;
 use crate::observe::actors::kept;
-use crate::worker::Next;
 
 impl Actor {
     /// Reconciles the bindings of a placement that does not exist.

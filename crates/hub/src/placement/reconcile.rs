@@ -21,6 +21,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
+use windlass_cluster::worker::Next;
 use windlass_plan::planner::observed_state::{ObservedState, Writes};
 use windlass_plan::planner::output::{PlacementPlan, RunStep};
 use windlass_plan::planner::{bindings, readiness_after_writes, summary_after};
@@ -33,7 +34,7 @@ use super::state::PlacementReconcileState;
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
 use crate::restores::WATCH_RETRY;
-use crate::worker::{Next, run_worker};
+use crate::worker::run_worker;
 
 /// A failed write that changes the plan.
 enum FailedWrite {

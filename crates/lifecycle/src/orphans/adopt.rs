@@ -17,8 +17,8 @@ use windlass_client::member_credentials::Credentials;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::revision::Record;
 
 use super::OrphanOptions;

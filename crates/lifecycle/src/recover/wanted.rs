@@ -11,12 +11,13 @@ use windlass_api::scoped::Binding;
 use windlass_client::kubernetes::wait::SYNC_TIMEOUT;
 use windlass_cluster::{CacheSet, clock};
 use windlass_hub::caches::overrides::Overrides;
-use windlass_hub::{ApiFilter, Confinement};
 use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render::Refusal;
+use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::Confinement;
 use windlass_render::manifest::Manifest;
 
 use crate::restore::kept::ClusterKeptVersion;

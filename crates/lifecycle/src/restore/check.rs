@@ -9,10 +9,10 @@ use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_client::suggest;
-use windlass_hub::ApiFilter;
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::divided_field;
 

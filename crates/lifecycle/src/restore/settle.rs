@@ -13,10 +13,10 @@ use windlass_client::kubernetes::placement_selector;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
-use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::record::REPLACE_VERSION;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::conditions::find;
 
 use super::RestoredObject;

@@ -8,12 +8,12 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Snapshot};
 use windlass_client::kubernetes::placement_selector;
 use windlass_cluster::ApiError;
-use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_plan::content::Content;
 use windlass_plan::owner::placement_of;
 use windlass_plan::render::{self, Origin};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, meta_of};
 
 /// The snapshot that a binding names.

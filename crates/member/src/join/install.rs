@@ -7,9 +7,8 @@
 
 use serde_json::{Value, json};
 use windlass_api::PLACEMENT_GROUP;
-pub use windlass_api::names::{GUARD, SERVICE_ACCOUNT};
-use windlass_api::names::{HUB_NAMESPACE, PROPERTIES};
-pub use windlass_render::manifest::is_own;
+use windlass_api::names::{GUARD, HUB_NAMESPACE, PROPERTIES, SERVICE_ACCOUNT};
+use windlass_render::manifest::is_own;
 
 /// The rules of `--rights all`: read and write everything that can be placed, including roles with any rights. They
 /// omit verbs that are not needed for that, above all impersonation.

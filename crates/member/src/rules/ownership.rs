@@ -18,8 +18,7 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
 
-use windlass_status::managed_fields::lookup;
-pub use windlass_status::managed_fields::{Fields, unite, without};
+use windlass_status::managed_fields::{Fields, lookup, unite, without};
 
 use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, precondition_op};
 

@@ -13,7 +13,7 @@ pub(super) mod windows;
 
 use windlass_api::class::{AutoRun, class_of};
 use windlass_api::moves::MoveCondition;
-pub use windlass_gates::dependencies::check_names as check_dependency_names;
+use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_gates::{Class, Problem};
 
 use self::auto_run_record::{AutoRunRecord, digest};

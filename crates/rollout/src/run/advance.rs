@@ -17,12 +17,11 @@ use windlass_status::runs::{
 use super::clusters::RunClusters;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
-use super::replacements;
 use super::stage::fail_stage;
 use super::stamp::{self, ConditionStamp};
 use super::view::{RunInput, RunPlan, RunView};
 use super::walk::{self, StageReconcileResult, is_skipped};
-use super::{back, init, regression, removal, stage, tasks};
+use super::{back, init, regression, removal, replacements, stage, tasks};
 
 /// Maximum length of the list of clusters that have joined.
 const JOINED: usize = 1000;
@@ -30,9 +29,9 @@ const JOINED: usize = 1000;
 /// Whether the stages of a run were computed.
 #[must_use]
 pub fn is_initialized(run: &UpdateRun) -> bool {
-    run.status
-        .as_ref()
-        .is_some_and(|status| stamp::is(&status.conditions, RunCondition::Initialized))
+    run.status.as_ref().is_some_and(|status| {
+        windlass_status::runs::is(&status.conditions, RunCondition::Initialized)
+    })
 }
 
 /// Whether a run has ended, successfully or not. Nothing about it changes any more.
@@ -305,9 +304,10 @@ fn record_run_verdict(
     }
     let list = &mut status.conditions;
     // While the selection is unknown, the counts are unreliable, so keep the previous message.
-    let is_set = stamp::find(list, RunCondition::Progressing).is_some_and(|condition| {
-        condition.status == state.as_str() && condition.reason == reason.as_str()
-    });
+    let is_set =
+        windlass_status::runs::find(list, RunCondition::Progressing).is_some_and(|condition| {
+            condition.status == state.as_str() && condition.reason == reason.as_str()
+        });
     if reconcile.view.is_settled || !is_set {
         reconcile
             .stamp
@@ -330,8 +330,10 @@ pub(super) fn record_run_end(
         Err(message) => {
             back::abort_rollback(stamp, status, &message);
             for stage in stamp::all_stages(status) {
-                if stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
-                    && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none()
+                if windlass_status::runs::find(&stage.conditions, RunCondition::Progressing)
+                    .is_some()
+                    && windlass_status::runs::find(&stage.conditions, RunCondition::Succeeded)
+                        .is_none()
                 {
                     fail_stage(stamp, stage, &message);
                 }
@@ -509,7 +511,7 @@ fn advance_stages(
         let Some(current) = rest.first_mut() else {
             break;
         };
-        if stamp::is(&current.conditions, RunCondition::Succeeded) {
+        if windlass_status::runs::is(&current.conditions, RunCondition::Succeeded) {
             continue;
         }
         verdict = match reconcile.stages.get(at) {

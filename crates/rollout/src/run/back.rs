@@ -49,7 +49,7 @@ pub fn start_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus
 /// Whether a cluster of a rollback keeps its version, because it had no other, or is behind the target.
 #[must_use]
 pub fn has_nothing_to_go_back_to(cluster: &ClusterStatus) -> bool {
-    let skipped = stamp::find(&cluster.conditions, RunCondition::Skipped);
+    let skipped = windlass_status::runs::find(&cluster.conditions, RunCondition::Skipped);
     skipped.is_some_and(|it| it.reason == RunReason::NothingToGoBackTo.as_str())
 }
 
@@ -158,7 +158,7 @@ pub fn advance_rollback(
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    let why = stamp::find(&status.conditions, RunCondition::RolledBack)
+    let why = windlass_status::runs::find(&status.conditions, RunCondition::RolledBack)
         .map(|condition| condition.message.clone())
         .unwrap_or_default();
     let stages = status.stages_status.as_deref().unwrap_or_default();
@@ -267,7 +267,7 @@ fn rollback_summary(status: &UpdateRunStatus) -> String {
 /// Ends an unfinished rollback, because the run ends.
 pub fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: &str) {
     let list = &mut status.conditions;
-    let Some(open) = stamp::find(list, RunCondition::RolledBack)
+    let Some(open) = windlass_status::runs::find(list, RunCondition::RolledBack)
         .filter(|condition| condition.status == Status::Unknown.as_str())
     else {
         return;
@@ -296,7 +296,7 @@ fn check_stages<'a>(
 ) -> Vec<CheckedStage<'a>> {
     let (failures, mut all) = (rollback_failures(), Vec::new());
     for stage in stages {
-        if stamp::is(&stage.conditions, RunCondition::Succeeded) {
+        if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded) {
             continue;
         }
         let there = forward.iter().find(|it| it.stage_name == stage.stage_name);
@@ -384,7 +384,8 @@ fn rollback_blocker(stage: &StageStatus, found: &StageReconcileResult) -> Option
     }
     let first = found.failed.first()?;
     let cluster = stage.clusters.iter().find(|c| c.cluster_name == *first);
-    let condition = cluster.and_then(|c| stamp::find(&c.conditions, RunCondition::Succeeded));
+    let condition =
+        cluster.and_then(|c| windlass_status::runs::find(&c.conditions, RunCondition::Succeeded));
     let why = condition.map_or("", |condition| condition.message.as_str());
     Some(format!("cluster {first}: {why}"))
 }

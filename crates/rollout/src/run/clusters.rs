@@ -74,7 +74,7 @@ impl<'a> RunClusters<'a> {
     /// Whether a stage has a finished cluster that is not paused. Its paused ones then say nothing about the version.
     pub fn has_unpaused_witness(&self, stage: &StageStatus) -> bool {
         stage.clusters.iter().any(|it| {
-            stamp::is(&it.conditions, RunCondition::Succeeded)
+            windlass_status::runs::is(&it.conditions, RunCondition::Succeeded)
                 && self.get(&it.cluster_name).paused.is_none()
         })
     }

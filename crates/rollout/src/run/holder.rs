@@ -58,7 +58,7 @@ fn has_started(run: &UpdateRun) -> bool {
     let Some(status) = &run.status else {
         return false;
     };
-    let condition = stamp::find(&status.conditions, RunCondition::Progressing);
+    let condition = windlass_status::runs::find(&status.conditions, RunCondition::Progressing);
     condition.is_some_and(|condition| condition.reason != RunReason::UpdateRunStopped.as_str())
         || stages(status).any(|stage| stage.start_time.is_some())
 }

@@ -19,7 +19,7 @@ pub fn advance_deletion_stage(
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    if stamp::is(&stage.conditions, RunCondition::Succeeded) {
+    if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded) {
         return RunVerdict::Done;
     }
     if stage.clusters.is_empty() {

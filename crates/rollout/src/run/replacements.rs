@@ -18,7 +18,9 @@ pub(super) fn add_to_unfinished_stages(reconcile: &RunReconcile<'_>, status: &mu
     reopen_stages_of_resumed_clusters(reconcile, status);
     let mut listed = clusters_in_run(reconcile, status);
     let stages = status.stages_status.iter_mut().flatten();
-    for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
+    for stage in
+        stages.filter(|it| !windlass_status::runs::is(&it.conditions, RunCondition::Succeeded))
+    {
         insert_replacements(reconcile, stage, &mut listed, &|_| true);
         reopen_recovered_clusters(reconcile, stage, true);
         reopen_reused_names(reconcile, stage);
@@ -64,7 +66,7 @@ fn reopen_stages_of_resumed_clusters(reconcile: &RunReconcile<'_>, status: &mut 
         .iter()
         .rposition(|it| it.clusters.iter().any(is_changed_by_run));
     for stage in stages.iter_mut().skip(last_changed.unwrap_or(0)) {
-        if stamp::is(&stage.conditions, RunCondition::Succeeded)
+        if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded)
             && stage.clusters.iter().any(can_catch_up)
         {
             stamp::remove_condition(&mut stage.conditions, RunCondition::Succeeded);
@@ -105,7 +107,7 @@ fn reopen_recovered_clusters(
     is_forward: bool,
 ) {
     for entry in &mut stage.clusters {
-        let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
+        let skipped = windlass_status::runs::find(&entry.conditions, RunCondition::Skipped);
         let has_recovered = skipped
             .is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
             && !reconcile.clusters.get(&entry.cluster_name).is_absent;
@@ -127,7 +129,9 @@ fn reopen_recovered_clusters(
 /// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
 pub(super) fn add_to_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     let stages = status.rollback_status.iter_mut().flatten();
-    for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
+    for stage in
+        stages.filter(|it| !windlass_status::runs::is(&it.conditions, RunCondition::Succeeded))
+    {
         reopen_recovered_clusters(reconcile, stage, false);
     }
     let mut listed = clusters_in_run(reconcile, status);

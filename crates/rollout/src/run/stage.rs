@@ -73,7 +73,7 @@ fn check_failure_threshold(
 ) -> Option<(String, OnExceeded)> {
     let then = action_if_exceeded(threshold, failed.len(), total)?;
     let first = failed.first()?;
-    let cause = stamp::find(&first.conditions, RunCondition::Succeeded)?;
+    let cause = windlass_status::runs::find(&first.conditions, RunCondition::Succeeded)?;
     let names = text::some_of(failed.iter().map(|it| &it.cluster_name), NAMED);
     let allowed = super::threshold::allowed_failures(&threshold.max_failures, total);
     Some((
@@ -367,8 +367,8 @@ pub(super) fn fail_stage_with_failed_check(
 /// Fails the stage that the run is in.
 pub(super) fn fail_current_stage(stamp: ConditionStamp, stages: &mut [StageStatus], why: &str) {
     for stage in stages {
-        if stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
-            && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none()
+        if windlass_status::runs::find(&stage.conditions, RunCondition::Progressing).is_some()
+            && windlass_status::runs::find(&stage.conditions, RunCondition::Succeeded).is_none()
         {
             fail_stage(stamp, stage, why);
         }
@@ -385,7 +385,7 @@ fn failure_action(reconcile: &RunReconcile<'_>, config: Option<&StageConfig>) ->
 /// Marks a stage as stopped: nothing is in progress and nothing may start.
 pub(super) fn mark_stopped(stamp: ConditionStamp, stage: &mut StageStatus) -> RunVerdict {
     if stage.start_time.is_some()
-        || stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
+        || windlass_status::runs::find(&stage.conditions, RunCondition::Progressing).is_some()
     {
         let reason = RunReason::StageUpdatingStopped;
         set_progressing(stamp, stage, Status::False, reason, "The run is stopped");

@@ -6,7 +6,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_status::conditions::{self, NewCondition};
-pub use windlass_status::runs::{find, is};
+use windlass_status::runs::{find, is};
 
 /// A list of conditions, as in the API.
 pub type RunConditionList = Option<Vec<Condition>>;

@@ -36,7 +36,8 @@ pub fn reason_to_skip_all(
         conditions: None,
     };
     check_approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;
-    let approved = stamp::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
+    let approved =
+        windlass_status::runs::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
     let message = format!(
         "The rollback skips waiting times and approvals. {}",
         approved.message
@@ -61,7 +62,10 @@ pub fn skip_unfinished_tasks(
             RunCondition::ApprovalRequestApproved,
             RunCondition::WaitTimeElapsed,
         ];
-        if !done.iter().any(|type_| stamp::is(&task.conditions, *type_)) {
+        if !done
+            .iter()
+            .any(|type_| windlass_status::runs::is(&task.conditions, *type_))
+        {
             let reason = RunReason::UpdateRunRollingBack;
             stamp.set_true(&mut task.conditions, RunCondition::Skipped, reason, why);
         }
@@ -130,7 +134,9 @@ fn check_timed_wait(
     finished: &FinishedClusters,
     plan: &mut RunPlan,
 ) -> Option<String> {
-    if stamp::is(&task.conditions, RunCondition::WaitTimeElapsed) || is_skipped(task) {
+    if windlass_status::runs::is(&task.conditions, RunCondition::WaitTimeElapsed)
+        || is_skipped(task)
+    {
         return None;
     }
     let tasks = config.after_stage_tasks.as_deref().unwrap_or_default();
@@ -178,7 +184,9 @@ fn check_approval(
     before: bool,
     plan: &mut RunPlan,
 ) -> Result<Option<String>, String> {
-    if stamp::is(&task.conditions, RunCondition::ApprovalRequestApproved) || is_skipped(task) {
+    if windlass_status::runs::is(&task.conditions, RunCondition::ApprovalRequestApproved)
+        || is_skipped(task)
+    {
         return Ok(None);
     }
     let run = view.run.metadata.name.as_deref().unwrap_or_default();
@@ -238,7 +246,7 @@ fn check_approval(
 }
 
 fn is_skipped(task: &TaskStatus) -> bool {
-    stamp::is(&task.conditions, RunCondition::Skipped)
+    windlass_status::runs::is(&task.conditions, RunCondition::Skipped)
 }
 
 /// Name of a stage's approval request.
@@ -266,7 +274,7 @@ fn is_from_earlier_run(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
 fn approval_state(request: &ApprovalRequest) -> Option<bool> {
     let conditions = &request.status.as_ref()?.conditions;
     let holds = |type_| {
-        stamp::find(conditions, type_).is_some_and(|condition| {
+        windlass_status::runs::find(conditions, type_).is_some_and(|condition| {
             let about = condition.observed_generation;
             condition.status == Status::True.as_str()
                 && (about.is_none() || about == request.metadata.generation)

@@ -329,7 +329,7 @@ fn set_in_reach_condition(
     let begun = stamp::transition_time(list, RunCondition::Started).unwrap_or(walk.stamp.now);
     let (how, reason) = match out {
         Some(reason) => (Status::False, reason),
-        None if stamp::find(list, RunCondition::InReach).is_none() => return begun,
+        None if windlass_status::runs::find(list, RunCondition::InReach).is_none() => return begun,
         None => (Status::True, RunReason::ClusterInReach),
     };
     walk.stamp.set(list, RunCondition::InReach, how, reason, "");
@@ -439,22 +439,23 @@ pub fn stuck_at(since: Timestamp) -> Timestamp {
 
 /// Whether a cluster was started.
 pub fn is_started(cluster: &ClusterStatus) -> bool {
-    stamp::is(&cluster.conditions, RunCondition::Started)
+    windlass_status::runs::is(&cluster.conditions, RunCondition::Started)
 }
 
 /// Whether a cluster has neither finished nor failed, and was not skipped.
 pub fn is_unfinished(cluster: &ClusterStatus) -> bool {
-    stamp::find(&cluster.conditions, RunCondition::Succeeded).is_none() && !is_skipped(cluster)
+    windlass_status::runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
+        && !is_skipped(cluster)
 }
 
 /// Whether a cluster was skipped.
 pub fn is_skipped(cluster: &ClusterStatus) -> bool {
-    stamp::is(&cluster.conditions, RunCondition::Skipped)
+    windlass_status::runs::is(&cluster.conditions, RunCondition::Skipped)
 }
 
 /// Whether a cluster has the run's version.
 pub fn is_done(cluster: &ClusterStatus) -> bool {
-    stamp::is(&cluster.conditions, RunCondition::Succeeded)
+    windlass_status::runs::is(&cluster.conditions, RunCondition::Succeeded)
 }
 
 /// Whether a cluster has failed.

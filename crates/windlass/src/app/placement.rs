@@ -8,8 +8,8 @@ use windlass_api::ObjectKey;
 use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
 use windlass_client::plan::proposal::{is_placement, key_of_manifest};
 use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
-use windlass_hub::ApiFilter;
 use windlass_plan::selection::matcher::{self, Choice, Term, is_namespace};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::app_overrides::selectors_of;
 use windlass_render::{ObjectId, is_cluster_scoped};
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use windlass_cluster::{files, yaml};
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::ObjectId;
 
 use super::labels::parse_selector;

@@ -25,7 +25,7 @@ use windlass_client::member_credentials::Credentials;
 use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
 use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::Writer;
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 

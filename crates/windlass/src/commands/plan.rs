@@ -17,7 +17,7 @@ use windlass_client::plan::proposal;
 use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
 use windlass_client::plan::without::{Subject, WhatIf};
 use windlass_cluster::files::located::{self, LocatedManifest};
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 

@@ -9,15 +9,14 @@ use windlass_client::member_clusters::Members;
 use windlass_client::member_credentials::Credentials;
 use windlass_client::stdio::print_line;
 use windlass_cluster::clock;
-use windlass_hub::ApiFilter;
 use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
+use windlass_plan::selection::rules::ApiFilter;
 
 use crate::flags::app::{self, AppName};
-use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::{namespace, values};
+use crate::flags::{cluster, namespace, values};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]

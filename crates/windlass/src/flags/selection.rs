@@ -2,7 +2,8 @@
 //! them, so the short help leaves them out.
 
 use windlass_client::Failure;
-use windlass_hub::{ApiFilter, Confinement};
+use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::Confinement;
 
 use super::values;
 

@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_dashboard::Dashboard;
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 
 use super::listen::{self, ListenAddress};
 use crate::flags::values;

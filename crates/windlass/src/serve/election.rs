@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_client::Failure;
-use windlass_hub::Timing;
+use windlass_cluster::lease::step::Timing;
 
 use crate::flags::values;
 

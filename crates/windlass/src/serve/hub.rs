@@ -4,14 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args as _, Command, FromArgMatches};
+use windlass_aggregator::{ExternalUnset, StatusForm};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::quantity;
 use windlass_client::Failure;
 use windlass_cluster::Rate;
 use windlass_cluster::providers::Providers;
+use windlass_hub::HubOptions;
 use windlass_hub::installed::StartCheck;
 use windlass_hub::run::DEFAULT_ETCD_QUOTA;
-use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
 use super::kubefleet_flags::{self, IgnoredKubeFleetFlags};
 use super::listen::{self, ListenAddress};

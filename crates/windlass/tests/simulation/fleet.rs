@@ -11,10 +11,13 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use windlass_aggregator::StatusForm;
 use windlass_cluster::clock;
+use windlass_cluster::lease::step::Timing;
 use windlass_cluster::simulated::{self, Wire};
+use windlass_hub::HubOptions;
 use windlass_hub::installed::StartCheck;
-use windlass_hub::{ApiFilter, HubOptions, StatusForm, Timing};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
 

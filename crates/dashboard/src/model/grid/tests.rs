@@ -1,7 +1,7 @@
 use serde_json::json;
+use windlass_views::overview::{ClusterContext, PlacementWithEntries};
 
 use super::*;
-use crate::model::placement::{ClusterContext, PlacementWithEntries};
 use crate::model::testing::{app, cluster, entry, placement, run};
 
 /// The columns, and then a line for each app.

@@ -1,7 +1,7 @@
 use serde_json::json;
+use windlass_views::overview::PlacementWithEntries;
 
 use super::*;
-use crate::model::placement::PlacementWithEntries;
 use crate::model::testing::{app, cluster, conditions, entry, object, run};
 
 fn line(

@@ -4,10 +4,10 @@ use serde_json::json;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_views::overview::placement_badge;
 
-use super::CopyState::*;
 use super::*;
 use crate::model::app::App;
 use crate::model::testing::{cluster, conditions, entry, object, placement};
+use windlass_views::overview::CopyState::*;
 
 const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
 

@@ -19,13 +19,13 @@ use windlass_api::pull::{InternalMemberCluster, MembershipState};
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::worker::Next;
 
 use super::super::leave::{describe_placements, leaving_duration};
 use super::super::{DeliveryKind, Members};
 use super::{objects, status};
 use crate::caches::BY_CLUSTER;
 use crate::pull::abandon::abandon;
-use crate::worker::Next;
 
 /// How long an agent may make no progress if a user has told the hub not to wait for it. The hub can't probe an agent,
 /// and its heartbeats may be much less frequent than this.

@@ -23,13 +23,13 @@ use windlass_api::pull::{InternalMemberCluster, MembershipState};
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Cache};
 
 use self::status::Facts;
 use super::{DeliveryKind, Members};
 use crate::heartbeat::{KnownSince, Verdict};
 use crate::observe::{Skipped, skipped};
-use crate::worker::Next;
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
 const ARRIVAL: Duration = Duration::from_secs(2);

@@ -16,9 +16,9 @@ use kube::{Resource, ResourceExt};
 use windlass_api::member::MemberCluster;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_cluster::worker::Next;
 
 use super::super::Members;
-use crate::worker::Next;
 
 impl Members {
     /// Unblocks the deletion of the namespace of a cluster that stays. Returns what the deletion waits for.

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::{
-    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm, 
+    Aggregate, AggregateView, BindingView, Budget, Mode, SnapshotView, StatusForm,
     bindings_by_cluster, reachable,
 };
-use windlass_api::placement::ResourceIdentifier;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{ResourceIdentifier, VersionStatus};
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_status::defaults::rollout_type;

@@ -5,7 +5,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_client::version_diff::{differing_objects, list_versions, read_content};
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
 
 use super::text::version_header;

@@ -12,7 +12,8 @@ use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_plan::planner::gates::{check_dependency_names, parts_that_need_runs};
+use windlass_gates::dependencies::check_names as check_dependency_names;
+use windlass_plan::planner::gates::parts_that_need_runs;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 

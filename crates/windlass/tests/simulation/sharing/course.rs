@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::Random;
-use windlass_hub::ApiFilter;
+use windlass_plan::selection::rules::ApiFilter;
 
 use super::controllers;
 use super::objects::{Key, Kind, Object, WIDGET_CRD, crd};
