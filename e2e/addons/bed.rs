@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 use windlass_tests::charts::{Chart, Helm, Reply, Web};
 use windlass_tests::{Fleet, eventually, fleets};
 
-pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+pub(super) const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// Updates one cluster at a time.
-pub const STRATEGY: &str = "{rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}}";
+pub(super) const STRATEGY: &str =
+    "{rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}}";
 
-pub struct Bed {
+pub(super) struct Bed {
     pub fleet: Fleet,
     pub helm: Helm,
     pub web: Web,
@@ -18,7 +19,7 @@ pub struct Bed {
 }
 
 impl Bed {
-    pub fn up(servers: fn(&str, usize) -> Fleet) -> Self {
+    pub(super) fn up(servers: fn(&str, usize) -> Fleet) -> Self {
         let mut fleet = fleets::install_crds(servers("addons", MEMBERS.len()));
         let (helm, web) = (Helm::new("addons"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
@@ -48,7 +49,7 @@ impl Bed {
         bed
     }
 
-    pub fn repository(&self) -> String {
+    pub(super) fn repository(&self) -> String {
         format!(
             "
 apiVersion: addons.windlass.dev/v1alpha1
@@ -61,13 +62,13 @@ spec: {{url: '{}/charts'}}
     }
 
     /// Indexes the packed charts, and syncs the repository.
-    pub fn refresh(&self) {
+    pub(super) fn refresh(&self) {
         self.helm.index("charts");
         self.sync();
     }
 
     /// Requests a sync, and waits until it has succeeded or failed.
-    pub fn sync(&self) {
+    pub(super) fn sync(&self) {
         let at = format!("{:?}", Instant::now()).replace([' ', '{', '}', ':', ','], "");
         let annotation = format!("windlass.dev/sync-requested-at={at}");
         self.fleet.kubectl(
@@ -80,40 +81,40 @@ spec: {{url: '{}/charts'}}
     }
 
     /// Sets the response for a file of the repository.
-    pub fn reply(&self, file: &str, reply: Reply) {
+    pub(super) fn reply(&self, file: &str, reply: Reply) {
         self.web.reply(&format!("/charts/{file}"), reply);
     }
 
     /// Serves the file's real content again.
-    pub fn mend(&self, file: &str) {
+    pub(super) fn mend(&self, file: &str) {
         let content = std::fs::read(self.helm.path("charts").join(file)).unwrap();
         self.reply(file, Reply::Whole(200, content));
     }
 
     /// Packs a version of a chart.
-    pub fn pack(&self, chart: &Chart) {
+    pub(super) fn pack(&self, chart: &Chart) {
         self.helm.pack("charts", chart);
     }
 
-    pub fn get(&self, what: &str, path: &str) -> String {
+    pub(super) fn get(&self, what: &str, path: &str) -> String {
         self.fleet.get("hub", what, path)
     }
 
-    pub fn apply(&self, manifest: &str) {
+    pub(super) fn apply(&self, manifest: &str) {
         self.fleet.apply("hub", manifest);
     }
 
     /// A field of a condition of an Addon.
-    pub fn condition(&self, addon: &str, type_: &str, field: &str) -> String {
+    pub(super) fn condition(&self, addon: &str, type_: &str, field: &str) -> String {
         self.get(&format!("addon {addon}"), &of(type_, field))
     }
 
-    pub fn status(&self, addon: &str, field: &str) -> String {
+    pub(super) fn status(&self, addon: &str, field: &str) -> String {
         self.get(&format!("addon {addon}"), &format!("{{.status.{field}}}"))
     }
 
     /// Waits until the Addon's current generation is Ready, and returns how long that took.
-    pub fn ready(&self, addon: &str) -> Duration {
+    pub(super) fn ready(&self, addon: &str) -> Duration {
         let begin = Instant::now();
         eventually(&format!("addon {addon} is ready"), || {
             let of_now = self.status(addon, "observedGeneration")
@@ -125,7 +126,7 @@ spec: {{url: '{}/charts'}}
 
     /// Waits until the Addon's Ready condition has this reason and message. Also asserts that exactly one of Ready,
     /// Reconciling and Stalled is true.
-    pub fn says(&self, addon: &str, reason: &str, words: &str) {
+    pub(super) fn says(&self, addon: &str, reason: &str, words: &str) {
         eventually(&format!("addon {addon}: {reason}: {words}"), || {
             self.condition(addon, "Ready", "reason") == reason
                 && self.condition(addon, "Ready", "message").contains(words)
@@ -137,23 +138,23 @@ spec: {{url: '{}/charts'}}
         assert_eq!(count, expected, "{addon}: {abnormal:?}");
     }
 
-    pub fn is_stalled(&self, addon: &str) -> bool {
+    pub(super) fn is_stalled(&self, addon: &str) -> bool {
         self.condition(addon, "Stalled", "status") == "True"
     }
 
     /// The value at `path`, if it is the same on all members.
-    pub fn everywhere(&self, what: &str, path: &str) -> Option<String> {
+    pub(super) fn everywhere(&self, what: &str, path: &str) -> Option<String> {
         let all = MEMBERS.map(|member| self.fleet.get(member, what, path));
         let [first, second] = all;
         (first == second).then_some(first)
     }
 
-    pub fn is_everywhere(&self, what: &str, path: &str, expected: &str) -> bool {
+    pub(super) fn is_everywhere(&self, what: &str, path: &str, expected: &str) -> bool {
         self.everywhere(what, path).as_deref() == Some(expected)
     }
 
     /// A fingerprint of the Addon's render and snapshots. It stays the same if nothing is rolled out.
-    pub fn trace(&self, addon: &str) -> String {
+    pub(super) fn trace(&self, addon: &str) -> String {
         let render = self.status(addon, "renderDigest");
         let placement = self.status(addon, "placement");
         let index = "{.status.observedResourceIndex}";
@@ -163,12 +164,12 @@ spec: {{url: '{}/charts'}}
         format!("{render} {index} {snapshots}")
     }
 
-    pub fn delete(&self, addon: &str) {
+    pub(super) fn delete(&self, addon: &str) {
         self.fleet
             .kubectl("hub", &format!("delete addon {addon} --timeout=60s"));
     }
 
-    pub fn restart(&mut self) {
+    pub(super) fn restart(&mut self) {
         self.fleet.kill_hub();
         start(&mut self.fleet, self.hub_env);
     }
@@ -194,19 +195,19 @@ fn start(fleet: &mut Fleet, env: &[(&str, &str)]) {
 }
 
 /// Starts a hub with this Helm binary.
-pub fn start_with(fleet: &mut Fleet, helm: &str, env: &[(&str, &str)]) {
+pub(super) fn start_with(fleet: &mut Fleet, helm: &str, env: &[(&str, &str)]) {
     let account = fleet.hub_kubeconfig();
     let flag = format!("--helm-binary={helm}");
     fleet.start_hub_in(&account, &[&flag], env);
 }
 
 /// The JSONPath of a condition's field.
-pub fn of(type_: &str, field: &str) -> String {
+pub(super) fn of(type_: &str, field: &str) -> String {
     format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}")
 }
 
 /// An Addon with an inline placement on all clusters. Its namespace has the Addon's name.
-pub fn addon(name: &str, chart: &str, version: &str, more: &str) -> String {
+pub(super) fn addon(name: &str, chart: &str, version: &str, more: &str) -> String {
     format!(
         "
 apiVersion: addons.windlass.dev/v1alpha1

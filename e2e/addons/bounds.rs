@@ -29,7 +29,7 @@ kind: ConfigMap
 metadata: {name: home}
 ";
 
-pub fn publish(bed: &Bed) {
+pub(super) fn publish(bed: &Bed) {
     let named = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Release.Name }}'}}";
     let common = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Values.name | default .Release.Name }}-data'}}";
     let chart = Chart::new("neighbor", "1.0.0").file("templates/a.yaml", named);
@@ -41,7 +41,7 @@ pub fn publish(bed: &Bed) {
 }
 
 /// A large Addon. It refers to `placement`, or has an inline placement.
-pub fn large(name: &str, value: &str, placement: Option<&str>) -> String {
+pub(super) fn large(name: &str, value: &str, placement: Option<&str>) -> String {
     let text = addon(
         name,
         "large",
@@ -80,7 +80,7 @@ spec:
     )
 }
 
-pub fn addon_can_use_a_placement_created_by_the_user(bed: &Bed) {
+pub(super) fn addon_can_use_a_placement_created_by_the_user(bed: &Bed) {
     bed.apply(&large("big", "one", Some("mine")));
     bed.says("big", "PlacementNotFound", "mine");
     // This placement selects only some of the envelopes.
@@ -110,7 +110,7 @@ pub fn addon_can_use_a_placement_created_by_the_user(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete crp mine --timeout=60s");
 }
 
-pub fn addon_leaves_foreign_namespaces_and_objects_alone(bed: &Bed) {
+pub(super) fn addon_leaves_foreign_namespaces_and_objects_alone(bed: &Bed) {
     let reserved = addon("reserved", "small", "2.0.0", "")
         .replace("namespace: reserved", "namespace: kube-public");
     bed.apply(&reserved);
@@ -180,7 +180,7 @@ data: {a: {apiVersion: v1, kind: ConfigMap, metadata: {name: theirs, namespace: 
     }
 }
 
-pub fn edited_envelopes_are_restored(bed: &Bed) {
+pub(super) fn edited_envelopes_are_restored(bed: &Bed) {
     bed.apply(&large("big", "one", None));
     bed.ready("big");
     let trace = bed.trace("big");
@@ -219,7 +219,7 @@ pub fn edited_envelopes_are_restored(bed: &Bed) {
 
 /// The Addon has lost its status and its envelopes, as after a restore. Its objects stay on the members, and
 /// `windlass plan` agrees.
-pub fn losing_the_addon_status_deletes_nothing_on_members(bed: &mut Bed) {
+pub(super) fn losing_the_addon_status_deletes_nothing_on_members(bed: &mut Bed) {
     let runs = |bed: &Bed| bed.is_everywhere("cm small -n lost", "{.data.value}", "one");
     bed.apply(&addon("lost", "small", "2.0.0", "  values: {value: one}"));
     bed.ready("lost");
@@ -249,7 +249,7 @@ pub fn losing_the_addon_status_deletes_nothing_on_members(bed: &mut Bed) {
     bed.delete("lost");
 }
 
-pub fn two_addons_share_a_namespace(bed: &Bed) {
+pub(super) fn two_addons_share_a_namespace(bed: &Bed) {
     let of = |name: &str, more: &str| {
         addon(name, "neighbor", "1.0.0", more)
             .replace(&format!("namespace: {name}"), "namespace: observability")

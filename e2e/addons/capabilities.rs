@@ -17,11 +17,11 @@ data:
   apis: {{ .Capabilities.APIVersions | sortAlpha | join " " }}
 "#;
 
-pub fn publish(bed: &Bed) {
+pub(super) fn publish(bed: &Bed) {
     bed.pack(&Chart::new("sees", "1.0.0").file("templates/a.yaml", TEMPLATE));
 }
 
-pub fn chart_sees_the_api_versions_that_helm_install_would(bed: &Bed) {
+pub(super) fn chart_sees_the_api_versions_that_helm_install_would(bed: &Bed) {
     let (fleet, member) = (&bed.fleet, MEMBERS[0]);
     let kubeconfig = format!("--kubeconfig={}", fleet.kubeconfig(member).display());
     let chart = "charts/sees-1.0.0.tgz";

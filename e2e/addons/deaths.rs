@@ -43,7 +43,7 @@ fn runs(bed: &Bed, value: &str) -> bool {
         )
 }
 
-pub fn hub_crash_never_mixes_two_renders_in_a_snapshot(bed: &mut Bed) {
+pub(super) fn hub_crash_never_mixes_two_renders_in_a_snapshot(bed: &mut Bed) {
     bed.apply(&large("mixed", "zero", None));
     bed.ready("mixed");
     bed.fleet.kill_hub();

@@ -55,7 +55,7 @@ metadata: {name: migrate, annotations: {helm.sh/hook: pre-install}}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}
 ";
 
-pub fn publish(bed: &Bed) {
+pub(super) fn publish(bed: &Bed) {
     std::fs::create_dir_all(bed.helm.path("made")).unwrap();
     bed.helm.run(&["create", "made/demo"]);
     let chart = bed.helm.path("made/demo");
@@ -70,7 +70,7 @@ fn demo(values: &str) -> String {
     addon("demo", "demo", "0.1.0", &more)
 }
 
-pub fn chart_generated_by_helm_create_is_placed(bed: &Bed) {
+pub(super) fn chart_generated_by_helm_create_is_placed(bed: &Bed) {
     let before = writes(bed);
     bed.apply(&demo("{replicaCount: 2}"));
     let took = bed.ready("demo");
@@ -167,7 +167,7 @@ fn is_legible(bed: &Bed) {
 
 /// Copying the hub's labels and annotations doesn't help: the hub trusts only envelopes that it has rendered. An
 /// administrator writes this one, so that the policy on authors lets it reach the hub.
-pub fn envelope_gains_no_trust_by_imitating_an_addon(bed: &Bed) {
+pub(super) fn envelope_gains_no_trust_by_imitating_an_addon(bed: &Bed) {
     bed.apply(
         "
 {apiVersion: v1, kind: Namespace, metadata: {name: tenant}}
@@ -221,7 +221,7 @@ data:
     bed.fleet.kubectl("hub", "delete crp tenant --timeout=60s");
 }
 
-pub fn value_changes_roll_out_within_max_unavailable(bed: &Bed) {
+pub(super) fn value_changes_roll_out_within_max_unavailable(bed: &Bed) {
     let index = || bed.get("crp addon-demo", "{.status.observedResourceIndex}");
     assert_eq!(index(), "0");
     let (old, before) = (bed.status("demo", "renderDigest"), writes(bed));
@@ -252,7 +252,7 @@ pub fn value_changes_roll_out_within_max_unavailable(bed: &Bed) {
 }
 
 /// Neither syncing the repository again nor restarting the hub may cause a rollout.
-pub fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
+pub(super) fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
     bed.ready("demo");
     let counts =
         |line: &str| !line.contains("memberclusters/status") && !line.contains("addonrepositories");
@@ -272,7 +272,7 @@ pub fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
 }
 
 /// The hub's write counters, once it is idle.
-pub fn writes(bed: &Bed) -> Vec<(String, u64)> {
+pub(super) fn writes(bed: &Bed) -> Vec<(String, u64)> {
     let counts = |line: &str| !line.contains("memberclusters/status");
     let lines = bed.fleet.settled(counts);
     lines
@@ -285,7 +285,7 @@ pub fn writes(bed: &Bed) -> Vec<(String, u64)> {
 }
 
 /// Formats the writes since `before`.
-pub fn since(bed: &Bed, before: &[(String, u64)]) -> String {
+pub(super) fn since(bed: &Bed, before: &[(String, u64)]) -> String {
     let mut text = String::new();
     let mut sum = 0;
     for (name, count) in writes(bed) {

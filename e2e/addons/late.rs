@@ -19,11 +19,11 @@ spec:
       containers: [{name: a, image: example/late}]
 ";
 
-pub fn publish(bed: &Bed) {
+pub(super) fn publish(bed: &Bed) {
     bed.pack(&Chart::new("late", "1.0.0").file("templates/a.yaml", TEMPLATE));
 }
 
-pub fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
+pub(super) fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
     let refused = bed
         .fleet
         .try_kubectl("hub", "apply --server-side -f -", Some(&late("0s")))

@@ -25,7 +25,7 @@ fn break_down(bed: &Bed) {
     );
 }
 
-pub fn repository_outage_does_not_affect_running_addons(bed: &Bed) {
+pub(super) fn repository_outage_does_not_affect_running_addons(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");
     let trace = bed.trace("steady");
@@ -54,7 +54,7 @@ pub fn repository_outage_does_not_affect_running_addons(bed: &Bed) {
 }
 
 /// The hub restores the envelope even during a long delay that the server has requested with `Retry-After`.
-pub fn deleted_envelope_is_restored_during_a_repository_outage(bed: &Bed) {
+pub(super) fn deleted_envelope_is_restored_during_a_repository_outage(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");
     let trace = bed.trace("steady");
@@ -82,7 +82,7 @@ pub fn deleted_envelope_is_restored_during_a_repository_outage(bed: &Bed) {
 }
 
 /// Each repository has its own queue of downloads.
-pub fn hanging_repository_blocks_only_its_own_addons(bed: &Bed) {
+pub(super) fn hanging_repository_blocks_only_its_own_addons(bed: &Bed) {
     bed.web.serve("/hangs", &bed.helm.path("charts"));
     let repository = bed.repository().replace("name: charts", "name: hangs");
     bed.apply(&repository.replace("/charts'", "/hangs', timeout: 20s"));
@@ -119,7 +119,7 @@ pub fn hanging_repository_blocks_only_its_own_addons(bed: &Bed) {
         .kubectl("hub", "delete addonrepository hangs --timeout=30s");
 }
 
-pub fn addon_can_be_deleted_after_its_repository(bed: &Bed) {
+pub(super) fn addon_can_be_deleted_after_its_repository(bed: &Bed) {
     bed.fleet
         .kubectl("hub", "delete addonrepository charts --timeout=30s");
     eventually("its charts go with it", || {

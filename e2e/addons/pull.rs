@@ -44,7 +44,7 @@ fn told(bed: &Bed) -> Option<String> {
     config?["data"]["value"].as_str().map(str::to_owned)
 }
 
-pub fn addon_reaches_a_cluster_with_an_agent(bed: &Bed) {
+pub(super) fn addon_reaches_a_cluster_with_an_agent(bed: &Bed) {
     let agents = Agents::start(&bed.fleet);
     bed.apply(CLUSTER);
     eventually("the agent has joined", || {

@@ -36,7 +36,7 @@ fn backup(bed: &Bed, what: &str) -> String {
     object.to_string()
 }
 
-pub fn restoring_an_addon_changes_nothing_on_members(bed: &mut Bed) {
+pub(super) fn restoring_an_addon_changes_nothing_on_members(bed: &mut Bed) {
     bed.apply(&addon(NAME, "small", "2.0.0", "  values: {value: one}"));
     bed.ready(NAME);
     let before = running(bed);
@@ -86,7 +86,7 @@ pub fn restoring_an_addon_changes_nothing_on_members(bed: &mut Bed) {
 }
 
 /// Deleting the CRD deletes all Addons.
-pub fn deleting_the_addon_crd_leaves_objects_running(bed: &mut Bed) {
+pub(super) fn deleting_the_addon_crd_leaves_objects_running(bed: &mut Bed) {
     bed.restart();
     let same = addon(NAME, "small", "2.0.0", "  values: {value: one}");
     bed.apply(&same);

@@ -17,7 +17,7 @@ const ENDLESS: &str = "
 {{- range until 100000 }}{{ range until 100000 }}{{ range until 100000 }}{{ end }}{{ end }}{{ end }}
 ";
 
-pub fn publish(bed: &Bed) {
+pub(super) fn publish(bed: &Bed) {
     for (name, template) in [("picky", PICKY), ("endless", ENDLESS)] {
         let chart = Chart::new(name, "1.0.0");
         bed.pack(&chart.file("templates/a.yaml", template));
@@ -25,7 +25,7 @@ pub fn publish(bed: &Bed) {
 }
 
 /// The Addon stays, so that the next scenario runs while the hub retries it.
-pub fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
+pub(super) fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
     bed.hub_env = &[("WINDLASS_RENDER_SECONDS", "8")];
     bed.restart();
     bed.apply(&addon("endless", "endless", "1.0.0", ""));
@@ -34,7 +34,7 @@ pub fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
     });
 }
 
-pub fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
+pub(super) fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
     bed.says(
         "endless",
         "RenderTimeLimit",
@@ -53,7 +53,7 @@ pub fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
     bed.restart();
 }
 
-pub fn invalid_values_leave_the_running_version_in_place(bed: &Bed) {
+pub(super) fn invalid_values_leave_the_running_version_in_place(bed: &Bed) {
     let picky = |value: &str| {
         let values = format!("  values: {{value: {value}}}");
         addon("picky", "picky", "1.0.0", &values)
@@ -106,7 +106,7 @@ pub fn invalid_values_leave_the_running_version_in_place(bed: &Bed) {
 }
 
 /// The placed objects keep running without Helm.
-pub fn missing_helm_error_names_the_flag(bed: &mut Bed) {
+pub(super) fn missing_helm_error_names_the_flag(bed: &mut Bed) {
     bed.apply(&addon("picky", "picky", "1.0.0", "  values: {value: one}"));
     bed.ready("picky");
     bed.fleet.kill_hub();

@@ -23,7 +23,7 @@ stringData: {key: {{ randAlphaNum 16 | quote }}, value: {{ .Values.value | defau
 ";
 
 /// Packs a chart whose ConfigMap shows its version, and a chart with random values.
-pub fn publish(bed: &Bed, version: &str, text: &str) {
+pub(super) fn publish(bed: &Bed, version: &str, text: &str) {
     let chart = Chart::new("small", version);
     bed.pack(
         &chart
@@ -45,7 +45,7 @@ const POLICIES: [(&str, &str, &str); 3] = [
     ("pinned", "1.0.0", "  updatePolicy: Automatic"),
 ];
 
-pub fn update_policy_controls_upgrades_to_newer_chart_versions(bed: &Bed) {
+pub(super) fn update_policy_controls_upgrades_to_newer_chart_versions(bed: &Bed) {
     for (name, range, more) in POLICIES {
         bed.apply(&addon(name, "small", range, more));
     }
@@ -113,7 +113,7 @@ fn manual_policy_upgrades_only_on_request(bed: &Bed) {
     }
 }
 
-pub fn chart_with_random_values_causes_no_spurious_rollout(bed: &mut Bed) {
+pub(super) fn chart_with_random_values_causes_no_spurious_rollout(bed: &mut Bed) {
     bed.apply(&addon("random", "random", "1.0.0", ""));
     bed.ready("random");
     let key = |bed: &Bed| bed.everywhere("secret random -n random", "{.data.key}");

@@ -166,7 +166,7 @@ fn run_spec(changes: &str) -> String {
     fields.join(", ")
 }
 
-pub fn runs_strategies_and_approval_requests_are_validated(fleet: &Fleet) {
+pub(super) fn runs_strategies_and_approval_requests_are_validated(fleet: &Fleet) {
     let mut faults = Vec::new();
     let mut note = |kind: &str, version: &str, found: Vec<String>| {
         faults.extend(
@@ -270,7 +270,7 @@ fn approved_by(fleet: &Fleet, name: &str) -> String {
 
 /// Without the mutating policy, no approver is recorded, and users can't name somebody else. With it, the approver is
 /// the user that the API server has authenticated.
-pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
+pub(super) fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     fleet.apply("hub", APPROVERS);
     let manifest = |file: &str| root().join("deploy").join(file).display().to_string();
     fleet.kubectl(

@@ -340,7 +340,7 @@ fn runtime(fields: &str) -> String {
         .to_string()
 }
 
-pub fn runtimes_are_validated(fleet: &Fleet) {
+pub(super) fn runtimes_are_validated(fleet: &Fleet) {
     let mut batch = Batch::default();
     for (fields, expected) in SPECS {
         batch.add(&runtime(fields), fields, expected);

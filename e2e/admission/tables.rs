@@ -1,12 +1,12 @@
 //! Test inputs, each with the error that it must cause.
 
-pub const SELECTORS: &str =
+pub(super) const SELECTORS: &str =
     "resourceSelectors: [{group: '', version: v1, kind: Namespace, name: web}]";
 /// The expected error of a row that is accepted.
-pub const OK: &str = "";
+pub(super) const OK: &str = "";
 
 /// Fields to add to a placement with one selector, and the expected error.
-pub const FIELDS: &[(&str, &str)] = &[
+pub(super) const FIELDS: &[(&str, &str)] = &[
     ("", OK),
     ("revisionHistoryLimit: 1", OK),
     ("revisionHistoryLimit: 1000", OK),
@@ -212,7 +212,7 @@ pub const FIELDS: &[(&str, &str)] = &[
 ];
 
 /// Required (R) and preferred (P) affinity terms of a PickN policy, and the expected error.
-pub const TERMS: &[(char, &str, &str)] = &[
+pub(super) const TERMS: &[(char, &str, &str)] = &[
     ('R', "{labelSelector: {matchLabels: {a: b}}}", OK),
     (
         'R',
@@ -277,7 +277,7 @@ pub const TERMS: &[(char, &str, &str)] = &[
 ];
 
 /// Resource selectors, and the expected error.
-pub const CHOICES: &[(&str, &str)] = &[
+pub(super) const CHOICES: &[(&str, &str)] = &[
     ("[]", "resourceSelectors"),
     ("[{group: '', version: v1, kind: Namespace}]", OK),
     (
@@ -336,7 +336,7 @@ pub const CHOICES: &[(&str, &str)] = &[
 ];
 
 /// Changes of a placement's spec: before, after, and the expected error.
-pub const CHANGES: &[(&str, &str, &str)] = &[
+pub(super) const CHANGES: &[(&str, &str, &str)] = &[
     ("", "policy: {placementType: PickAll}", OK),
     (
         "",
@@ -421,7 +421,7 @@ pub const CHANGES: &[(&str, &str, &str)] = &[
 ];
 
 /// The spec of a MemberCluster, and the expected error.
-pub const CLUSTERS: &[(&str, &str)] = &[
+pub(super) const CLUSTERS: &[(&str, &str)] = &[
     ("identity: {kind: User, name: a}", OK),
     ("identity: {name: a}", "spec.identity.kind"),
     (

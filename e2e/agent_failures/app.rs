@@ -28,7 +28,7 @@ fn placement(name: &str, namespace: &str, when_to_apply: &str) -> String {
 }
 
 /// A Namespace with the ConfigMap `c`, whose value is 1, and its placement on all clusters.
-pub fn small(name: &str, when_to_apply: &str) -> String {
+pub(super) fn small(name: &str, when_to_apply: &str) -> String {
     let placement = placement(name, name, when_to_apply);
     format!(
         "{}---\n{}{placement}",
@@ -39,7 +39,7 @@ pub fn small(name: &str, when_to_apply: &str) -> String {
 
 /// Places [`small`], and waits until the fleet is at rest. The member has the Namespace already, because deleting one
 /// takes seconds.
-pub fn place(fleet: &Fleet, name: &str, when_to_apply: &str) {
+pub(super) fn place(fleet: &Fleet, name: &str, when_to_apply: &str) {
     fleet.apply(MEMBER, &namespace(name));
     fleet.apply("hub", &small(name, when_to_apply));
     eventually(&format!("{name} runs"), || runs(fleet, name, "1"));
@@ -47,42 +47,42 @@ pub fn place(fleet: &Fleet, name: &str, when_to_apply: &str) {
 }
 
 /// Waits until only heartbeats are written. They come too often here to leave a pause.
-pub fn rest(fleet: &Fleet) {
+pub(super) fn rest(fleet: &Fleet) {
     drop(fleet.settled(|line| !line.contains("memberclusters/status")));
 }
 
-pub fn delete(fleet: &Fleet, name: &str) {
+pub(super) fn delete(fleet: &Fleet, name: &str) {
     fleet.kubectl("hub", &format!("delete crp {name} --timeout=60s"));
 }
 
 /// Sets the value of the ConfigMap `c`.
-pub fn set(fleet: &Fleet, plane: &str, name: &str, value: &str) {
+pub(super) fn set(fleet: &Fleet, plane: &str, name: &str, value: &str) {
     let patch = format!(r#"--type=merge -p {{"data":{{"v":"{value}"}}}}"#);
     fleet.kubectl(plane, &format!("patch cm c -n {name} {patch}"));
 }
 
-pub fn value(fleet: &Fleet, name: &str) -> String {
+pub(super) fn value(fleet: &Fleet, name: &str) -> String {
     fleet.get(MEMBER, &format!("cm c -n {name}"), "{.data.v}")
 }
 
-pub fn drift_is_repaired(fleet: &Fleet, name: &str, expected: &str) {
+pub(super) fn drift_is_repaired(fleet: &Fleet, name: &str, expected: &str) {
     set(fleet, MEMBER, name, "edited");
     eventually("the edit is undone", || value(fleet, name) == expected);
 }
 
 /// Whether the cluster has this value, and the placement is ready.
-pub fn runs(fleet: &Fleet, name: &str, expected: &str) -> bool {
+pub(super) fn runs(fleet: &Fleet, name: &str, expected: &str) -> bool {
     value(fleet, name) == expected && is_ready(fleet, name)
 }
 
-pub fn is_ready(fleet: &Fleet, placement: &str) -> bool {
+pub(super) fn is_ready(fleet: &Fleet, placement: &str) -> bool {
     let ready = "{.status.conditions[?(@.type==\"Ready\")].status}";
     fleet.get("hub", &format!("crp {placement}"), ready) == "True"
         && condition(fleet, placement, "Available", "status") == "True"
 }
 
 /// The names of the Secrets in which the agent keeps its copies.
-pub fn copies(fleet: &Fleet) -> String {
+pub(super) fn copies(fleet: &Fleet) -> String {
     let secrets = "secrets -n fleet-system -l windlass.dev/work-copy";
     fleet.get(MEMBER, secrets, NAMES)
 }
@@ -109,7 +109,7 @@ fn workload(name: &str) -> String {
 
 /// Creates an app, changes it, drops an object, hands it over to another placement, and deletes it. `wait` waits for a
 /// condition.
-pub fn live(fleet: &Fleet, name: &str, mut wait: impl FnMut(&str, &dyn Fn() -> bool)) {
+pub(super) fn live(fleet: &Fleet, name: &str, mut wait: impl FnMut(&str, &dyn Fn() -> bool)) {
     let get = |what: &str, path: &str| fleet.get(MEMBER, &format!("{what} -n {name}"), path);
     let has =
         |value: &str| get("cm c created enveloped", "{.items[*].data.v}") == [value; 3].join(" ");

@@ -20,7 +20,7 @@ struct State {
 
 impl Link {
     /// Returns a link to the server of a kubeconfig, and its URL.
-    pub fn to(kubeconfig: &Path) -> (Arc<Self>, String) {
+    pub(super) fn to(kubeconfig: &Path) -> (Arc<Self>, String) {
         let text = std::fs::read_to_string(kubeconfig).unwrap();
         let config: serde_json::Value = yaml_serde::from_str(&text).unwrap();
         let server = config["clusters"][0]["cluster"]["server"].as_str().unwrap();
@@ -45,12 +45,12 @@ impl Link {
     }
 
     /// Delays the data in each direction.
-    pub fn set_delay(&self, delay: Duration) {
+    pub(super) fn set_delay(&self, delay: Duration) {
         self.0.lock().unwrap().delay = delay;
     }
 
     /// Closes all connections, and closes new ones at once.
-    pub fn cut(&self) {
+    pub(super) fn cut(&self) {
         let mut state = self.0.lock().unwrap();
         state.is_cut = true;
         for client in state.clients.drain(..) {
@@ -58,7 +58,7 @@ impl Link {
         }
     }
 
-    pub fn restore(&self) {
+    pub(super) fn restore(&self) {
         self.0.lock().unwrap().is_cut = false;
     }
 

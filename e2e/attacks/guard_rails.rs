@@ -14,7 +14,7 @@ fn binding(fleet: &Fleet) -> String {
 }
 
 /// Each row has a user, a command, its input, and the expected error.
-pub fn guard_rails_reject_tenant_attacks(fleet: &Fleet) {
+pub(super) fn guard_rails_reject_tenant_attacks(fleet: &Fleet) {
     let binding = binding(fleet);
     let at = |text: &str| text.replace("BINDING", &binding);
     let planted = SECRET.replace("NAME", "planted").replace("NS", "shop");
@@ -253,7 +253,7 @@ fn ask(fleet: &Fleet, who: &str, what: &str, input: &str) -> Result<String, Stri
 }
 
 /// Routine requests of users and of the control plane. They are sent as dry runs.
-pub fn guard_rails_allow_routine_requests(fleet: &Fleet) {
+pub(super) fn guard_rails_allow_routine_requests(fleet: &Fleet) {
     fleet.apply(
         "hub",
         "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent}, \
@@ -331,7 +331,7 @@ pub fn guard_rails_allow_routine_requests(fleet: &Fleet) {
 }
 
 /// Guard rails that are installed later must not block the cleanup of existing objects.
-pub fn secret_planted_before_the_guard_rails_can_be_deleted(fleet: &Fleet) {
+pub(super) fn secret_planted_before_the_guard_rails_can_be_deleted(fleet: &Fleet) {
     let secret = "secret windlass-cluster-evil -n shop";
     for what in [
         format!("label {secret} a=b"),
@@ -343,7 +343,7 @@ pub fn secret_planted_before_the_guard_rails_can_be_deleted(fleet: &Fleet) {
 }
 
 /// The guard rails don't block the hub's account: a change rolls out, and removal works.
-pub fn rollout_and_removal_work_with_guard_rails(fleet: &Fleet) {
+pub(super) fn rollout_and_removal_work_with_guard_rails(fleet: &Fleet) {
     fleet.apply("hub", &SETTING.replace("a: '1'", "a: '2'"));
     eventually("a change is rolled out", || {
         fleet.get("member-1", "cm settings -n shop", "{.data.a}") == "2"

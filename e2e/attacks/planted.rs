@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 /// A tenant who may write snapshots and bindings tries to deliver objects of another namespace, cluster-scoped objects,
 /// and RBAC objects.
-pub fn forged_snapshots_cannot_place_objects_outside_their_namespace(fleet: &Fleet) {
+pub(super) fn forged_snapshots_cannot_place_objects_outside_their_namespace(fleet: &Fleet) {
     let as_tenant = |manifest: &serde_json::Value| {
         let manifest = manifest.to_string();
         fleet
@@ -124,7 +124,7 @@ pub fn forged_snapshots_cannot_place_objects_outside_their_namespace(fleet: &Fle
     fleet.kubectl("hub", "delete rp trap -n shop --timeout=60s");
 }
 
-pub fn only_the_hub_writes_snapshots_and_bindings(fleet: &Fleet) {
+pub(super) fn only_the_hub_writes_snapshots_and_bindings(fleet: &Fleet) {
     let object = |kind: &str, rest: &str| {
         format!(
             "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: {kind}, metadata: {{name: planted, \

@@ -16,7 +16,7 @@ use super::manifests::{self, Version, Workload};
 const PATIENCE: Duration = Duration::from_secs(300);
 
 /// The error says why an event can't go on.
-pub type Played<T = ()> = Result<T, String>;
+pub(super) type Played<T = ()> = Result<T, String>;
 
 #[derive(Clone, Copy)]
 struct Placed {
@@ -24,7 +24,7 @@ struct Placed {
     generation: i64,
 }
 
-pub struct App<'a> {
+pub(super) struct App<'a> {
     pub bed: &'a Bed,
     pub mode: Mode,
     /// Also that of its placement and its namespace.
@@ -37,7 +37,7 @@ pub struct App<'a> {
 
 impl<'a> App<'a> {
     /// An app for both clusters of a mode.
-    pub fn new(bed: &'a Bed, mode: Mode, name: &str, workload: Workload) -> Self {
+    pub(super) fn new(bed: &'a Bed, mode: Mode, name: &str, workload: Workload) -> Self {
         let name = format!("{name}-{}", mode.name());
         Self {
             bed,
@@ -51,7 +51,7 @@ impl<'a> App<'a> {
     }
 
     /// An app that runs once, and starts slowly.
-    pub fn single(bed: &'a Bed, mode: Mode, name: &str) -> Self {
+    pub(super) fn single(bed: &'a Bed, mode: Mode, name: &str) -> Self {
         Self {
             copies: 1,
             ..Self::new(bed, mode, name, Workload::Slow)
@@ -59,11 +59,11 @@ impl<'a> App<'a> {
     }
 
     /// A policy that names both clusters, so that a drain leaves the app alone.
-    pub fn on_both(&self) -> String {
+    pub(super) fn on_both(&self) -> String {
         format!("--cluster-names {}", self.mode.clusters().join(","))
     }
 
-    pub fn install(&self, flags: &str) -> Played {
+    pub(super) fn install(&self, flags: &str) -> Played {
         self.place(Version::Good(1), flags)?;
         let setting = format!(
             "annotate crp {} windlass.dev/restart-on-config-change=true",
@@ -73,7 +73,7 @@ impl<'a> App<'a> {
         self.until_ready(Version::Good(1))
     }
 
-    pub fn place(&self, version: Version, flags: &str) -> Played {
+    pub(super) fn place(&self, version: Version, flags: &str) -> Played {
         let (name, fleet) = (&self.name, &self.bed.fleet);
         let file = fleet.kubeconfig(name).with_extension("yaml");
         std::fs::write(&file, manifests::app(self.workload, version, self.port)).unwrap();
@@ -92,7 +92,7 @@ impl<'a> App<'a> {
     }
 
     /// Runs a command that takes the placement's name.
-    pub fn command(&self, command: &str) -> Played<String> {
+    pub(super) fn command(&self, command: &str) -> Played<String> {
         self.bed.windlass(&format!("{command} {}", self.name))
     }
 
@@ -116,7 +116,7 @@ impl<'a> App<'a> {
     }
 
     /// Returns the first sample of which something holds. Its time counts from this call.
-    pub fn until(&self, what: &str, holds: impl Fn(&Sample) -> bool) -> Played<Sample> {
+    pub(super) fn until(&self, what: &str, holds: impl Fn(&Sample) -> bool) -> Played<Sample> {
         let began = monotonic();
         loop {
             let sample = self.sample(began);
@@ -142,30 +142,30 @@ impl<'a> App<'a> {
                 .all(|it| it.version == version.answer())
     }
 
-    pub fn until_all_answer(&self, version: Version) -> Played {
+    pub(super) fn until_all_answer(&self, version: Version) -> Played {
         let what = format!("all copies answer {}", version.answer());
         self.until(&what, |it| self.runs(it, version)).map(drop)
     }
 
-    pub fn until_ready(&self, version: Version) -> Played {
+    pub(super) fn until_ready(&self, version: Version) -> Played {
         let what = format!("it is Ready, and all copies answer {}", version.answer());
         self.until(&what, |it| it.promise.is_some() && self.runs(it, version))
             .map(drop)
     }
 
-    pub fn until_one_answers(&self, version: Version) -> Played {
+    pub(super) fn until_one_answers(&self, version: Version) -> Played {
         let answer = version.answer();
         let has_it = |it: &Sample| it.answers.values().any(|it| it.version == answer);
         self.until(&format!("a copy answers {answer}"), has_it)
             .map(drop)
     }
 
-    pub fn until_one_is_down(&self) -> Played {
+    pub(super) fn until_one_is_down(&self) -> Played {
         self.until("a copy is down", |it| it.answers.len() < self.copies)
             .map(drop)
     }
 
-    pub fn until_only_on(&self, cluster: &str) -> Played {
+    pub(super) fn until_only_on(&self, cluster: &str) -> Played {
         let is_there = |it: &Sample| it.promise.is_some() && it.answers.keys().eq([cluster]);
         self.until(
             &format!("it is Ready, and only {cluster} answers"),
@@ -175,13 +175,13 @@ impl<'a> App<'a> {
     }
 
     /// Nobody steps in for a while, so that harm has time to spread.
-    pub fn unattended_for(&self, seconds: u64) -> Played {
+    pub(super) fn unattended_for(&self, seconds: u64) -> Played {
         self.until("the time passes", |it| it.at.as_secs() >= seconds)
             .map(drop)
     }
 
     /// Records the app while the steps run, and has the recording judged.
-    pub fn during(
+    pub(super) fn during(
         &self,
         event: &str,
         occasion: Occasion,

@@ -11,15 +11,15 @@ use super::manifests::volume;
 use super::report::Report;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mode {
+pub(super) enum Mode {
     Push,
     Agent,
 }
 
 impl Mode {
-    pub const BOTH: [Self; 2] = [Self::Push, Self::Agent];
+    pub(super) const BOTH: [Self; 2] = [Self::Push, Self::Agent];
 
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Push => "push",
             Self::Agent => "agent",
@@ -27,7 +27,7 @@ impl Mode {
     }
 
     /// In the order of a rollout.
-    pub fn clusters(self) -> [&'static str; 2] {
+    pub(super) fn clusters(self) -> [&'static str; 2] {
         match self {
             Self::Push => ["member-1", "member-2"],
             Self::Agent => ["member-3", "member-4"],
@@ -35,7 +35,7 @@ impl Mode {
     }
 
     /// The longest time to notice a loss, as docs/operations/clusters.md gives it.
-    pub fn notice(self) -> Duration {
+    pub(super) fn notice(self) -> Duration {
         Duration::from_secs(match self {
             Self::Push => 90,
             Self::Agent => 3 * heartbeat_seconds(),
@@ -43,7 +43,7 @@ impl Mode {
     }
 }
 
-pub fn is_nightly() -> bool {
+pub(super) fn is_nightly() -> bool {
     std::env::var_os("WINDLASS_NIGHTLY").is_some()
 }
 
@@ -65,7 +65,7 @@ spec:
       labelSelector: {matchLabels: {stage: prod}}
 ";
 
-pub struct Bed {
+pub(super) struct Bed {
     pub placements: Placements,
     pub report: Report,
     pub fleet: NodeFleet,
@@ -73,7 +73,7 @@ pub struct Bed {
 }
 
 impl Bed {
-    pub fn up() -> Self {
+    pub(super) fn up() -> Self {
         let report = Report::new();
         let fleet = NodeFleet::up("bad-week", 4);
         fleet.install_chart();
@@ -105,11 +105,11 @@ impl Bed {
         }
     }
 
-    pub fn node_port(&self) -> u16 {
+    pub(super) fn node_port(&self) -> u16 {
         self.next_port.fetch_add(1, Ordering::Relaxed)
     }
 
-    pub fn windlass(&self, command: &str) -> Result<String, String> {
+    pub(super) fn windlass(&self, command: &str) -> Result<String, String> {
         let kubeconfig = self.fleet.kubeconfig("hub");
         let mut args: Vec<&str> = command.split_whitespace().collect();
         args.extend(["--kubeconfig", kubeconfig.to_str().unwrap()]);

@@ -22,7 +22,7 @@ fn roll_back(app: &App) -> Played {
     app.until_all_answer(Good(1))
 }
 
-pub fn wrong_selector(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn wrong_selector(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "selector", Stateless)?;
     app.during("a Service selects nothing", Mishap, || {
         app.place(WrongSelector, "")?;
@@ -32,7 +32,7 @@ pub fn wrong_selector(bed: &Bed, mode: Mode) -> Played {
     })
 }
 
-pub fn crash_after_start(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn crash_after_start(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "crash", Stateless)?;
     app.during("a version crashes after 25 s", Mishap, || {
         app.place(CrashesLater, "")?;
@@ -42,7 +42,7 @@ pub fn crash_after_start(bed: &Bed, mode: Mode) -> Played {
     })
 }
 
-pub fn bad_setting(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn bad_setting(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "setting", Stateless)?;
     app.during("a bad setting, then Pods restart", Mishap, || {
         app.place(BadSetting, "")?;
@@ -61,7 +61,7 @@ pub fn bad_setting(bed: &Bed, mode: Mode) -> Played {
     })
 }
 
-pub fn broken_stateful_set(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn broken_stateful_set(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "database", StatefulSet)?;
     app.during("a broken StatefulSet, rollback and fix", Mishap, || {
         app.place(NeverStarts, "")?;
@@ -76,7 +76,7 @@ pub fn broken_stateful_set(bed: &Bed, mode: Mode) -> Played {
     })
 }
 
-pub fn staged_run(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn staged_run(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "staged", Stateless)?;
     let run = format!(
         "apiVersion: placement.kubernetes-fleet.io/v1beta1
@@ -100,7 +100,7 @@ spec: {{placementName: {0}, stagedRolloutStrategyName: canary-first, state: Run}
     })
 }
 
-pub fn good_update(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn good_update(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "shop", Stateless)?;
     app.during("a good update", PlannedWork, || {
         app.place(Good(2), "")?;
@@ -108,7 +108,7 @@ pub fn good_update(bed: &Bed, mode: Mode) -> Played {
     })
 }
 
-pub fn dropped_cluster(app: &App) -> Played {
+pub(super) fn dropped_cluster(app: &App) -> Played {
     let [kept, _] = app.mode.clusters();
     app.install(&app.on_both())?;
     app.during("a policy drops a cluster by mistake", Mishap, || {
@@ -121,7 +121,7 @@ pub fn dropped_cluster(app: &App) -> Played {
 }
 
 /// Moves an app to the second cluster.
-pub fn change_of_policy(bed: &Bed, mode: Mode) -> Played {
+pub(super) fn change_of_policy(bed: &Bed, mode: Mode) -> Played {
     let app = App::single(bed, mode, "moving");
     let policy = |stage: &str| format!("--clusters mode={},stage={stage} --prune", mode.name());
     app.install(&policy("canary"))?;
@@ -132,7 +132,7 @@ pub fn change_of_policy(bed: &Bed, mode: Mode) -> Played {
 }
 
 /// Installs an app with failover on the second cluster, and drains that.
-pub fn drain(app: &App) -> Played {
+pub(super) fn drain(app: &App) -> Played {
     let [first, second] = app.mode.clusters();
     let policy = format!(
         "--class resilient --number-of-clusters 1 --clusters mode={}",

@@ -13,11 +13,11 @@ use windlass_tests::nodes::{address, fetch};
 use super::judge::Answer;
 
 /// The pause between two samples.
-pub const PERIOD: Duration = Duration::from_millis(500);
+pub(super) const PERIOD: Duration = Duration::from_millis(500);
 /// How long a busy hub may take to list the placements.
 const REPLY: Duration = Duration::from_secs(10);
 
-pub fn ask(cluster: &str, port: u16) -> Option<Answer> {
+pub(super) fn ask(cluster: &str, port: u16) -> Option<Answer> {
     let body = fetch(SocketAddr::from((address(cluster), port)), "/")?;
     let mut words = body.split_whitespace().map(String::from);
     Some(Answer {
@@ -27,10 +27,10 @@ pub fn ask(cluster: &str, port: u16) -> Option<Answer> {
 }
 
 /// The latest list of placements. It has its own thread, so that a hub without power delays no sample.
-pub struct Placements(Arc<Mutex<Value>>);
+pub(super) struct Placements(Arc<Mutex<Value>>);
 
 impl Placements {
-    pub fn follow(kubeconfig: &Path) -> Self {
+    pub(super) fn follow(kubeconfig: &Path) -> Self {
         const LIST: &str = "/apis/placement.kubernetes-fleet.io/v1beta1/clusterresourceplacements";
         let kubeconfig = Kubeconfig::read_from(kubeconfig).unwrap();
         let latest = Arc::new(Mutex::new(Value::Null));
@@ -57,7 +57,7 @@ impl Placements {
     }
 
     /// The clusters of a placement, if it is `Ready` in this generation or a later one.
-    pub fn ready_on(&self, name: &str, generation: i64) -> Option<Vec<String>> {
+    pub(super) fn ready_on(&self, name: &str, generation: i64) -> Option<Vec<String>> {
         let list = self.0.lock();
         let mut placements = list["items"].as_array()?.iter();
         let status = &placements.find(|it| it["metadata"]["name"] == name)?["status"];

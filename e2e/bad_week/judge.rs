@@ -12,7 +12,7 @@ const ROUTING: Duration = Duration::from_secs(8);
 const REPORTING: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
+pub(super) struct Answer {
     pub version: String,
     /// The random text that the app has written to its volume when that was empty.
     pub file: Option<String>,
@@ -20,13 +20,13 @@ pub struct Answer {
 
 /// What a placement promises while it is `Ready`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Promise {
+pub(super) struct Promise {
     pub version: String,
     pub clusters: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Sample {
+pub(super) struct Sample {
     /// The time since the start of the event.
     pub at: Duration,
     /// By cluster. One that doesn't answer has no entry.
@@ -35,7 +35,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub fn serves(&self, cluster: &str, version: &str) -> bool {
+    pub(super) fn serves(&self, cluster: &str, version: &str) -> bool {
         let answer = self.answers.get(cluster);
         answer.is_some_and(|it| it.version == version)
     }
@@ -48,7 +48,7 @@ impl Sample {
 }
 
 #[derive(Clone)]
-pub enum Occasion {
+pub(super) enum Occasion {
     PlannedWork,
     Mishap,
     /// The hub may take `notice` to find out that it has lost this cluster.
@@ -59,7 +59,7 @@ pub enum Occasion {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Violation {
+pub(super) enum Violation {
     MoreThanOneBatchDown,
     PlannedWorkLeftNoCopy,
     FileLost,
@@ -67,7 +67,7 @@ pub enum Violation {
 }
 
 /// One app during one event.
-pub struct Recording {
+pub(super) struct Recording {
     pub occasion: Occasion,
     /// How many clusters should answer.
     pub copies: usize,
@@ -75,7 +75,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    pub fn violations(&self) -> Vec<Violation> {
+    pub(super) fn violations(&self) -> Vec<Violation> {
         let too_many_down = self.longest(|it| self.down(it) > BATCH) > ROUTING;
         let silences = self.stretches(|it| it.answers.is_empty());
         let outages = silences.filter(|it| *it > ROUTING).count();
@@ -96,13 +96,13 @@ impl Recording {
     }
 
     /// The most clusters that were down at a time, however briefly.
-    pub fn most_down(&self) -> usize {
+    pub(super) fn most_down(&self) -> usize {
         let down = self.samples.iter().map(|it| self.down(it));
         down.max().unwrap_or(0)
     }
 
     /// The total time for which at least so many clusters were down.
-    pub fn time_with_down(&self, clusters: usize) -> Duration {
+    pub(super) fn time_with_down(&self, clusters: usize) -> Duration {
         let pairs = self.samples.windows(2);
         let down = pairs.filter(|pair| self.down(&pair[0]) >= clusters);
         down.map(|pair| pair[1].at - pair[0].at).sum()

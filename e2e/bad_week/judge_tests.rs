@@ -47,7 +47,7 @@ fn recording(occasion: Occasion, copies: usize, stretches: &str) -> Recording {
     }
 }
 
-pub fn judge_finds_each_violation_and_no_other() {
+pub(super) fn judge_finds_each_violation_and_no_other() {
     let loss = || Loss {
         cluster: "a".to_owned(),
         notice: Duration::from_secs(60),
@@ -84,7 +84,7 @@ pub fn judge_finds_each_violation_and_no_other() {
     }
 }
 
-pub fn judge_counts_short_outages_in_its_figures() {
+pub(super) fn judge_counts_short_outages_in_its_figures() {
     let recording = recording(Mishap, 2, "2 - -, 9 - v1, 1 - -, 5 v1 v1");
     assert_eq!(recording.most_down(), 2);
     assert_eq!(

@@ -3,7 +3,7 @@
 use windlass_tests::nodes::BUSYBOX;
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Workload {
+pub(super) enum Workload {
     Stateless,
     /// A Deployment that takes 15 s to start.
     Slow,
@@ -13,7 +13,7 @@ pub enum Workload {
 
 /// A bad version differs from `Good(1)` only in its flaw.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Version {
+pub(super) enum Version {
     Good(u8),
     WrongSelector,
     CrashesLater,
@@ -40,7 +40,7 @@ impl Version {
     }
 
     /// What its Pods answer.
-    pub fn answer(self) -> String {
+    pub(super) fn answer(self) -> String {
         format!("{}-{}", self.code(), self.setting())
     }
 }
@@ -48,7 +48,7 @@ impl Version {
 const CLAIM: &str = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}";
 
 /// An empty volume on the cluster's disk.
-pub fn volume(number: usize) -> String {
+pub(super) fn volume(number: usize) -> String {
     format!(
         "---
 apiVersion: v1
@@ -83,7 +83,7 @@ fn script(workload: Workload, version: Version) -> String {
     )
 }
 
-pub fn app(workload: Workload, version: Version, port: u16) -> String {
+pub(super) fn app(workload: Workload, version: Version, port: u16) -> String {
     let (script, setting) = (script(workload, version), version.setting());
     let selected = if version == Version::WrongSelector {
         "wep"

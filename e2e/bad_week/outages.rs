@@ -9,7 +9,7 @@ use super::manifests::Version::Good;
 use super::manifests::Workload::WithClaim;
 
 /// The apps of one mode that live through the whole week.
-pub struct Residents<'a> {
+pub(super) struct Residents<'a> {
     pub bed: &'a Bed,
     pub mode: Mode,
     /// It has a volume on both clusters.
@@ -19,7 +19,7 @@ pub struct Residents<'a> {
 }
 
 impl<'a> Residents<'a> {
-    pub fn new(bed: &'a Bed, mode: Mode) -> Self {
+    pub(super) fn new(bed: &'a Bed, mode: Mode) -> Self {
         Self {
             bed,
             mode,
@@ -29,7 +29,7 @@ impl<'a> Residents<'a> {
     }
 }
 
-pub fn hub_loses_power(push: &App, agent: &App) -> Played {
+pub(super) fn hub_loses_power(push: &App, agent: &App) -> Played {
     const EVENT: &str = "a power cut of the hub in mid-rollout";
     let (apps, fleet) = ([push, agent], &push.bed.fleet);
     let steps = || {
@@ -47,7 +47,7 @@ pub fn hub_loses_power(push: &App, agent: &App) -> Played {
 }
 
 /// The client still reaches the cluster, so an outage or a false `Ready` has no excuse.
-pub fn link_is_cut_in_an_update(app: &App) -> Played {
+pub(super) fn link_is_cut_in_an_update(app: &App) -> Played {
     let ([_, cut], fleet) = (app.mode.clusters(), &app.bed.fleet);
     app.during("a cut link in an update", PlannedWork, || {
         // Without the wait, the version is due on the second cluster while its link is cut.
@@ -63,7 +63,7 @@ pub fn link_is_cut_in_an_update(app: &App) -> Played {
     })
 }
 
-pub fn link_is_cut_until_a_failover(app: &App) -> Played {
+pub(super) fn link_is_cut_until_a_failover(app: &App) -> Played {
     let ([cut, spare], fleet) = (app.mode.clusters(), &app.bed.fleet);
     app.during("a cut link, a failover and its return", PlannedWork, || {
         fleet.set_link(cut, Link::Isolated);
@@ -76,7 +76,7 @@ pub fn link_is_cut_until_a_failover(app: &App) -> Played {
     })
 }
 
-pub fn cluster_loses_power(apps: &Residents) -> Played {
+pub(super) fn cluster_loses_power(apps: &Residents) -> Played {
     const EVENT: &str = "a power cut of a cluster";
     let Residents {
         bed,

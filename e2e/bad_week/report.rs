@@ -13,7 +13,7 @@ const HEADER: &str = "\
 | event | app | most clusters down | seconds with a cluster down | seconds without any answer | violations |
 |---|---|--:|--:|--:|---|";
 
-pub struct Report {
+pub(super) struct Report {
     began: Instant,
     rows: Mutex<Vec<String>>,
     notes: Mutex<Vec<String>>,
@@ -21,7 +21,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             began: monotonic(),
             rows: Mutex::default(),
@@ -30,7 +30,7 @@ impl Report {
         }
     }
 
-    pub fn add(&self, event: &str, app: &str, recording: &Recording) {
+    pub(super) fn add(&self, event: &str, app: &str, recording: &Recording) {
         let violations = recording.violations();
         let row = format!(
             "| {event} | {app} | {} of {} | {:.0} | {:.0} | {violations:?} |",
@@ -47,17 +47,17 @@ impl Report {
         }
     }
 
-    pub fn note(&self, note: String) {
+    pub(super) fn note(&self, note: String) {
         self.notes.lock().push(note);
     }
 
-    pub fn fail(&self, failure: String) {
+    pub(super) fn fail(&self, failure: String) {
         eprintln!("FAILED: {failure}");
         self.failures.lock().push(failure);
     }
 
     /// Prints the figures, and fails if anything has. It also saves them, because `hack/test` shows only failures.
-    pub fn finish(&self) {
+    pub(super) fn finish(&self) {
         self.rows.lock().sort();
         let [rows, notes, failures] =
             [&self.rows, &self.notes, &self.failures].map(|it| it.lock().join("\n"));

@@ -26,7 +26,7 @@ fn attribute<'a>(span: &'a Span, key: &str) -> &'a str {
 }
 
 /// The OTLP receiver stops when this test returns, so the rest of the suite shows that the hub works without it.
-pub fn rollout_is_exported_as_an_otlp_trace(fleet: &mut Fleet) {
+pub(super) fn rollout_is_exported_as_an_otlp_trace(fleet: &mut Fleet) {
     let (sender, bodies) = mpsc::channel();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let listener = runtime

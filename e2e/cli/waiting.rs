@@ -9,7 +9,7 @@ use super::expect;
 const WAIT: &str = "windlass wait web --timeout 90s";
 const GIVE_UP: &str = "windlass wait web --timeout 5s";
 
-pub fn greet(fleet: &Fleet, word: &str) {
+pub(super) fn greet(fleet: &Fleet, word: &str) {
     fleet.kubectl(
         "hub",
         &format!(r#"patch cm settings -n web -p {{"data":{{"greeting":"{word}"}}}}"#),
@@ -37,7 +37,7 @@ fn reason(fleet: &Fleet) -> String {
 }
 
 /// Runs `windlass wait`, and checks that the members already have the change.
-pub fn arrives(fleet: &Fleet, word: &str) {
+pub(super) fn arrives(fleet: &Fleet, word: &str) {
     expect(fleet, WAIT, 0, "web is ready");
     for member in ["member-1", "member-2"] {
         assert_eq!(
@@ -48,7 +48,7 @@ pub fn arrives(fleet: &Fleet, word: &str) {
 }
 
 /// Stopping the hub simulates the moment before it sees a change.
-pub fn wait_succeeds_only_for_the_latest_applied_version(fleet: &mut Fleet) {
+pub(super) fn wait_succeeds_only_for_the_latest_applied_version(fleet: &mut Fleet) {
     let apply = "cd $REPO/docs/examples; kubectl apply -f app.yaml -f placement.yaml";
     expect(fleet, WAIT, 1, "does not exist");
     expect(fleet, apply, 0, "io/web created");
@@ -103,7 +103,7 @@ pub fn wait_succeeds_only_for_the_latest_applied_version(fleet: &mut Fleet) {
     arrives(fleet, "three");
 }
 
-pub fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
+pub(super) fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
     fleet.kubectl("hub", "label cluster --all stage=canary");
     expect(
         fleet,
@@ -134,7 +134,7 @@ pub fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
 }
 
 /// The run updates one cluster at a time, so the other one keeps its version, and the placement has no index.
-pub fn canary_timeout_marks_the_placement_as_stalled(fleet: &Fleet) {
+pub(super) fn canary_timeout_marks_the_placement_as_stalled(fleet: &Fleet) {
     let run_on = |selector: &str| {
         let patch =
             format!(r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{selector}}}}}}}}}"#);

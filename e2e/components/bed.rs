@@ -22,12 +22,12 @@ use windlass_component::ControllerError;
 use super::thing::{RECONCILER, controller, reconciles};
 
 /// The namespace of the cases.
-pub const WORK: &str = "work";
+pub(super) const WORK: &str = "work";
 /// The timeout of every wait.
 const LIMIT: Duration = Duration::from_secs(45);
 
 /// A CRD that accepts any spec and status.
-pub fn crd(group: &str, plural: &str, kind: &str) -> Value {
+pub(super) fn crd(group: &str, plural: &str, kind: &str) -> Value {
     json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
         "metadata": {"name": format!("{plural}.{group}")},
         "spec": {"group": group, "scope": "Namespaced",
@@ -41,22 +41,22 @@ pub fn crd(group: &str, plural: &str, kind: &str) -> Value {
 
 /// Identifies an object by API version, kind, namespace and name.
 #[derive(Clone, Debug)]
-pub struct At(pub &'static str, pub &'static str, pub String, pub String);
+pub(super) struct At(pub &'static str, pub &'static str, pub String, pub String);
 
-pub fn config_map(name: &str) -> At {
+pub(super) fn config_map(name: &str) -> At {
     At("v1", "ConfigMap", WORK.into(), name.into())
 }
-pub fn thing(name: &str) -> At {
+pub(super) fn thing(name: &str) -> At {
     At("parts.example.com/v1", "Thing", WORK.into(), name.into())
 }
 /// An object without a controller. The tests set its readiness in its status.
-pub fn part(name: &str) -> At {
+pub(super) fn part(name: &str) -> At {
     At("parts.example.com/v1", "Part", WORK.into(), name.into())
 }
 
 impl At {
     /// The object's manifest, merged with `more`.
-    pub fn with(&self, more: Value) -> Value {
+    pub(super) fn with(&self, more: Value) -> Value {
         let mut object =
             json!({"apiVersion": self.0, "kind": self.1, "metadata": {"name": self.3}});
         if !self.2.is_empty() {
@@ -66,7 +66,7 @@ impl At {
         object
     }
     /// Like [`Self::with`], and adds annotations with the reconciler's prefix.
-    pub fn treated(&self, annotations: &[(&str, &str)], more: Value) -> Value {
+    pub(super) fn treated(&self, annotations: &[(&str, &str)], more: Value) -> Value {
         let mut object = self.with(more);
         for (name, value) in annotations {
             object["metadata"]["annotations"][format!("{RECONCILER}/{name}")] = json!(value);
@@ -90,7 +90,7 @@ fn merge(into: &mut Value, more: Value) {
     }
 }
 
-pub struct Bed {
+pub(super) struct Bed {
     pub client: Client,
     pub registry: Registry,
     pub kubeconfig: Kubeconfig,
@@ -100,7 +100,7 @@ pub struct Bed {
 }
 
 impl Bed {
-    pub async fn new(kubeconfig: &Path) -> Self {
+    pub(super) async fn new(kubeconfig: &Path) -> Self {
         clock::install_crypto();
         let kubeconfig = Kubeconfig::read_from(kubeconfig).unwrap();
         let registry = Registry::new();
@@ -140,7 +140,7 @@ impl Bed {
     }
 
     /// Stops the controller.
-    pub async fn stop(&self) {
+    pub(super) async fn stop(&self) {
         self.end.notify_one();
         self.until("the operator has ended", || async {
             self.operator.is_finished()
@@ -148,12 +148,12 @@ impl Bed {
         .await;
     }
 
-    pub async fn namespace(&self, name: &str) {
+    pub(super) async fn namespace(&self, name: &str) {
         let at = At("v1", "Namespace", String::new(), name.into());
         self.put(at.with(json!({}))).await;
     }
 
-    pub fn api(&self, at: &At) -> Api<DynamicObject> {
+    pub(super) fn api(&self, at: &At) -> Api<DynamicObject> {
         match at.2.as_str() {
             "" => Api::all_with(self.client.clone(), &at.resource()),
             namespace => Api::namespaced_with(self.client.clone(), namespace, &at.resource()),
@@ -161,11 +161,11 @@ impl Bed {
     }
 
     /// Writes an object as a user does.
-    pub async fn put(&self, object: Value) {
+    pub(super) async fn put(&self, object: Value) {
         self.try_put(object).await.unwrap();
     }
 
-    pub async fn try_put(&self, object: Value) -> Result<(), kube::Error> {
+    pub(super) async fn try_put(&self, object: Value) -> Result<(), kube::Error> {
         let object: DynamicObject = serde_json::from_value(object).unwrap();
         let types = object.types.clone().unwrap();
         let gvk = GroupVersionKind::try_from(&types).unwrap();
@@ -181,7 +181,7 @@ impl Bed {
     }
 
     /// Changes an object as `kubectl patch --type=merge` does.
-    pub async fn patch(&self, at: &At, patch: Value) {
+    pub(super) async fn patch(&self, at: &At, patch: Value) {
         let how = PatchParams {
             field_manager: Some("kubectl-patch".to_owned()),
             ..PatchParams::default()
@@ -192,7 +192,7 @@ impl Bed {
             .unwrap();
     }
 
-    pub async fn status(&self, at: &At, status: Value) {
+    pub(super) async fn status(&self, at: &At, status: Value) {
         let patch = Patch::Merge(json!({"status": status}));
         let how = PatchParams::default();
         self.api(at)
@@ -202,7 +202,7 @@ impl Bed {
     }
 
     /// Sets a Part's Ready condition.
-    pub async fn part_is(&self, name: &str, ready: bool) {
+    pub(super) async fn part_is(&self, name: &str, ready: bool) {
         let status = if ready { "True" } else { "False" };
         let condition = json!({"type": "Ready", "status": status, "reason": "Said", "message": "not yet",
             "lastTransitionTime": "2026-01-01T00:00:00Z"});
@@ -211,30 +211,34 @@ impl Bed {
     }
 
     /// Creates an unowned Part that is not ready. A Part without a status would count as ready.
-    pub async fn unready_part(&self, name: &str) {
+    pub(super) async fn unready_part(&self, name: &str) {
         self.put(part(name).with(json!({}))).await;
         self.part_is(name, false).await;
     }
 
-    pub async fn delete(&self, at: &At) {
+    pub(super) async fn delete(&self, at: &At) {
         self.api(at)
             .delete(&at.3, &DeleteParams::default())
             .await
             .unwrap();
     }
 
-    pub async fn get(&self, at: &At) -> Option<Value> {
+    pub(super) async fn get(&self, at: &At) -> Option<Value> {
         let found = self.api(at).get_opt(&at.3).await.unwrap();
         found.map(|found| serde_json::to_value(found).unwrap())
     }
 
     /// A field of an object, or null.
-    pub async fn field(&self, at: &At, pointer: &str) -> Value {
+    pub(super) async fn field(&self, at: &At, pointer: &str) -> Value {
         let object = self.get(at).await.unwrap_or_default();
         object.pointer(pointer).cloned().unwrap_or_default()
     }
 
-    pub async fn list(&self, version: &'static str, kind: &'static str) -> Option<Vec<Value>> {
+    pub(super) async fn list(
+        &self,
+        version: &'static str,
+        kind: &'static str,
+    ) -> Option<Vec<Value>> {
         let at = At(version, kind, String::new(), String::new());
         let list = self.api(&at).list(&kube::api::ListParams::default()).await;
         let items = list.ok()?.items.into_iter();
@@ -245,7 +249,11 @@ impl Bed {
         )
     }
 
-    pub async fn until<F: Future<Output = bool>>(&self, what: &str, mut holds: impl FnMut() -> F) {
+    pub(super) async fn until<F: Future<Output = bool>>(
+        &self,
+        what: &str,
+        mut holds: impl FnMut() -> F,
+    ) {
         let deadline = Instant::now() + LIMIT;
         while !holds().await {
             let name = what
@@ -262,7 +270,7 @@ impl Bed {
     }
 
     /// Waits until a field of an object has this value.
-    pub async fn field_is(&self, at: &At, pointer: &str, expected: Value) {
+    pub(super) async fn field_is(&self, at: &At, pointer: &str, expected: Value) {
         let what = format!("{} {} {pointer} is {expected}", at.1, at.3);
         self.until(&what, || async {
             self.field(at, pointer).await == expected
@@ -270,14 +278,14 @@ impl Bed {
         .await;
     }
 
-    pub async fn gone(&self, at: &At) {
+    pub(super) async fn gone(&self, at: &At) {
         let what = format!("{} {} is gone", at.1, at.3);
         self.until(&what, || async { self.get(at).await.is_none() })
             .await;
     }
 
     /// Waits until discovery lists a kind. The server may serve the kind some time earlier.
-    pub async fn listed(&self, group: &str, kind: &str) {
+    pub(super) async fn listed(&self, group: &str, kind: &str) {
         let discovery = Discovery::new(self.client.clone());
         self.until(&format!("{kind} of {group} is listed"), || async {
             discovery.invalidate();
@@ -288,7 +296,7 @@ impl Bed {
         .await;
     }
 
-    pub async fn there(&self, at: &At) -> Value {
+    pub(super) async fn there(&self, at: &At) -> Value {
         let what = format!("{} {} is there", at.1, at.3);
         self.until(&what, || async { self.get(at).await.is_some() })
             .await;
@@ -296,16 +304,16 @@ impl Bed {
     }
 
     /// Creates or updates a Thing.
-    pub async fn thing(&self, name: &str, spec: Value) {
+    pub(super) async fn thing(&self, name: &str, spec: Value) {
         self.put(thing(name).with(json!({"spec": spec}))).await;
     }
 
     /// Waits until a Thing's current generation has this `State/Reason`, and returns its status.
-    pub async fn stands(&self, name: &str, expected: &str) -> Value {
+    pub(super) async fn stands(&self, name: &str, expected: &str) -> Value {
         self.stands_in(&thing(name), expected).await
     }
 
-    pub async fn stands_in(&self, at: &At, expected: &str) -> Value {
+    pub(super) async fn stands_in(&self, at: &At, expected: &str) -> Value {
         let what = format!("{} is {expected}", at.3);
         let mut status = Value::Null;
         let deadline = Instant::now() + LIMIT;
@@ -329,12 +337,12 @@ impl Bed {
     }
 
     /// Waits until a Thing is ready, and returns its status.
-    pub async fn ready(&self, name: &str) -> Value {
+    pub(super) async fn ready(&self, name: &str) -> Value {
         self.stands(name, "Ready/Ready").await
     }
 
     /// Waits until a Thing has been reconciled this many more times.
-    pub async fn reconciled_again(&self, name: &str, times: usize) {
+    pub(super) async fn reconciled_again(&self, name: &str, times: usize) {
         let goal = reconciles(name) + times;
         let what = format!("{name} is reconciled {times} more times");
         self.until(&what, || async { reconciles(name) >= goal })
@@ -342,13 +350,13 @@ impl Bed {
     }
 
     /// The `State/Reason` values that a Thing has had, in order.
-    pub fn history(&self, name: &str) -> Vec<String> {
+    pub(super) fn history(&self, name: &str) -> Vec<String> {
         let all = self.histories.lock().unwrap();
         all.get(name).cloned().unwrap_or_default()
     }
 
     /// Waits until a Thing has exactly this history.
-    pub async fn went(&self, name: &str, expected: &[&str]) {
+    pub(super) async fn went(&self, name: &str, expected: &[&str]) {
         self.until(&format!("{name} has gone {expected:?}"), || async {
             self.history(name) == expected
         })
@@ -387,7 +395,7 @@ impl Bed {
     }
 
     /// The events about a Thing.
-    pub async fn events(&self, name: &str) -> Vec<Value> {
+    pub(super) async fn events(&self, name: &str) -> Vec<Value> {
         let all = self
             .list("events.k8s.io/v1", "Event")
             .await
@@ -407,7 +415,7 @@ async fn pause(deadline: Instant) {
     tokio::time::sleep(pause).await;
 }
 
-pub async fn a_client(kubeconfig: &Kubeconfig, registry: &Registry) -> Client {
+pub(super) async fn a_client(kubeconfig: &Kubeconfig, registry: &Registry) -> Client {
     let requests = RequestCounter::new(registry).unwrap();
     connect(kubeconfig, &ConnectOptions::new("cluster"), &requests)
         .await
@@ -425,7 +433,7 @@ fn stand(object: &Value) -> String {
 }
 
 /// A condition of a status, or null.
-pub fn condition(status: &Value, type_: &str) -> Value {
+pub(super) fn condition(status: &Value, type_: &str) -> Value {
     let all = status["conditions"].as_array().cloned().unwrap_or_default();
     all.into_iter()
         .find(|condition| condition["type"] == type_)
@@ -433,7 +441,7 @@ pub fn condition(status: &Value, type_: &str) -> Value {
 }
 
 /// The message of the Ready condition.
-pub fn message(status: &Value) -> String {
+pub(super) fn message(status: &Value) -> String {
     condition(status, "Ready")["message"]
         .as_str()
         .unwrap_or_default()

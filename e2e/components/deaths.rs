@@ -15,7 +15,7 @@ use super::thing::controller;
 /// The number of objects in the component. It is high enough for a crash to hit the middle of a pass.
 const MANY: usize = 150;
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         operator_crashes_orphan_no_objects,
         rejected_object_stays_in_the_inventory_across_a_crash,

@@ -6,7 +6,7 @@ use super::Case;
 use super::bed::{At, Bed, WORK, config_map, crd, message, thing};
 use super::thing::asked;
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         crd_with_foreign_instances_blocks_deletion,
         children_of_own_instances_do_not_block_deletion,
@@ -274,7 +274,7 @@ async fn component_that_never_applied_anything_is_deleted_immediately(bed: &Bed)
 
 /// The controller can't tell whether an unavailable API is in use. Such an API also blocks the deletion of namespaces,
 /// so this case runs alone.
-pub async fn unavailable_api_service_blocks_deletion(bed: &Bed) {
+pub(super) async fn unavailable_api_service_blocks_deletion(bed: &Bed) {
     let served = At(
         "apiregistration.k8s.io/v1",
         "APIService",

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Case;
 use super::bed::{At, Bed, WORK, config_map, crd, message, part};
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         invalid_objects_are_reported_and_existing_ones_stay,
         unknown_kind_is_retried_until_its_crd_is_installed,

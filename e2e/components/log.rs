@@ -40,13 +40,13 @@ impl Subscriber for Keeper {
 }
 
 /// Records all levels from now on, and forgets what an earlier fixture logged.
-pub fn start() {
+pub(super) fn start() {
     static SUBSCRIBE: Once = Once::new();
     SUBSCRIBE.call_once(|| tracing::subscriber::set_global_default(Keeper).unwrap());
     TEXT.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
 /// The whole log.
-pub fn text() -> String {
+pub(super) fn text() -> String {
     TEXT.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Case;
 use super::bed::{At, Bed, WORK, config_map, message, thing};
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         adoption_policy_controls_which_objects_are_taken_over,
         edited_or_deleted_objects_are_restored,

@@ -77,7 +77,7 @@ fn varied() -> Vec<Value> {
     ]
 }
 
-pub async fn idle_controller_writes_nothing(bed: &Bed) {
+pub(super) async fn idle_controller_writes_nothing(bed: &Bed) {
     bed.thing(
         "varied",
         json!({"objects": varied(), "requeueMs": 300, "timeoutMs": 60_000}),
@@ -96,7 +96,7 @@ pub async fn idle_controller_writes_nothing(bed: &Bed) {
     assert_eq!(writes(&bed.registry), before);
 }
 
-pub async fn controller_restart_writes_nothing(bed: &Bed) {
+pub(super) async fn controller_restart_writes_nothing(bed: &Bed) {
     bed.stop().await;
     let before = bed.list("parts.example.com/v1", "Thing").await.unwrap();
     let registry = Registry::new();
@@ -114,7 +114,7 @@ pub async fn controller_restart_writes_nothing(bed: &Bed) {
     assert_eq!(writes, Vec::<String>::new(), "{was:#?} became {changed:#?}");
 }
 
-pub async fn secret_values_never_appear_in_logs_statuses_or_events(bed: &Bed) {
+pub(super) async fn secret_values_never_appear_in_logs_statuses_or_events(bed: &Bed) {
     let log = log::text();
     assert!(
         log.contains("waits") && !log.contains("s3cr3t"),

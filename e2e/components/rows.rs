@@ -10,7 +10,7 @@ use super::Case;
 use super::bed::{At, Bed, WORK, condition, config_map, message, part, thing};
 use super::thing::asked;
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         new_component_goes_from_pending_through_processing_to_ready,
         component_waits_for_missing_config_maps_and_secrets,

@@ -53,7 +53,7 @@ async fn a_whole_namespace_may_go(bed: &Bed) {
     bed.gone(&namespace).await;
 }
 
-pub async fn readme_example_operator_works_end_to_end(bed: &Bed, kubeconfig: &Path) {
+pub(super) async fn readme_example_operator_works_end_to_end(bed: &Bed, kubeconfig: &Path) {
     the_readme_holds_it();
     let crd = Command::new(program()).arg("crd").output().unwrap();
     bed.put(serde_json::from_slice(&crd.stdout).unwrap()).await;

@@ -23,7 +23,7 @@ use windlass_component::{
 use windlass_status::Digest;
 
 /// The prefix of labels, annotations and the finalizer.
-pub const RECONCILER: &str = "things.parts.example.com";
+pub(super) const RECONCILER: &str = "things.parts.example.com";
 
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[kube(
@@ -35,7 +35,7 @@ pub const RECONCILER: &str = "things.parts.example.com";
     schema = "disabled"
 )]
 #[serde(rename_all = "camelCase", default)]
-pub struct ThingSpec {
+pub(super) struct ThingSpec {
     /// The component's objects. `$(secret)` in them is replaced with the value that `secret` refers to.
     objects: Vec<Value>,
     /// The number of additional ConfigMaps.
@@ -63,7 +63,7 @@ pub struct ThingSpec {
 
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
-pub struct ThingStatus {
+pub(super) struct ThingStatus {
     #[serde(flatten)]
     framework: ComponentStatus,
     /// A note that a hook sets.
@@ -85,7 +85,7 @@ impl AsMut<ComponentStatus> for ThingStatus {
 
 /// A reference to the holder of a Lease. An empty name means the component's name.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
-pub struct Holder {
+pub(super) struct Holder {
     lease: String,
 }
 
@@ -158,20 +158,20 @@ fn note_asked(name: &str, what: String) {
 }
 
 /// The recorded calls for a component.
-pub fn asked(name: &str) -> Vec<String> {
+pub(super) fn asked(name: &str) -> Vec<String> {
     let all = ASKED.lock().unwrap_or_else(PoisonError::into_inner);
     let all = all.as_ref().and_then(|all| all.get(name).cloned());
     all.unwrap_or_default()
 }
 
 /// How often a component has been reconciled, with its references loaded and its finalizer in place.
-pub fn reconciles(name: &str) -> usize {
+pub(super) fn reconciles(name: &str) -> usize {
     let asked = asked(name);
     asked.iter().filter(|what| *what == "PreReconcile").count()
 }
 
 /// Forgets the components of an earlier fixture, which had the same names.
-pub fn forget_asked() {
+pub(super) fn forget_asked() {
     *ASKED.lock().unwrap_or_else(PoisonError::into_inner) = None;
 }
 
@@ -230,7 +230,7 @@ fn hook(moment: Moment) -> Hook<Thing> {
 }
 
 /// The controller of the Things in a namespace.
-pub fn controller(client: Client, namespace: &str) -> Controller<Thing> {
+pub(super) fn controller(client: Client, namespace: &str) -> Controller<Thing> {
     let all = [
         Moment::PostRead,
         Moment::PreReconcile,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Case;
 use super::bed::{At, Bed, WORK, config_map, crd, message, part, thing};
 
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     cases![
         apply_wave_waits_until_the_previous_wave_is_ready,
         crd_is_applied_before_and_deleted_after_its_instance,

@@ -22,7 +22,7 @@ fn place(bed: &Bed, greeting: &str, revision: &str) {
     }
 }
 
-pub fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
+pub(super) fn a_failing_app_is_rolled_back_resumed_and_paused(bed: &mut Bed) {
     pages::reject_bad_greetings(bed);
     bed.kubectl("create namespace pay");
     place(bed, "hi", "1111111");

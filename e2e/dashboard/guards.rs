@@ -4,7 +4,7 @@ use windlass_tests::dashboard::hidden_fields;
 
 use super::{Bed, runs};
 
-pub fn cross_site_and_oversized_requests_are_rejected(bed: &mut Bed) {
+pub(super) fn cross_site_and_oversized_requests_are_rejected(bed: &mut Bed) {
     let http = &bed.local.http;
     runs::create(bed, "guarded", "Initialize");
     bed.open("/runs/guarded").shows("h1", "Initialized");

@@ -7,7 +7,7 @@ use windlass_tests::eventually;
 
 use super::{Bed, pages};
 
-pub fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
+pub(super) fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
     let only = |names: &str| {
         let policy = format!("policy: {{placementType: PickFixed, clusterNames: [{names}]}}");
         bed.fleet.apply("hub", &pages::placement("moved", &policy));
@@ -35,7 +35,7 @@ pub fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
     browser.shows("#c-member-3", "Ready");
 }
 
-pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
+pub(super) fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
     bed.open("/placements").eval("window.isSamePage = true");
     bed.local.process.0.kill().unwrap();
     bed.local.process.0.wait().unwrap();
@@ -65,7 +65,7 @@ pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
     assert_eq!(browser.eval("window.isSamePage"), true);
 }
 
-pub fn dashboard_warns_when_no_hub_is_running(bed: &mut Bed) {
+pub(super) fn dashboard_warns_when_no_hub_is_running(bed: &mut Bed) {
     bed.open("/placements");
     bed.hub = None;
     bed.browser.shows("#warnings", "No hub is running");

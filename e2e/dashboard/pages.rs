@@ -11,7 +11,7 @@ use super::{Bed, MARKUP};
 const SECRET: [&str; 2] = ["hunter", "aHVudGVy"];
 
 /// The app `shop`. Its Role has markup in its name.
-pub fn shop(bed: &Bed, greeting: &str) {
+pub(super) fn shop(bed: &Bed, greeting: &str) {
     let objects = [
         json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": "shop" } }),
         json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
@@ -28,12 +28,12 @@ pub fn shop(bed: &Bed, greeting: &str) {
 }
 
 /// A placement that selects the namespace with the placement's name.
-pub fn placement(name: &str, rest: &str) -> String {
+pub(super) fn placement(name: &str, rest: &str) -> String {
     manifests::placement(name, rest).replace("/v1beta1", "/v1")
 }
 
 /// Changes one object, so that there is exactly one new version.
-pub fn greet(bed: &Bed, greeting: &str) {
+pub(super) fn greet(bed: &Bed, greeting: &str) {
     bed.kubectl(&format!(
         r#"patch cm settings -n shop -p {{"data":{{"greeting":"{greeting}"}}}}"#
     ));
@@ -47,7 +47,7 @@ fn has_no_secret(bed: &Bed) {
     );
 }
 
-pub fn cluster_list_can_be_filtered_and_sorted(bed: &mut Bed) {
+pub(super) fn cluster_list_can_be_filtered_and_sorted(bed: &mut Bed) {
     let browser = bed.open("/");
     browser.shows("main", "3 healthy");
     browser.shows("#c-member-1", "2 16 of 16 64 of 64 GiB");
@@ -68,7 +68,7 @@ pub fn cluster_list_can_be_filtered_and_sorted(bed: &mut Bed) {
     bed.inspect("selector");
 }
 
-pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
+pub(super) fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
     let browser = bed.open("/placements");
     browser.fill("[name=search]", "typed");
     shop(bed, "hello");
@@ -91,7 +91,7 @@ pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
 }
 
 /// Makes member-2 reject the greeting `bad`, with markup in its message.
-pub fn reject_bad_greetings(bed: &Bed) {
+pub(super) fn reject_bad_greetings(bed: &Bed) {
     let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"] });
     let check = json!({ "expression": "object == null || object.?data.?greeting.orValue('') != 'bad'", "message": MARKUP });
     for (kind, spec) in [
@@ -119,7 +119,7 @@ pub fn reject_bad_greetings(bed: &Bed) {
     });
 }
 
-pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
+pub(super) fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     reject_bad_greetings(bed);
     let browser = bed.open("/placements/shop");
     greet(bed, "bad");
@@ -148,7 +148,7 @@ pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     browser.shows("#p-shop", "Ready version 3 version 3 none Started");
 }
 
-pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
+pub(super) fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
     let patch = json!({ "op": "replace", "path": "/data/greeting", "value": "bad" });
     let rule =
         json!({ "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] });
@@ -171,7 +171,7 @@ pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
         .shows("#p-shop", "Ready 3 ready version 3 on 3");
 }
 
-pub fn version_diff_redacts_secret_values(bed: &mut Bed) {
+pub(super) fn version_diff_redacts_secret_values(bed: &mut Bed) {
     let browser = bed.open("/placements/shop/versions");
     bed.kubectl(r#"patch secret login -n shop -p {"stringData":{"password":"hunter-2"}}"#);
     browser.shows("#v-4", "3 Compare with version 3");
@@ -186,7 +186,7 @@ pub fn version_diff_redacts_secret_values(bed: &mut Bed) {
     bed.inspect("diff");
 }
 
-pub fn object_page_shows_a_live_diff_against_the_cluster(bed: &mut Bed) {
+pub(super) fn object_page_shows_a_live_diff_against_the_cluster(bed: &mut Bed) {
     let keep_drift = "strategy: {rollingUpdate: {maxUnavailable: 1}, applyStrategy: {whenToApply: IfNotDrifted}}";
     bed.fleet.apply("hub", &placement("shop", keep_drift));
     bed.kubectl("wait --for=condition=Ready crp/shop --timeout=1m");
@@ -211,7 +211,7 @@ pub fn object_page_shows_a_live_diff_against_the_cluster(bed: &mut Bed) {
     browser.shows("#difference", "matches");
 }
 
-pub fn pages_list_scheduling_decisions_and_events(bed: &mut Bed) {
+pub(super) fn pages_list_scheduling_decisions_and_events(bed: &mut Bed) {
     let prefer = "[{weight: 30, preference: {labelSelector: {matchLabels: {stage: canary}}}}]";
     let policy = format!(
         "policy: {{placementType: PickN, numberOfClusters: 1, affinity: {{clusterAffinity: \
@@ -230,7 +230,7 @@ pub fn pages_list_scheduling_decisions_and_events(bed: &mut Bed) {
     bed.inspect("events");
 }
 
-pub fn preview_page_shows_the_plan_for_an_edited_manifest(bed: &mut Bed) {
+pub(super) fn preview_page_shows_the_plan_for_an_edited_manifest(bed: &mut Bed) {
     let browser = bed.open("/placements/cache");
     browser.click("Preview a change");
     browser.shows("h1", "Preview");
@@ -270,7 +270,7 @@ pub fn preview_page_shows_the_plan_for_an_edited_manifest(bed: &mut Bed) {
     }
 }
 
-pub fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
+pub(super) fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
     let (helm, web) = (Helm::new("dashboard"), Web::start());
     let template = "{apiVersion: v1, kind: ConfigMap, metadata: {name: agent}}";
     let chart = Chart::new("agent", "1.0.0")
@@ -310,7 +310,7 @@ pub fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
     bed.inspect("addons");
 }
 
-pub fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
+pub(super) fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
     let browser = bed.open("/placements?search=shop");
     // The first tab stop skips the header. The next are the news, two fields, their button, the table and its first link.
     let links = browser.eval("document.querySelectorAll('#news a').length");

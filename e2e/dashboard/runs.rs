@@ -5,20 +5,20 @@ use windlass_tests::root;
 
 use super::Bed;
 
-pub fn create(bed: &Bed, name: &str, state: &str) {
+pub(super) fn create(bed: &Bed, name: &str, state: &str) {
     let run = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterStagedUpdateRun",
         "metadata": { "name": name }, "spec": { "placementName": "web", "stagedRolloutStrategyName": "careful", "state": state } });
     bed.fleet.apply("hub", &run.to_string());
 }
 
 /// Clicks an action, reads its question, and confirms it.
-pub fn confirm(bed: &Bed, action: &str, question: &str) {
+pub(super) fn confirm(bed: &Bed, action: &str, question: &str) {
     bed.browser.click(action);
     bed.browser.shows("form", question);
     bed.browser.click_on("#confirm");
 }
 
-pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
+pub(super) fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     for example in ["app", "staged"] {
         bed.fleet.apply(
             "hub",

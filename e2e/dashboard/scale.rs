@@ -8,7 +8,7 @@ use super::Bed;
 
 const FIRST_VIEW: u64 = 60_000;
 
-pub fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
+pub(super) fn large_fleet_loads_more_rows_on_scroll(bed: &mut Bed) {
     seed(&bed.fleet, 1000, 500);
     for (path, prefix, count) in [
         ("/", "c-store", 1000),

@@ -34,7 +34,7 @@ fn reload_until(bed: &Bed, path: &str, text: &str) {
     });
 }
 
-pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
+pub(super) fn each_user_has_their_own_permissions(bed: &mut Bed) {
     let (browser, token) = (&bed.browser, account(bed, "default", "ann"));
     bed.served.follow("/", &[]).until("signed-out");
     bed.served
@@ -102,7 +102,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     assert!(!bed.fleet.log().contains(&token));
 }
 
-pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
+pub(super) fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     for namespace in ["shop", "cache"] {
         let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourcePlacement",
             "metadata": { "name": format!("of-{namespace}"), "namespace": namespace },
@@ -165,7 +165,7 @@ pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     assert!(page.contains("of-cache"), "{page}");
 }
 
-pub fn a_hundred_users_share_one_watch(bed: &mut Bed) {
+pub(super) fn a_hundred_users_share_one_watch(bed: &mut Bed) {
     let names: Vec<String> = (0..100).map(|number| format!("viewer-{number}")).collect();
     let accounts = names.iter().map(|name| {
         format!("---\n{{apiVersion: v1, kind: ServiceAccount, metadata: {{name: {name}, namespace: default}}}}\n")

@@ -10,7 +10,7 @@ use super::matrix::cells;
 /// The hash that KubeFleet's agent has written on a ConfigMap with the data `rate: "1"`.
 const HASH: &str = "a33adf040622b08ab2c46bda65bbae809a9265cef28f40458eeae3fe740e5cec";
 
-pub fn drift_on_an_object_applied_by_an_agent_is_preserved(fleet: &Fleet) {
+pub(super) fn drift_on_an_object_applied_by_an_agent_is_preserved(fleet: &Fleet) {
     let app = App::new(fleet, "moved");
     let version = "placement.kubernetes-fleet.io/v1beta1";
     let work = json!({"apiVersion": version, "kind": "AppliedWork", "metadata": {"name": "moved-work"},
@@ -35,7 +35,7 @@ pub fn drift_on_an_object_applied_by_an_agent_is_preserved(fleet: &Fleet) {
     app.wait_for("cm c", "{.data.rate}", "");
 }
 
-pub fn every_apply_strategy_is_passed_to_the_agent(fleet: &Fleet) {
+pub(super) fn every_apply_strategy_is_passed_to_the_agent(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     agents.behave("agent", Behaviour::Drifts);
     fleet.apply(

@@ -6,36 +6,36 @@ use serde_json::{Value, json};
 use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, eventually, manifests};
 
-pub const MEMBER: &str = "member-1";
+pub(crate) const MEMBER: &str = "member-1";
 
 /// The placement and its namespace have the same name.
 #[derive(Clone, Copy)]
-pub struct App<'a> {
+pub(crate) struct App<'a> {
     pub fleet: &'a Fleet,
     pub name: &'a str,
 }
 
 impl<'a> App<'a> {
     /// Creates the namespace on the hub and on the member.
-    pub fn new(fleet: &'a Fleet, name: &'a str) -> Self {
+    pub(crate) fn new(fleet: &'a Fleet, name: &'a str) -> Self {
         for plane in ["hub", MEMBER] {
             fleet.apply(plane, &manifests::namespace(name));
         }
         Self { fleet, name }
     }
 
-    pub fn place(self, apply: &str) {
+    pub(crate) fn place(self, apply: &str) {
         self.place_on(MEMBER, &format!("applyStrategy: {{{apply}}}"));
     }
 
-    pub fn place_on(self, cluster: &str, strategy: &str) {
+    pub(crate) fn place_on(self, cluster: &str, strategy: &str) {
         let strategy = format!("rollingUpdate: {{unavailablePeriodSeconds: 0}}, {strategy}");
         let placement = Placement::new(self.name).on(&[cluster]).strategy(&strategy);
         self.fleet.apply("hub", &placement.yaml());
     }
 
     /// Applies an object. `kind` is `APIVERSION KIND`.
-    pub fn put(self, plane: &str, kind: &str, name: &str, mut object: Value) {
+    pub(crate) fn put(self, plane: &str, kind: &str, name: &str, mut object: Value) {
         let (version, kind) = kind.split_once(' ').unwrap();
         (object["apiVersion"], object["kind"]) = (json!(version), json!(kind));
         object["metadata"]["name"] = json!(name);
@@ -43,12 +43,12 @@ impl<'a> App<'a> {
         self.fleet.apply(plane, &object.to_string());
     }
 
-    pub fn config(self, plane: &str, name: &str, data: &Value) {
+    pub(crate) fn config(self, plane: &str, name: &str, data: &Value) {
         self.put(plane, "v1 ConfigMap", name, json!({"data": data}));
     }
 
     /// Applies Deployment `d`, whose selector has the label `app`.
-    pub fn deployment(self, plane: &str, app: &str, image: &str) {
+    pub(crate) fn deployment(self, plane: &str, app: &str, image: &str) {
         let template = json!({"metadata": {"labels": {"app": app}}, "spec": {"containers": [{"name": "c", "image": image}]}});
         let spec =
             json!({"replicas": 1, "selector": {"matchLabels": {"app": app}}, "template": template});
@@ -56,25 +56,25 @@ impl<'a> App<'a> {
     }
 
     /// Runs kubectl in the namespace on the member.
-    pub fn kubectl(self, args: &str) {
+    pub(crate) fn kubectl(self, args: &str) {
         self.fleet
             .kubectl(MEMBER, &format!("{args} -n {}", self.name));
     }
 
     /// Changes a ConfigMap on the member.
-    pub fn edit(self, name: &str, data: &Value) {
+    pub(crate) fn edit(self, name: &str, data: &Value) {
         self.kubectl(&format!(
             "patch cm {name} --type=merge -p {}",
             json!({"data": data})
         ));
     }
 
-    pub fn get(self, object: &str, path: &str) -> String {
+    pub(crate) fn get(self, object: &str, path: &str) -> String {
         self.fleet
             .get(MEMBER, &format!("{object} -n {}", self.name), path)
     }
 
-    pub fn wait_for(self, object: &str, path: &str, expected: &str) {
+    pub(crate) fn wait_for(self, object: &str, path: &str, expected: &str) {
         equals(
             &format!("{path} of {object} in {}", self.name),
             &expected.to_owned(),
@@ -83,7 +83,7 @@ impl<'a> App<'a> {
     }
 
     /// The cluster's entry in the placement's status.
-    pub fn status(self) -> Value {
+    pub(crate) fn status(self) -> Value {
         let text = self.fleet.get(
             "hub",
             &format!("crp {}", self.name),
@@ -92,7 +92,7 @@ impl<'a> App<'a> {
         serde_json::from_str(&text).unwrap_or_default()
     }
 
-    pub fn last_condition(self) -> Value {
+    pub(crate) fn last_condition(self) -> Value {
         list(&self.status()["conditions"])
             .last()
             .cloned()
@@ -100,7 +100,7 @@ impl<'a> App<'a> {
     }
 
     /// Waits until the status has this last condition, failed objects, drifts and differences.
-    pub fn expect(self, lines: &[impl ToString]) {
+    pub(crate) fn expect(self, lines: &[impl ToString]) {
         let expected: Vec<String> = lines.iter().map(ToString::to_string).collect();
         equals(&format!("the status of {}", self.name), &expected, || {
             summary(&self.status())
@@ -120,7 +120,7 @@ fn equals<T: PartialEq + std::fmt::Debug>(what: &str, expected: &T, read: impl F
     });
 }
 
-pub fn list(value: &Value) -> &[Value] {
+pub(crate) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
@@ -154,7 +154,7 @@ fn summary(status: &Value) -> Vec<String> {
 }
 
 /// Runs a command in the repository. Returns its exit code and all its output.
-pub fn shell(fleet: &Fleet, command: &str) -> (i32, String) {
+pub(crate) fn shell(fleet: &Fleet, command: &str) -> (i32, String) {
     // The hub has no credentials for a cluster with an agent.
     let reads_members = ["windlass diff", "windlass plan"]
         .iter()
@@ -183,7 +183,7 @@ pub fn shell(fleet: &Fleet, command: &str) -> (i32, String) {
 }
 
 /// Checks the exit code of a command, and parts of its output. Runs of spaces count as one.
-pub fn prints(fleet: &Fleet, command: &str, code: i32, parts: &[&str]) -> String {
+pub(crate) fn prints(fleet: &Fleet, command: &str, code: i32, parts: &[&str]) -> String {
     let (found, text) = shell(fleet, command);
     assert_eq!(found, code, "{command}");
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -10,7 +10,7 @@ const RULES: &str =
     {kind: ConfigMap, name: listed, managedFieldsManagers: [tuner]}]";
 const NAMES: [&str; 2] = ["annotated", "listed"];
 
-pub fn ignored_fields_are_left_to_the_cluster(fleet: &Fleet) {
+pub(super) fn ignored_fields_are_left_to_the_cluster(fleet: &Fleet) {
     let app = App::new(fleet, "ignored");
     let place = |apply: &str| app.place_on(MEMBER, &format!("{RULES}, applyStrategy: {{{apply}}}"));
     let data = |value: &str| json!({"k": value, "path": value, "tuned": value});
@@ -87,7 +87,7 @@ pub fn ignored_fields_are_left_to_the_cluster(fleet: &Fleet) {
     );
 }
 
-pub fn an_autoscaler_causes_no_drift(fleet: &Fleet) {
+pub(super) fn an_autoscaler_causes_no_drift(fleet: &Fleet) {
     let app = App::new(fleet, "scaled");
     app.deployment("hub", "a", "app:1");
     app.place("whenToApply: IfNotDrifted");

@@ -31,7 +31,7 @@ fn start(app: App<'_>, name: &str) {
     ));
 }
 
-pub fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
+pub(super) fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
     let app = App::new(fleet, NAME);
     for name in ["completes", "fails", "unseen"] {
         job(app, name, "1");

@@ -8,7 +8,7 @@ use super::app::{App, MEMBER, prints};
 const KEEP: &str = "whenToApply: IfNotDrifted";
 const AVAILABLE: [&str; 1] = ["Available True"];
 
-pub fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
+pub(super) fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
     let app = App::new(fleet, "kept");
     let drifted = |values: &str| {
         app.expect(&[
@@ -58,7 +58,7 @@ pub fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
 }
 
 /// `kubectl rollout undo` also restores the hash of the earlier manifest.
-pub fn kubectl_rollout_undo_counts_as_drift(fleet: &Fleet) {
+pub(super) fn kubectl_rollout_undo_counts_as_drift(fleet: &Fleet) {
     let app = App::new(fleet, "undo");
     let ignore = |pointer: &str| {
         let rule = format!("{{group: apps, kind: Deployment, jsonPointers: [{pointer}]}}");
@@ -89,7 +89,7 @@ pub fn kubectl_rollout_undo_counts_as_drift(fleet: &Fleet) {
 }
 
 /// The server replaces target port 0, as a webhook might replace an image. Only a dry run shows that this is no drift.
-pub fn fields_rewritten_by_the_server_are_not_drift(fleet: &Fleet) {
+pub(super) fn fields_rewritten_by_the_server_are_not_drift(fleet: &Fleet) {
     let app = App::new(fleet, "rewritten");
     let spec = json!({"ports": [{"port": 80, "targetPort": 0}]});
     let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s", "namespace": app.name}, "spec": spec});
@@ -109,7 +109,7 @@ pub fn fields_rewritten_by_the_server_are_not_drift(fleet: &Fleet) {
 }
 
 /// An apply replaces the rules of a Role as a whole. The generation of a PriorityClass never changes.
-pub fn edits_of_role_rules_and_priority_classes_are_drift(fleet: &Fleet) {
+pub(super) fn edits_of_role_rules_and_priority_classes_are_drift(fleet: &Fleet) {
     let app = App::new(fleet, "subtle");
     let rules = json!({"rules": [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]});
     app.put("hub", "rbac.authorization.k8s.io/v1 Role", "r", rules);
@@ -164,7 +164,7 @@ pub fn edits_of_role_rules_and_priority_classes_are_drift(fleet: &Fleet) {
 }
 
 /// The dry run fails twice: first because a webhook is down, then because the ConfigMap is immutable.
-pub fn drift_stays_reported_when_a_dry_run_fails(fleet: &Fleet) {
+pub(super) fn drift_stays_reported_when_a_dry_run_fails(fleet: &Fleet) {
     let app = App::new(fleet, "hooked");
     app.config("hub", "c", &json!({"k": "1"}));
     app.place(KEEP);

@@ -22,7 +22,7 @@ const TYPES: [&str; 4] = [
     "type: ServerSideApply, serverSideApplyConfig: {force: true}",
 ];
 
-pub struct Cell {
+pub(super) struct Cell {
     name: String,
     type_: &'static str,
     when: &'static str,
@@ -30,7 +30,7 @@ pub struct Cell {
     takeover: &'static str,
 }
 
-pub fn cells() -> Vec<Cell> {
+pub(super) fn cells() -> Vec<Cell> {
     let mut all = Vec::new();
     for type_ in TYPES {
         for when in ["Always", "IfNotDrifted"] {
@@ -52,7 +52,7 @@ pub fn cells() -> Vec<Cell> {
 }
 
 impl Cell {
-    pub fn strategy(&self) -> String {
+    pub(super) fn strategy(&self) -> String {
         let Self {
             type_,
             when,
@@ -155,7 +155,7 @@ impl Cell {
     }
 }
 
-pub fn every_apply_strategy_combination_gives_the_expected_status(fleet: &Fleet) {
+pub(super) fn every_apply_strategy_combination_gives_the_expected_status(fleet: &Fleet) {
     let cells = cells();
     let apps: Vec<_> = cells
         .iter()

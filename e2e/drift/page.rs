@@ -5,7 +5,7 @@ use windlass_tests::{Fleet, condition, eventually, root};
 
 use super::app::{prints, shell};
 
-pub const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
+pub(super) const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
 /// UIDs of the Pods on a member, once all run that image.
 fn pods(fleet: &Fleet, member: &str, number: usize, image: &str) -> String {
@@ -26,7 +26,7 @@ fn folder(fleet: &Fleet) -> String {
     folder.display().to_string()
 }
 
-pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
+pub(super) fn an_existing_app_is_taken_over(fleet: &Fleet) {
     let app = std::fs::read_to_string(root().join("docs/examples/app.yaml")).unwrap();
     let variants = [
         app.clone(),
@@ -98,7 +98,7 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
 }
 
 /// Clusters with drift still serve, so a broken version must not reach all of them.
-pub fn drifted_clusters_are_updated_one_at_a_time(fleet: &Fleet) {
+pub(super) fn drifted_clusters_are_updated_one_at_a_time(fleet: &Fleet) {
     let wait_for = |field: &str, expected: &str| {
         let path = format!("{{.status.placementStatuses[*].{field}}}");
         eventually(&format!("{field} is {expected}"), || {

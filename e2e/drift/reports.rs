@@ -17,7 +17,7 @@ fn writes(fleet: &Fleet) -> Vec<String> {
     fleet.settled(|line| line.contains(MEMBER))
 }
 
-pub fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) {
+pub(super) fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) {
     let before = writes(fleet);
     let app = App::new(fleet, "report");
     app.config("hub", "c", &json!({"k": "1"}));
@@ -98,7 +98,7 @@ pub fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) {
     assert_eq!(writes(fleet), before);
 }
 
-pub fn long_lists_of_differences_are_truncated(fleet: &Fleet) {
+pub(super) fn long_lists_of_differences_are_truncated(fleet: &Fleet) {
     let app = App::new(fleet, "long");
     let data = |value: &str| (0..103).map(|key| (format!("k{key}"), value)).collect();
     app.config("hub", "a", &data("hub"));
@@ -122,7 +122,7 @@ pub fn long_lists_of_differences_are_truncated(fleet: &Fleet) {
 }
 
 /// The selector of a Deployment is immutable.
-pub fn differences_are_estimated_if_the_dry_run_is_rejected(fleet: &Fleet) {
+pub(super) fn differences_are_estimated_if_the_dry_run_is_rejected(fleet: &Fleet) {
     let app = App::new(fleet, "immutable");
     app.deployment("hub", "a", "app:1");
     app.deployment(MEMBER, "b", "app:1");
@@ -173,7 +173,7 @@ pub fn differences_are_estimated_if_the_dry_run_is_rejected(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp immutable --timeout=60s");
 }
 
-pub fn switching_to_report_diff_changes_nothing_on_the_member(fleet: &Fleet) {
+pub(super) fn switching_to_report_diff_changes_nothing_on_the_member(fleet: &Fleet) {
     let app = App::new(fleet, "switch");
     app.config("hub", "c", &json!({"k": "1", "old": "1"}));
     app.config("hub", "dropped", &json!({"k": "1"}));
@@ -240,7 +240,7 @@ fn assert_no_polling(fleet: &Fleet) {
     });
 }
 
-pub fn hub_restart_keeps_drift_timestamps_and_does_not_poll(fleet: &mut Fleet) {
+pub(super) fn hub_restart_keeps_drift_timestamps_and_does_not_poll(fleet: &mut Fleet) {
     let app = App::new(fleet, "refused");
     app.config("hub", "c", &json!({"k": "1"}));
     app.config(MEMBER, "c", &json!({"k": "2"}));

@@ -34,7 +34,7 @@ fn put(app: App<'_>, version: &str) {
     }
 }
 
-pub fn on_delete_and_partitioned_workloads_are_available_with_old_pods(fleet: &Fleet) {
+pub(super) fn on_delete_and_partitioned_workloads_are_available_with_old_pods(fleet: &Fleet) {
     let app = App::new(fleet, "strategies");
     put(app, "one");
     app.place("");

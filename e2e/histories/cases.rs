@@ -6,12 +6,12 @@ use windlass_tests::{Fleet, eventually};
 
 use crate::drift::app::{App, MEMBER, prints, shell};
 
-pub const ENVELOPE: &str = "placement.kubernetes-fleet.io/v1beta1 ResourceEnvelope";
+pub(super) const ENVELOPE: &str = "placement.kubernetes-fleet.io/v1beta1 ResourceEnvelope";
 const AVAILABLE: [&str; 1] = ["Available True"];
 const WEBHOOKS: &str = "validatingwebhookconfigurations";
 
 /// Places the namespace, and the objects that `more` selects.
-pub fn place(app: App<'_>, more: &[Value]) {
+pub(super) fn place(app: App<'_>, more: &[Value]) {
     let namespace = json!({"group": "", "version": "v1", "kind": "Namespace", "name": app.name});
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": app.name}, "spec": {"resourceSelectors": ([&[namespace], more].concat()),
@@ -20,7 +20,7 @@ pub fn place(app: App<'_>, more: &[Value]) {
 }
 
 /// Waits until all objects are applied.
-pub fn is_applied(app: App<'_>) {
+pub(super) fn is_applied(app: App<'_>) {
     let mut last = Value::Null;
     eventually("all objects are applied", || {
         let condition = app.last_condition();
@@ -34,7 +34,7 @@ pub fn is_applied(app: App<'_>) {
 }
 
 /// Asserts that everything is applied, nothing differs, and the hub stops writing.
-pub fn rests(app: App<'_>) {
+pub(super) fn rests(app: App<'_>) {
     let diff = format!("windlass diff {}", app.name);
     eventually("nothing differs", || shell(app.fleet, &diff).0 == 0);
     is_applied(app);
@@ -69,7 +69,7 @@ fn add(app: App<'_>, object: &str, manager: &str, path: &str, value: &Value) {
     ));
 }
 
-pub fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
+pub(super) fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
     let app = App::new(fleet, "taken");
     let set = |container: Value| {
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "s", "namespace": app.name},
@@ -138,7 +138,7 @@ pub fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
     prints(fleet, "windlass diff taken", 0, &[]);
 }
 
-pub fn key_removed_from_string_data_is_removed_from_the_secret(fleet: &Fleet) {
+pub(super) fn key_removed_from_string_data_is_removed_from_the_secret(fleet: &Fleet) {
     let app = App::new(fleet, "strings");
     let secret = |name: &str, texts: Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": app.name}, "stringData": texts});
     let on_hub = |texts: Value| {
@@ -172,7 +172,7 @@ pub fn key_removed_from_string_data_is_removed_from_the_secret(fleet: &Fleet) {
     }
 }
 
-pub fn empty_fields_filled_in_by_controllers_are_kept(fleet: &Fleet) {
+pub(super) fn empty_fields_filled_in_by_controllers_are_kept(fleet: &Fleet) {
     let app = App::new(fleet, "filled");
     let role = |name: &str| {
         json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
@@ -236,7 +236,7 @@ pub fn empty_fields_filled_in_by_controllers_are_kept(fleet: &Fleet) {
     }
 }
 
-pub fn aks_may_add_to_the_selectors_of_webhooks(fleet: &Fleet) {
+pub(super) fn aks_may_add_to_the_selectors_of_webhooks(fleet: &Fleet) {
     let app = App::new(fleet, "aks");
     let object = format!("{WEBHOOKS} aks");
     let selector =
@@ -278,7 +278,7 @@ pub fn aks_may_add_to_the_selectors_of_webhooks(fleet: &Fleet) {
     });
 }
 
-pub fn annotation_added_on_every_write_is_not_a_difference(fleet: &Fleet) {
+pub(super) fn annotation_added_on_every_write_is_not_a_difference(fleet: &Fleet) {
     let app = App::new(fleet, "stamped");
     let version = mutating_policies()
         .api_version
@@ -311,7 +311,7 @@ pub fn annotation_added_on_every_write_is_not_a_difference(fleet: &Fleet) {
     ]);
 }
 
-pub fn ignore_rules_support_wildcards_and_warn_if_unmatched(fleet: &Fleet) {
+pub(super) fn ignore_rules_support_wildcards_and_warn_if_unmatched(fleet: &Fleet) {
     let app = App::new(fleet, "ignoring");
     app.deployment("hub", "a", "app:1");
     let rules = "ignoreDifferences: [{group: '*', kind: '*', jsonPointers: ['/spec/template/spec/containers/*/image']},

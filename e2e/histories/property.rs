@@ -35,7 +35,7 @@ struct Case {
     other: Value,
 }
 
-pub fn objects_converge_to_their_manifests_after_any_edit_history(fleet: &Fleet) {
+pub(super) fn objects_converge_to_their_manifests_after_any_edit_history(fleet: &Fleet) {
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(1, |seed| seed.parse().unwrap());
     let cases = cases(&mut Dice(seed));
     println!("seed {seed}: {} cases", cases.len());

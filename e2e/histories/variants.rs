@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-pub const KINDS: [&str; 5] = [
+pub(super) const KINDS: [&str; 5] = [
     "Deployment",
     "StatefulSet",
     "Service",
@@ -11,10 +11,10 @@ pub const KINDS: [&str; 5] = [
 ];
 
 /// A linear congruential generator, so that a seed gives the same cases everywhere.
-pub struct Dice(pub u64);
+pub(super) struct Dice(pub u64);
 
 impl Dice {
-    pub fn roll(&mut self, sides: usize) -> usize {
+    pub(super) fn roll(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -28,7 +28,13 @@ impl Dice {
 }
 
 /// Builds a random variant. With `has_extra`, it gets a field that no other variant has.
-pub fn variant(dice: &mut Dice, kind: &str, namespace: &str, name: &str, has_extra: bool) -> Value {
+pub(super) fn variant(
+    dice: &mut Dice,
+    kind: &str,
+    namespace: &str,
+    name: &str,
+    has_extra: bool,
+) -> Value {
     let (version, mut object) = match kind {
         "Deployment" | "StatefulSet" => ("apps/v1", workload(dice, kind, name)),
         "Service" => ("v1", service(dice)),

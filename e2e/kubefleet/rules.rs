@@ -37,7 +37,7 @@ fn selected(fleet: &Fleet, what: &str) -> String {
 
 /// Whether KubeFleet would consider a ClusterResourcePlacement's latest resource snapshot to match these objects. They
 /// must be in KubeFleet's order.
-pub fn is_latest_of(fleet: &Fleet, placement: &str, objects: &[&str]) -> bool {
+pub(super) fn is_latest_of(fleet: &Fleet, placement: &str, objects: &[&str]) -> bool {
     let objects: Vec<String> = objects.iter().map(|what| selected(fleet, what)).collect();
     let text = format!("{{\"selectedResources\":[{}]}}", objects.join(","));
     let hash = latest(fleet, "crs", placement);
@@ -47,14 +47,14 @@ pub fn is_latest_of(fleet: &Fleet, placement: &str, objects: &[&str]) -> bool {
 
 /// Whether KubeFleet would consider the latest policy snapshot to match this policy. The policy must be serialized as
 /// in Go.
-pub fn is_policy_of(fleet: &Fleet, placement: &str, policy: &str) -> bool {
+pub(super) fn is_policy_of(fleet: &Fleet, placement: &str, policy: &str) -> bool {
     let hash = latest(fleet, "csps", placement)["spec"]["policyHash"].clone();
     let ByteString(hash) = serde_json::from_value(hash).unwrap();
     hash == Digest::of_bytes(policy.as_bytes()).to_string().as_bytes()
 }
 
 /// The snapshot that is labelled as the latest. There must be exactly one.
-pub fn latest(fleet: &Fleet, kind: &str, placement: &str) -> Value {
+pub(super) fn latest(fleet: &Fleet, kind: &str, placement: &str) -> Value {
     let of = format!("kubernetes-fleet.io/parent-CRP={placement}");
     let list = format!("get {kind} -l {of},kubernetes-fleet.io/is-latest-snapshot=true -o json");
     let list: Value = serde_json::from_str(&fleet.kubectl("hub", &list)).unwrap();

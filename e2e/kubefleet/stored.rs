@@ -12,13 +12,13 @@ const OBJECTS: &str = include_str!("objects.jsonl");
 const MEMBER_OBJECTS: &str = include_str!("member.jsonl");
 
 /// Objects by `Kind namespace/name`, without `resourceVersion` and `managedFields`.
-pub type Objects = BTreeMap<String, Value>;
+pub(crate) type Objects = BTreeMap<String, Value>;
 
-pub fn objects() -> Vec<Value> {
+pub(crate) fn objects() -> Vec<Value> {
     parse(OBJECTS)
 }
 
-pub fn member_objects() -> Vec<Value> {
+pub(crate) fn member_objects() -> Vec<Value> {
     parse(MEMBER_OBJECTS)
 }
 
@@ -28,7 +28,7 @@ fn parse(text: &str) -> Vec<Value> {
         .collect()
 }
 
-pub fn name_of(object: &Value) -> String {
+pub(crate) fn name_of(object: &Value) -> String {
     let meta = &object["metadata"];
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (namespace, name) = (text(&meta["namespace"]), text(&meta["name"]));
@@ -40,7 +40,7 @@ pub fn name_of(object: &Value) -> String {
 }
 
 /// Creates all objects, owners first because UIDs change. Then it writes their statuses.
-pub fn load(fleet: &Fleet) {
+pub(crate) fn load(fleet: &Fleet) {
     let mut left = objects();
     let mut uids: BTreeMap<String, Value> = BTreeMap::new();
     let mut statuses = Vec::new();
@@ -108,7 +108,7 @@ pub fn load(fleet: &Fleet) {
 }
 
 /// Creates the objects of `kind-cluster-1` on a control plane that has the CRD AppliedWork.
-pub fn load_member(fleet: &Fleet, plane: &str) {
+pub(crate) fn load_member(fleet: &Fleet, plane: &str) {
     // UIDs are also in annotations and in the keys of managedFields, so they are replaced in the text.
     let mut text = MEMBER_OBJECTS.to_owned();
     let batch = |object: &Value| match object["kind"].as_str() {
@@ -148,7 +148,7 @@ pub fn load_member(fleet: &Fleet, plane: &str) {
 }
 
 /// The arguments with which kubectl finds an object.
-pub fn reference(object: &Value) -> String {
+pub(crate) fn reference(object: &Value) -> String {
     let meta = &object["metadata"];
     let kind = object["kind"].as_str().unwrap().to_lowercase();
     let name = meta["name"].as_str().unwrap();
@@ -211,7 +211,7 @@ fn now() -> String {
 }
 
 /// The current objects of all kinds that were loaded.
-pub fn now_stored(fleet: &Fleet) -> Objects {
+pub(crate) fn now_stored(fleet: &Fleet) -> Objects {
     let mut kinds: Vec<String> = objects()
         .iter()
         .map(|object| {
@@ -238,7 +238,7 @@ pub fn now_stored(fleet: &Fleet) -> Objects {
 }
 
 /// Lists the differences as `Kind namespace/name: path, path`. An added object is `new`, and a deleted one `gone`.
-pub fn changes(before: &Objects, after: &Objects) -> Vec<String> {
+pub(crate) fn changes(before: &Objects, after: &Objects) -> Vec<String> {
     let mut changes = Vec::new();
     for name in before
         .keys()

@@ -10,7 +10,7 @@ use super::{AFTER_SILENCE, Balancer, Fixture, app, requests_to};
 
 const MEMBER: &str = "member-1";
 
-pub fn one_connection_serves_a_member_and_is_replaced_when_silent(
+pub(super) fn one_connection_serves_a_member_and_is_replaced_when_silent(
     Fixture { hub, fleet, .. }: &Fixture,
 ) {
     let text = std::fs::read_to_string(fleet.kubeconfig(MEMBER)).unwrap();

@@ -127,7 +127,7 @@ fn expressions(value: &Value) -> Vec<String> {
     }
 }
 
-pub fn every_alert_and_dashboard_query_returns_data(fleet: &NodeFleet) {
+pub(super) fn every_alert_and_dashboard_query_returns_data(fleet: &NodeFleet) {
     // A provider has its series before its first run.
     let provider = r#"credentialProviders.providers=[{"name":"a","execConfig":{"command":"a"},"allowedHosts":["a.test"]}]"#;
     super::change_release(

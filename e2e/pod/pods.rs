@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use windlass_tests::nodes::{NodeFleet, fetch};
 
 /// The Pods of the hub or of an agent.
-pub struct Pods {
+pub(super) struct Pods {
     pub cluster: &'static str,
     /// The arguments of `kubectl get`.
     pub query: &'static str,
@@ -13,13 +13,13 @@ pub struct Pods {
 
 impl Pods {
     /// A field of each Pod that has it.
-    pub fn each(&self, fleet: &NodeFleet, field: &str) -> Vec<String> {
+    pub(super) fn each(&self, fleet: &NodeFleet, field: &str) -> Vec<String> {
         let all = fleet.get(self.cluster, self.query, &format!("{{.items[*].{field}}}"));
         all.split_whitespace().map(str::to_owned).collect()
     }
 
     /// The name of a Pod whose metrics have this line.
-    pub fn reporting(&self, fleet: &NodeFleet, line: &str) -> Option<String> {
+    pub(super) fn reporting(&self, fleet: &NodeFleet, line: &str) -> Option<String> {
         self.each(fleet, "metadata.name").into_iter().find(|name| {
             let pod = format!("pod {name} -n fleet-system");
             let ip = fleet.get(self.cluster, &pod, "{.status.podIP}");
@@ -29,12 +29,12 @@ impl Pods {
         })
     }
 
-    pub fn leader(&self, fleet: &NodeFleet) -> Option<String> {
+    pub(super) fn leader(&self, fleet: &NodeFleet) -> Option<String> {
         self.reporting(fleet, "\nwindlass_leader 1")
     }
 
     /// Reads the privileges from the kernel, not from the Pod's spec.
-    pub fn assert_unprivileged(&self, fleet: &NodeFleet) {
+    pub(super) fn assert_unprivileged(&self, fleet: &NodeFleet) {
         let ids = self.each(fleet, "status.containerStatuses[0].containerID");
         let id = ids[0].replace("containerd://", "");
         let facts = fleet.run(&format!(

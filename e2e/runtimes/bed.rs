@@ -6,33 +6,33 @@ use serde_json::{Value, json};
 use windlass_tests::{Fleet, HubProcess, eventually, root};
 
 /// The name of the cluster.
-pub const PLANE: &str = "member-1";
+pub(super) const PLANE: &str = "member-1";
 /// The default namespace of Runtimes.
-pub const NAMESPACE: &str = "ai";
+pub(super) const NAMESPACE: &str = "ai";
 
 /// The expected conditions in each row of the operator's table (`crates/operator/src/evaluate.rs`): ConfigurationValid,
 /// Progressing, Ready, Degraded, and the one that kstatus reads. Available is checked separately.
-pub const CHECK_FAILED: &str = "Unknown/ReferenceCheckFailed False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
-pub const SECRET_MISSING: &str = "False/SecretNotFound False/ConfigurationInvalid False/ConfigurationInvalid True/ConfigurationInvalid Stalled/ConfigurationInvalid";
-pub const APPLY_FAILED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Stalled/ReconciliationFailed";
+pub(super) const CHECK_FAILED: &str = "Unknown/ReferenceCheckFailed False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
+pub(super) const SECRET_MISSING: &str = "False/SecretNotFound False/ConfigurationInvalid False/ConfigurationInvalid True/ConfigurationInvalid Stalled/ConfigurationInvalid";
+pub(super) const APPLY_FAILED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Stalled/ReconciliationFailed";
 /// Row 4 of the operator's table, when a retry may succeed.
-pub const CONTESTED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
+pub(super) const CONTESTED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
 /// Rows 5 and 11 of the operator's table.
-pub const PROGRESSING: &str = "True/ReferencesResolved True/DeploymentProgressing False/RuntimeNotReady False/AsExpected Reconciling/DeploymentProgressing";
-pub const AT_ZERO: &str =
+pub(super) const PROGRESSING: &str = "True/ReferencesResolved True/DeploymentProgressing False/RuntimeNotReady False/AsExpected Reconciling/DeploymentProgressing";
+pub(super) const AT_ZERO: &str =
     "True/ReferencesResolved False/ScaledToZero True/ScaledToZero False/AsExpected";
 /// Rows 7 and 10 of the operator's table.
-pub const PENDING: &str = "True/ReferencesResolved True/DeploymentGenerationPending False/RuntimeNotReady False/AsExpected Reconciling/DeploymentGenerationPending";
-pub const TOO_LATE: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ProgressDeadlineExceeded Stalled/ProgressDeadlineExceeded";
-pub const NO_PODS: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ReplicaFailure Stalled/ReplicaFailure";
-pub const READY: &str =
+pub(super) const PENDING: &str = "True/ReferencesResolved True/DeploymentGenerationPending False/RuntimeNotReady False/AsExpected Reconciling/DeploymentGenerationPending";
+pub(super) const TOO_LATE: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ProgressDeadlineExceeded Stalled/ProgressDeadlineExceeded";
+pub(super) const NO_PODS: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ReplicaFailure Stalled/ReplicaFailure";
+pub(super) const READY: &str =
     "True/ReferencesResolved False/ReconciliationComplete True/RuntimeReady False/AsExpected";
 
-pub const AVAILABLE: &str = "True/RuntimeAvailable";
-pub const UNAVAILABLE: &str = "False/RuntimeUnavailable";
-pub const NONE_ASKED_FOR: &str = "False/ScaledToZero";
+pub(super) const AVAILABLE: &str = "True/RuntimeAvailable";
+pub(super) const UNAVAILABLE: &str = "False/RuntimeUnavailable";
+pub(super) const NONE_ASKED_FOR: &str = "False/ScaledToZero";
 
-pub struct Bed {
+pub(super) struct Bed {
     pub fleet: Fleet,
     pub operator: Option<HubProcess>,
     deadline: &'static str,
@@ -40,7 +40,7 @@ pub struct Bed {
 
 impl Bed {
     /// `deadline`: seconds after which a Deployment without progress has failed.
-    pub fn up(suite: &str, deadline: &'static str) -> Self {
+    pub(super) fn up(suite: &str, deadline: &'static str) -> Self {
         let stages = format!("--config={}/tests/stages/crash-loop.yaml", root().display());
         let policies = windlass_tests::programs::mutating_policies().variable;
         let fleet = Fleet::real_with(suite, 1, &[("WINDLASS_FLAGS_KWOK", &stages), policies]);
@@ -56,19 +56,19 @@ impl Bed {
     }
 
     /// Starts the operator, and waits until it is active.
-    pub fn start(&mut self) {
+    pub(super) fn start(&mut self) {
         let operator = self.spawn(&[]);
         eventually("the operator leads", || operator.leads());
         self.operator = Some(operator);
     }
 
-    pub fn spawn(&self, flags: &[&str]) -> HubProcess {
+    pub(super) fn spawn(&self, flags: &[&str]) -> HubProcess {
         let deadline = [("WINDLASS_PROGRESS_DEADLINE_SECONDS", self.deadline)];
         self.fleet.spawn_operator(PLANE, flags, &deadline)
     }
 
     /// Sends SIGTERM to the operator, which then releases its lease.
-    pub fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         let mut operator = self.operator.take().unwrap();
         operator.signal("TERM");
         eventually("the operator has ended", || {
@@ -77,7 +77,7 @@ impl Bed {
     }
 
     /// Revokes the operator's rights on one resource. Installing the operator again restores them.
-    pub fn take_right(&self, resource: &str) {
+    pub(super) fn take_right(&self, resource: &str) {
         let mut role = self.object("clusterrole windlass-operator");
         let rules = role["rules"].as_array_mut().unwrap();
         let before = rules.len();
@@ -89,37 +89,37 @@ impl Bed {
             .unwrap();
     }
 
-    pub fn kubectl(&self, args: &str) -> String {
+    pub(super) fn kubectl(&self, args: &str) -> String {
         self.fleet.kubectl(PLANE, args)
     }
 
-    pub fn get(&self, what: &str, path: &str) -> String {
+    pub(super) fn get(&self, what: &str, path: &str) -> String {
         self.fleet.get(PLANE, what, path)
     }
 
     /// Applies a Runtime in [`NAMESPACE`]. `fields` override those of the default spec.
-    pub fn apply(&self, name: &str, fields: &Value) {
+    pub(super) fn apply(&self, name: &str, fields: &Value) {
         self.apply_in(NAMESPACE, name, fields);
     }
 
-    pub fn apply_in(&self, namespace: &str, name: &str, fields: &Value) {
+    pub(super) fn apply_in(&self, namespace: &str, name: &str, fields: &Value) {
         let manifest = manifest(namespace, name, fields);
         self.fleet.apply(PLANE, &manifest.to_string());
     }
 
     /// Changes a field of a Runtime's spec.
-    pub fn patch(&self, name: &str, spec: &Value) {
+    pub(super) fn patch(&self, name: &str, spec: &Value) {
         let patch = json!({ "spec": spec }).to_string().replace(' ', "");
         self.kubectl(&format!(
             "patch rt {name} -n {NAMESPACE} --type=merge -p {patch}"
         ));
     }
 
-    pub fn object(&self, what: &str) -> Value {
+    pub(super) fn object(&self, what: &str) -> Value {
         self.fleet.object(PLANE, what)
     }
 
-    pub fn secret(&self, name: &str, value: &str) {
+    pub(super) fn secret(&self, name: &str, value: &str) {
         self.kubectl(&format!(
             "create secret generic {name} -n {NAMESPACE} --from-literal=token={value}"
         ));
@@ -131,11 +131,11 @@ impl Bed {
     }
 
     /// Waits until a Runtime's current generation has these conditions.
-    pub fn stands(&self, name: &str, expected: &str, available: &str) {
+    pub(super) fn stands(&self, name: &str, expected: &str, available: &str) {
         self.stands_in(NAMESPACE, name, expected, available);
     }
 
-    pub fn stands_in(&self, namespace: &str, name: &str, expected: &str, available: &str) {
+    pub(super) fn stands_in(&self, namespace: &str, name: &str, expected: &str, available: &str) {
         let what = format!("{name}: {available}, {expected}");
         eventually(&what, || {
             let both = self.get(
@@ -149,17 +149,17 @@ impl Bed {
     }
 
     /// A Runtime's current conditions.
-    pub fn now(&self, name: &str) -> (String, String) {
+    pub(super) fn now(&self, name: &str) -> (String, String) {
         self.said(NAMESPACE, name)
     }
 
-    pub fn message(&self, name: &str, type_: &str) -> String {
+    pub(super) fn message(&self, name: &str, type_: &str) -> String {
         let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].message}}");
         self.get(&format!("rt {name} -n {NAMESPACE}"), &path)
     }
 
     /// The reasons of the events about a Runtime, oldest first. Warnings start with `!`.
-    pub fn events(&self, name: &str) -> Vec<String> {
+    pub(super) fn events(&self, name: &str) -> Vec<String> {
         let events = self.object(&format!("events.events.k8s.io -n {NAMESPACE}"));
         let mut events: Vec<&Value> = events["items"].as_array().unwrap().iter().collect();
         events.retain(|event| {
@@ -177,7 +177,7 @@ impl Bed {
     }
 
     /// Waits until these are the events about a Runtime.
-    pub fn tells(&self, name: &str, expected: &[&str]) {
+    pub(super) fn tells(&self, name: &str, expected: &[&str]) {
         let what = format!("{name} tells {expected:?}");
         let mut told = Vec::new();
         let mut looks = 0;
@@ -194,7 +194,7 @@ impl Bed {
     }
 
     /// Runs `what` while the cluster's controllers are paused.
-    pub fn without_controllers(&self, what: impl FnOnce()) {
+    pub(super) fn without_controllers(&self, what: impl FnOnce()) {
         let name = format!("{PLANE}-controller-manager");
         self.fleet.control("pause", &name);
         what();
@@ -202,7 +202,7 @@ impl Bed {
     }
 
     /// Waits until the operator has stopped writing, and returns its write counters.
-    pub fn settled(&self) -> Vec<String> {
+    pub(super) fn settled(&self) -> Vec<String> {
         let operator = self.operator.as_ref().unwrap();
         let mut seen = (operator.writes(), 0);
         eventually("the operator is at rest", || {
@@ -216,7 +216,7 @@ impl Bed {
     }
 
     /// Records the conditions of all Runtimes from now on.
-    pub fn recorder(&self) -> Recorder {
+    pub(super) fn recorder(&self) -> Recorder {
         let recorder = Recorder::start(&self.fleet);
         // This Runtime shows when the watch has started.
         self.apply("watched", &json!({"replicas": 0}));
@@ -227,7 +227,7 @@ impl Bed {
     }
 }
 
-pub fn manifest(namespace: &str, name: &str, fields: &Value) -> Value {
+pub(super) fn manifest(namespace: &str, name: &str, fields: &Value) -> Value {
     let mut spec = json!({
         "image": {"repository": "registry.example.com/chat", "tag": "v1"},
         "provider": {"type": "openai", "model": "gpt-4o-mini"},
@@ -240,7 +240,7 @@ pub fn manifest(namespace: &str, name: &str, fields: &Value) -> Value {
 }
 
 /// Pod metadata that makes the Pods crash in a loop.
-pub fn crashing() -> Value {
+pub(super) fn crashing() -> Value {
     json!({ "labels": { "stage": "crash-loop" } })
 }
 
@@ -263,7 +263,7 @@ fn conditions(text: &str) -> (String, String) {
 }
 
 /// A `kubectl get --watch` of Runtimes.
-pub struct Recorder {
+pub(super) struct Recorder {
     watch: Child,
     file: std::path::PathBuf,
 }
@@ -287,7 +287,7 @@ impl Recorder {
     }
 
     /// A Runtime's history, without repetitions. Each entry has the generation, the other conditions, and Available.
-    pub fn said(&self, name: &str) -> Vec<(i64, String, String)> {
+    pub(super) fn said(&self, name: &str) -> Vec<(i64, String, String)> {
         let text = std::fs::read_to_string(&self.file).unwrap();
         let mut found: Vec<(i64, String, String)> = Vec::new();
         for line in text.lines() {

@@ -84,7 +84,7 @@ pub struct Entry {
 
 /// Builds a catalogue one entry at a time. It drops excess versions immediately, to limit memory use.
 #[derive(Debug)]
-pub struct Collector<'a> {
+pub(crate) struct Collector<'a> {
     max_versions: usize,
     in_use: &'a InUse,
     charts: BTreeMap<String, CollectedVersions>,
@@ -103,7 +103,7 @@ struct CollectedVersions {
 impl<'a> Collector<'a> {
     /// Creates a collector that keeps `max_versions` versions of each chart, plus those in use.
     #[must_use]
-    pub fn new(max_versions: usize, in_use: &'a InUse) -> Self {
+    pub(crate) fn new(max_versions: usize, in_use: &'a InUse) -> Self {
         Self {
             max_versions,
             in_use,
@@ -114,7 +114,7 @@ impl<'a> Collector<'a> {
 
     /// Records a chart, even if it has no valid version. If the name is invalid, counts the chart as skipped and
     /// returns false.
-    pub fn chart(&mut self, name: &str) -> bool {
+    pub(crate) fn chart(&mut self, name: &str) -> bool {
         let valid = is_chart_name(name);
         if !valid {
             self.skipped.add(name);
@@ -127,7 +127,7 @@ impl<'a> Collector<'a> {
 
     /// Adds a version of a chart, or counts it as skipped if it is invalid. If two entries have the same version
     /// string, the one with the later `created` time wins. On a tie, the first one wins.
-    pub fn add(&mut self, chart: &str, entry: Entry) {
+    pub(crate) fn add(&mut self, chart: &str, entry: Entry) {
         let version = Loose::parse(&entry.version.version);
         let (Some(version), true) = (version, self.chart(chart)) else {
             self.skipped
@@ -142,13 +142,13 @@ impl<'a> Collector<'a> {
     }
 
     /// Counts an entry that could not be parsed as skipped.
-    pub fn skip(&mut self, what: &str) {
+    pub(crate) fn skip(&mut self, what: &str) {
         self.skipped.add(what);
     }
 
     /// Returns the catalogue.
     #[must_use]
-    pub fn finish(self) -> Catalogue {
+    pub(crate) fn finish(self) -> Catalogue {
         let charts = self.charts.into_iter();
         Catalogue {
             charts: charts
@@ -197,7 +197,7 @@ impl CollectedVersions {
 
 /// Whether `name` is a valid chart name. Paths are not.
 #[must_use]
-pub fn is_chart_name(name: &str) -> bool {
+pub(crate) fn is_chart_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= 250
         && !name.contains(['/', '\\'])
@@ -290,7 +290,7 @@ fn json_size(version: &ChartVersion) -> usize {
 /// Returns the newest available version that is neither a prerelease nor deprecated. Falls back to the newest one that
 /// is not a prerelease, and then to the newest one. `versions` must be sorted newest first.
 #[must_use]
-pub fn latest(versions: &[ChartVersion]) -> Option<&ChartVersion> {
+pub(crate) fn latest(versions: &[ChartVersion]) -> Option<&ChartVersion> {
     let available = || {
         versions
             .iter()

@@ -111,7 +111,7 @@ pub async fn read(
 
 /// Appends `index.yaml` to the path of a repository URL, unless the path already ends with it. Keeps the query.
 #[must_use]
-pub fn index_url(base: &Url) -> Url {
+pub(crate) fn index_url(base: &Url) -> Url {
     let path = base.path();
     if path.ends_with("/index.yaml") {
         return base.clone();

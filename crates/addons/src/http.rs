@@ -29,15 +29,16 @@ use windlass_cluster::proxy::Proxies;
 use crate::failure::{Failure, Fault};
 pub use crate::link_local::is_link_local;
 use crate::link_local::{LinkLocalError, NoLinkLocalResolver};
+pub use crate::source::authorization;
+pub(crate) use crate::source::shown;
 use crate::source::{Source, Tls};
-pub use crate::source::{authorization, shown};
 
 /// Maximum number of redirects per request.
-pub const MAX_REDIRECTS: usize = 10;
+pub(crate) const MAX_REDIRECTS: usize = 10;
 /// Maximum number of attempts for a request that fails transiently.
-pub const TRIES: u32 = 3;
+pub(crate) const TRIES: u32 = 3;
 /// The delay before the first retry. It doubles for the second retry.
-pub const PAUSE: Duration = Duration::from_secs(1);
+pub(crate) const PAUSE: Duration = Duration::from_secs(1);
 
 const LONGEST_CONNECT: Duration = Duration::from_secs(10);
 const AGENT: &str = concat!("windlass/", env!("CARGO_PKG_VERSION"));
@@ -83,7 +84,7 @@ impl Ask {
 
 /// Whether scheme, host and port are the same.
 #[must_use]
-pub fn same_origin(one: &Url, other: &Url) -> bool {
+pub(crate) fn same_origin(one: &Url, other: &Url) -> bool {
     one.origin() == other.origin()
 }
 
@@ -117,7 +118,7 @@ impl Http {
 
     /// Sets the delay before the first retry.
     #[must_use]
-    pub fn with_pause(self, pause: Duration) -> Self {
+    pub(crate) fn with_pause(self, pause: Duration) -> Self {
         Self { pause, ..self }
     }
 
@@ -268,7 +269,7 @@ pub struct Answer {
 impl Answer {
     /// Marks the request as anonymous, for error messages. Use it if the request had only a registry's anonymous token.
     #[must_use]
-    pub fn to_stranger(mut self) -> Self {
+    pub(crate) fn to_stranger(mut self) -> Self {
         if matches!(self.access, CredentialUse::Given) {
             self.access = CredentialUse::Anonymous;
         }
@@ -337,7 +338,7 @@ impl Answer {
     /// # Errors
     ///
     /// Transient if the connection breaks or the deadline passes.
-    pub async fn chunk(&mut self) -> Result<Option<Vec<u8>>, Failure> {
+    pub(crate) async fn chunk(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         match timeout_at(self.deadline, self.response.chunk()).await {
             Ok(Ok(chunk)) => Ok(chunk.map(|chunk| {
                 self.received += chunk.len() as u64;
@@ -559,7 +560,7 @@ fn connection_failure(url: &Url, error: &reqwest::Error) -> Failure {
 
 /// Returns the innermost non-empty error message. The outer errors are too generic to help.
 #[must_use]
-pub fn cause(error: &(dyn Error + 'static)) -> String {
+pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
     let texts = error_chain(error).map(ToString::to_string);
     let last = texts.filter(|text| !text.is_empty()).last();
     last.unwrap_or_else(|| "unknown error".to_owned())

@@ -30,7 +30,7 @@ pub mod oci;
 pub mod pack;
 pub mod placed;
 pub mod range;
-pub mod reading;
+mod reading;
 pub mod release;
 pub mod render;
 mod render_error;

@@ -53,7 +53,7 @@ pub(crate) struct RenderedObjectKey {
 }
 
 impl RenderedObjectKey {
-    pub fn of(object: &Value) -> Self {
+    pub(crate) fn of(object: &Value) -> Self {
         let id = ObjectId::of(object);
         Self {
             group: id.group.to_owned(),
@@ -64,7 +64,7 @@ impl RenderedObjectKey {
     }
 
     /// Some objects by their keys.
-    pub fn index_objects(objects: &[Value]) -> BTreeMap<Self, &Value> {
+    pub(crate) fn index_objects(objects: &[Value]) -> BTreeMap<Self, &Value> {
         // Of two CRDs with one name, the first is placed.
         objects
             .iter()
@@ -142,7 +142,7 @@ pub struct Document {
 ///
 /// # Errors
 /// If a document is not valid YAML or not an object. The error names the template.
-pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
+pub(crate) fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
     let text = std::str::from_utf8(output)
         .map_err(|_| object_rejected_error("the rendered chart is not UTF-8 text".to_owned()))?;
     let mut all = Vec::new();

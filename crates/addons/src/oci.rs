@@ -32,13 +32,13 @@
 //! that are neither in use nor among the newest. That costs no pull. After a 429, no source contacts the registry until
 //! the requested delay has passed.
 
-pub mod challenge;
+pub(crate) mod challenge;
 mod chart;
 mod errors;
 mod held;
-pub mod manifest;
-pub mod registry;
-pub mod tags;
+pub(crate) mod manifest;
+pub(crate) mod registry;
+pub(crate) mod tags;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -230,7 +230,7 @@ impl RegistryScan<'_> {
 /// # Errors
 ///
 /// InvalidRepositoryURL if the URL or `charts` doesn't form a valid repository name.
-pub fn repositories(source: &Source) -> Result<Vec<(String, String)>, Failure> {
+pub(crate) fn repositories(source: &Source) -> Result<Vec<(String, String)>, Failure> {
     let invalid = |message: String| Failure::terminal(Fault::InvalidRepositoryUrl, message);
     let base = source.url.path().trim_matches('/');
     let paths: Vec<String> = match &source.charts {

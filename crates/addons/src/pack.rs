@@ -35,11 +35,11 @@ use windlass_status::Digest;
 use crate::render_error::{RenderError, RenderFault};
 
 /// Maximum size of an envelope as compact JSON, in bytes.
-pub const LARGEST: usize = 800 * 1024;
+pub(crate) const LARGEST: usize = 800 * 1024;
 /// Maximum size of an app's envelope with several objects. A client-side `kubectl apply` can record 256 KiB.
 const LARGEST_OF_APP: usize = 240 * 1024;
 /// Maximum number of objects in one envelope.
-pub const MOST: usize = 50;
+pub(crate) const MOST: usize = 50;
 /// The part of [`LARGEST`] that is reserved for fields other than `data`.
 const FRAME: usize = 4 * 1024;
 /// Maximum length of an envelope's name, which is used as a label value.
@@ -274,7 +274,7 @@ fn fill_envelopes(
 
 /// Returns the value of [`labels::ADDON`]: the Addon's name, shortened if it is too long for a label.
 #[must_use]
-pub fn addon_label(addon: &str) -> String {
+pub(crate) fn addon_label(addon: &str) -> String {
     truncate_with_hash(addon, LONGEST_NAME)
 }
 

@@ -38,7 +38,7 @@ pub use self::clock::{Terms, again};
 pub use self::message::Message;
 
 /// Condition type: the chart is rendered and passed to the placement.
-pub const RENDERED: &str = condition_types::RENDERED;
+pub(crate) const RENDERED: &str = condition_types::RENDERED;
 /// Maximum length of `status.summary`, in bytes. A condition has the same limit.
 const LONGEST_SUMMARY: usize = 32_768;
 const FIRST: SignedDuration = SignedDuration::from_secs(5);

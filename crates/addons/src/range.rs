@@ -82,7 +82,7 @@ fn check_usable(version: &ChartVersion) -> Result<&ChartVersion, ChoiceError> {
 
 /// A version range: a list of alternatives, each a list of conditions that must all hold.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Range(Vec<Vec<VersionConstraint>>);
+pub(crate) struct Range(Vec<Vec<VersionConstraint>>);
 
 /// One constraint of a range, as an interval.
 #[derive(Clone, Debug, PartialEq)]
@@ -99,7 +99,7 @@ struct VersionConstraint {
 impl Range {
     /// Parses a range. Returns `None` if the text is invalid.
     #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let groups = text
             .split("||")
             .map(parse_constraint_group)
@@ -109,7 +109,7 @@ impl Range {
 
     /// Whether the range contains `version`.
     #[must_use]
-    pub fn has(&self, version: &Version) -> bool {
+    pub(crate) fn has(&self, version: &Version) -> bool {
         self.0.iter().any(|group| {
             let named = group.iter().any(|condition| condition.names_prerelease);
             (version.pre.is_empty() || named)

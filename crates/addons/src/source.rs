@@ -22,9 +22,9 @@ mod tests;
 pub use self::secret::{optional_credentials, optional_tls};
 
 /// The timeout of one read if the spec sets none.
-pub const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
+pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
 /// The number of versions kept per chart if the spec sets no limit.
-pub const DEFAULT_VERSIONS: usize = 250;
+pub(crate) const DEFAULT_VERSIONS: usize = 250;
 
 const TIMEOUTS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(10));
 /// Docker Hub's API host, followed by its aliases in URLs and in the config that `docker login` writes.
@@ -44,7 +44,7 @@ impl Hidden {
 
     /// Returns the secret, to send it to a server.
     #[must_use]
-    pub fn reveal(&self) -> &str {
+    pub(crate) fn reveal(&self) -> &str {
         &self.0
     }
 }
@@ -274,7 +274,7 @@ fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
 
 /// Whether `name` is a valid repository name according to the OCI distribution specification.
 #[must_use]
-pub fn is_repository_name(name: &str) -> bool {
+pub(crate) fn is_repository_name(name: &str) -> bool {
     name.len() <= 255 && name.split('/').all(is_valid_path_component)
 }
 

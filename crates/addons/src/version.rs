@@ -54,7 +54,7 @@ impl Loose {
 
     /// Whether the version has a prerelease suffix, such as `-rc.1`.
     #[must_use]
-    pub fn is_prerelease(&self) -> bool {
+    pub(crate) fn is_prerelease(&self) -> bool {
         !self.parsed.pre.is_empty()
     }
 }

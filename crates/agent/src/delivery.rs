@@ -112,7 +112,10 @@ impl Delivery {
     ///
     /// # Errors
     /// A metric is registered twice.
-    pub fn new(options: &DeliveryOptions, registry: &Registry) -> prometheus::Result<Arc<Self>> {
+    pub(crate) fn new(
+        options: &DeliveryOptions,
+        registry: &Registry,
+    ) -> prometheus::Result<Arc<Self>> {
         let count = IntGauge::new(
             "windlass_agent_placements",
             "Placements that the agent manages",
@@ -165,7 +168,7 @@ impl Delivery {
     }
 
     /// Starts the workers. Call it once, when the process leads.
-    pub fn run(self: &Arc<Self>, tasks: &mut Tasks) {
+    pub(crate) fn run(self: &Arc<Self>, tasks: &mut Tasks) {
         tasks.spawn(
             "start of delivery",
             Arc::clone(self).start_from_local_copies(),
@@ -177,7 +180,7 @@ impl Delivery {
     }
 
     /// Records that the hub wants the cluster in the fleet. The agent uses the hub's Works only after this call.
-    pub fn join(&self) {
+    pub(crate) fn join(&self) {
         if self.membership.send_replace(DesiredMembership::Joined) != DesiredMembership::Joined {
             self.wake_all();
         }
@@ -187,7 +190,7 @@ impl Delivery {
     ///
     /// # Errors
     /// The member did not answer.
-    pub async fn leave(&self) -> Result<(), ApiError> {
+    pub(crate) async fn leave(&self) -> Result<(), ApiError> {
         self.membership.send_replace(DesiredMembership::Left);
         let _exclusive = self.syncs.write().await;
         let mut names: Vec<String> = self.placements.lock().keys().cloned().collect();
@@ -200,22 +203,22 @@ impl Delivery {
 
     /// Why the watch of the hub's Works does not work, if it does not.
     #[must_use]
-    pub fn hub_failure(&self) -> Option<ApiError> {
+    pub(crate) fn hub_failure(&self) -> Option<ApiError> {
         self.works.failure()
     }
 
     /// Waits for the first lists of AppliedWorks and Works.
-    pub async fn wait_listed(&self) {
+    pub(crate) async fn wait_listed(&self) {
         self.engine.member().wait_for_works().await;
         self.works.wait_synced_or_failed().await;
     }
 
-    pub fn has_current_works(&self) -> bool {
+    pub(crate) fn has_current_works(&self) -> bool {
         self.works.is_synced() && self.works.failure().is_none()
     }
 
     /// The placements that run here and are not known to have a Work, with their UIDs; none before the first list.
-    pub fn possible_orphans(&self) -> Option<BTreeMap<ObjectKey, String>> {
+    pub(crate) fn possible_orphans(&self) -> Option<BTreeMap<ObjectKey, String>> {
         let mut all = self.engine.member().running_placements()?;
         if self.has_current_works() {
             all.retain(|it, _| {
@@ -227,18 +230,18 @@ impl Delivery {
         Some(all)
     }
 
-    pub fn member(&self) -> &Member {
+    pub(crate) fn member(&self) -> &Member {
         self.engine.member()
     }
 
     /// Closes the queues, so that no new sync starts.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.queue.shutdown();
         self.reporter.close();
     }
 
     /// Ends the watches.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.works.stop();
         self.copies.stop();
         self.engine.member().stop();

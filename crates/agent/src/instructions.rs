@@ -28,7 +28,7 @@ pub(crate) struct InternalMemberClusterWatch {
 impl InternalMemberClusterWatch {
     /// Starts the watch. The process is ready after its first list, but leads without it. So a rolling update keeps
     /// the old Pod until the new one has reached the hub, and a later outage of the hub changes nothing.
-    pub fn watch(name: &str, hub: &Client, caches: &CacheSet) -> Self {
+    pub(crate) fn watch(name: &str, hub: &Client, caches: &CacheSet) -> Self {
         let key = ObjectKey::namespaced(names::member_namespace(name), name);
         let changed = Signal::default();
         let notifier = changed.clone();
@@ -48,12 +48,12 @@ impl InternalMemberClusterWatch {
     }
 
     /// The InternalMemberCluster, if it is known.
-    pub fn get(&self) -> Option<Arc<InternalMemberCluster>> {
+    pub(crate) fn get(&self) -> Option<Arc<InternalMemberCluster>> {
         self.cache.get(&self.key)
     }
 
     /// Shows in a metric and in the log whether the watches on the hub work.
-    pub async fn monitor_hub_connection(self, delivery: Arc<Delivery>, connected: IntGauge) {
+    pub(crate) async fn monitor_hub_connection(self, delivery: Arc<Delivery>, connected: IntGauge) {
         let mut logged = None;
         loop {
             let failure = self.cache.failure().or_else(|| delivery.hub_failure());

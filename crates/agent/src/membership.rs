@@ -85,7 +85,7 @@ pub(crate) struct MembershipController {
 
 impl MembershipController {
     /// Follows the instructions for as long as the process runs.
-    pub async fn run(parts: MembershipDependencies, collector: Collector) {
+    pub(crate) async fn run(parts: MembershipDependencies, collector: Collector) {
         let this = Self {
             parts,
             collector,

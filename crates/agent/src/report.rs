@@ -53,7 +53,7 @@ pub(crate) struct AgentClusterFacts {
 
 impl AgentClusterFacts {
     /// Whether a difference should not wait for the next heartbeat. The requests of Pods change too often for that.
-    pub fn has_urgent_change(&self, other: &Self) -> bool {
+    pub(crate) fn has_urgent_change(&self, other: &Self) -> bool {
         let nodes = |facts: &Self| {
             let mut usage = facts.usage.clone()?;
             usage.requested.clear();

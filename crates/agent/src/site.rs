@@ -21,7 +21,7 @@ pub(crate) enum AgentLocation {
 
 impl AgentLocation {
     /// `uid` is that of the agent's cluster, if the agent may read it.
-    pub fn of(object: &InternalMemberCluster, uid: Option<&str>) -> Self {
+    pub(crate) fn of(object: &InternalMemberCluster, uid: Option<&str>) -> Self {
         let Some(uid) = uid else { return Self::Member };
         let (name, annotations) = (object.name_any(), object.annotations());
         match annotations.get(CLUSTER_UID) {

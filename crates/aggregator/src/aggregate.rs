@@ -6,10 +6,9 @@ use jiff::Timestamp;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::placement::OmittedEntries;
 use windlass_api::placement::{
-    PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
-    RolloutStrategyType,
+    OmittedEntries, PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType,
+    ResourceIdentifier, RolloutStrategyType,
 };
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;

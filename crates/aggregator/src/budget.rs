@@ -20,7 +20,7 @@ use crate::{reachable, short};
 
 /// The priority of an entry when space is short. Earlier classes come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum EntryPriority {
+pub(crate) enum EntryPriority {
     /// A requested cluster that the scheduler did not find. There are few, and each is a failure.
     Unfilled,
     /// A stage has failed, or a workload can't run.
@@ -34,14 +34,14 @@ pub enum EntryPriority {
 }
 
 /// An entry and its class. [`fit_entries`] takes a list in the order of the status.
-pub struct PrioritizedEntry {
+pub(crate) struct PrioritizedEntry {
     class: EntryPriority,
     entry: Entry,
     full: usize,
 }
 
 impl PrioritizedEntry {
-    pub fn new(class: EntryPriority, entry: Entry) -> Self {
+    pub(crate) fn new(class: EntryPriority, entry: Entry) -> Self {
         let full = size(&entry);
         Self { class, entry, full }
     }
@@ -75,7 +75,7 @@ enum EntryDetailLevel {
 
 /// The entries that fit, in their order, and how many clusters were omitted or shortened.
 #[derive(Default)]
-pub struct FittedEntries {
+pub(crate) struct FittedEntries {
     pub entries: Vec<Entry>,
     pub shortened: usize,
     pub omitted: usize,
@@ -89,7 +89,7 @@ fn size(entry: &Entry) -> usize {
 
 /// How many bytes of `room` the selected resources may use: the space left after the minimal entries and the details of
 /// some failures, but between 1/32 and half of `room`.
-pub fn bytes_for_resources(entries: &[PrioritizedEntry], room: usize) -> usize {
+pub(crate) fn bytes_for_resources(entries: &[PrioritizedEntry], room: usize) -> usize {
     let full: usize = entries.iter().map(|ranked| ranked.full).sum();
     if full <= room / 2 {
         return room / 2;
@@ -109,7 +109,7 @@ pub fn bytes_for_resources(entries: &[PrioritizedEntry], room: usize) -> usize {
 
 /// Fits the entries into `room` bytes. A form that is too large for the remaining space is skipped, but later, smaller
 /// ones are still included.
-pub fn fit_entries(entries: Vec<PrioritizedEntry>, room: usize) -> FittedEntries {
+pub(crate) fn fit_entries(entries: Vec<PrioritizedEntry>, room: usize) -> FittedEntries {
     let forms = match entries.iter().map(|ranked| ranked.full).sum::<usize>() <= room {
         true => vec![Some(EntryDetailLevel::Full); entries.len()],
         false => choose_detail_levels(&entries, room),
@@ -215,7 +215,7 @@ impl StatusSizeBudget<'_> {
 }
 
 /// How many of the first `items` fit into `room` bytes as JSON.
-pub fn fitting_prefix_len<T: Serialize>(items: &[T], room: usize) -> usize {
+pub(crate) fn fitting_prefix_len<T: Serialize>(items: &[T], room: usize) -> usize {
     let mut room = room;
     items
         .iter()

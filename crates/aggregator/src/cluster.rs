@@ -27,7 +27,7 @@ use crate::words::{self, UnknownStatusCause};
 const LIST_LIMIT: usize = 100;
 
 /// A cluster's entry, and the facts that the roll-up needs.
-pub struct ClusterStatusEntry<'a> {
+pub(crate) struct ClusterStatusEntry<'a> {
     /// Name of the cluster.
     pub name: &'a str,
     /// The entry in the status.
@@ -43,7 +43,7 @@ pub struct ClusterStatusEntry<'a> {
 
 /// The state of a cluster relative to the latest desired state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClusterVersionState {
+pub(crate) enum ClusterVersionState {
     /// There is no binding, or no latest snapshot.
     Unknown,
     /// The cluster waits for its turn in the rollout.
@@ -54,17 +54,17 @@ pub enum ClusterVersionState {
 
 impl ClusterStatusEntry<'_> {
     /// Returns the status of a stage's condition, or `None` if the chain ended before that stage.
-    pub const fn status(&self, stage: Stage) -> Option<Status> {
+    pub(crate) const fn status(&self, stage: Stage) -> Option<Status> {
         self.statuses[stage as usize]
     }
 
     /// Whether any condition has this status.
-    pub fn has_condition_with_status(&self, status: Status) -> bool {
+    pub(crate) fn has_condition_with_status(&self, status: Status) -> bool {
         self.statuses.contains(&Some(status))
     }
 
     /// Whether overrides apply. Only the condition shows an app's own.
-    pub fn is_overridden(&self) -> bool {
+    pub(crate) fn is_overridden(&self) -> bool {
         let mut conditions = self.entry.conditions.iter().flatten();
         self.entry.applicable_resource_overrides.is_some()
             || self.entry.applicable_cluster_resource_overrides.is_some()
@@ -73,7 +73,7 @@ impl ClusterStatusEntry<'_> {
 }
 
 /// The entry of a selected cluster. `previous` is its entry in the last status.
-pub fn selected_cluster_entry<'a>(
+pub(crate) fn selected_cluster_entry<'a>(
     view: &AggregateView<'a>,
     decision: &'a ClusterDecision,
     previous: Option<&PerClusterPlacementStatus>,
@@ -138,13 +138,13 @@ pub fn selected_cluster_entry<'a>(
 }
 
 /// Adds a condition that KubeFleet lacks. It goes before the last condition, which scripts read as the result.
-pub fn insert_extra_condition(entry: &mut PerClusterPlacementStatus, condition: Condition) {
+pub(crate) fn insert_extra_condition(entry: &mut PerClusterPlacementStatus, condition: Condition) {
     let list = entry.conditions.get_or_insert_default();
     list.insert(list.len().saturating_sub(1), condition);
 }
 
 /// Builds the nameless entry for a slot that has no cluster. `decision` explains why a cluster was not selected.
-pub fn unfilled_entry(
+pub(crate) fn unfilled_entry(
     view: &AggregateView<'_>,
     decision: &ClusterDecision,
     previous: Option<&PerClusterPlacementStatus>,

@@ -35,10 +35,10 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate, omitted_clusters, order};
+pub use aggregate::{Aggregate, aggregate, omitted_clusters, order};
 pub use cluster::is_change_pending;
 pub use short::unlisted_objects;
 pub use view::{
-    AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,
-    SnapshotView, StatusForm, bindings_by_cluster, unfilled_slots,
+    AggregateView, BindingView, Budget, ExternalUnset, Mode, Scheduling, SnapshotView, StatusForm,
+    bindings_by_cluster, unfilled_slots,
 };

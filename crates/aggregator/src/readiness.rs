@@ -213,7 +213,10 @@ pub fn clear(status: &mut PlacementStatus) {
 /// Returns Stalled if a cluster that passes the filter `counts` has timed out. A timeout of an older version is
 /// ignored, because the new version may fix it.
 #[must_use]
-pub fn timed_out(status: &PlacementStatus, counts: impl Fn(&str) -> bool) -> Option<Readiness> {
+pub(crate) fn timed_out(
+    status: &PlacementStatus,
+    counts: impl Fn(&str) -> bool,
+) -> Option<Readiness> {
     let number = |index: &Option<String>| index.as_ref()?.parse::<u64>().ok();
     let mut entries = status.placement_statuses.iter().flatten();
     // During an update run, the clusters have different versions, and the placement has no index.

@@ -12,7 +12,7 @@ use crate::view::{AggregateView, ExternalUnset, StatusForm};
 use crate::words;
 
 /// A condition of the placement, still without generation and time.
-pub struct RollupCondition {
+pub(crate) struct RollupCondition {
     pub stage: Stage,
     pub status: Status,
     pub reason: Reason,
@@ -31,7 +31,7 @@ impl RollupCondition {
 }
 
 /// The placement's index and conditions, aggregated over all clusters.
-pub struct Rollup<'a> {
+pub(crate) struct Rollup<'a> {
     /// The resource index that the placement's conditions describe.
     pub index: Option<&'a str>,
     /// Name of the snapshot that the placement's conditions describe.
@@ -51,7 +51,7 @@ enum StatusPrecedence {
 /// RolloutStarted, whatever it reports about its older snapshot, and does not count for later conditions. False takes
 /// precedence over Unknown, so that a silent cluster never hides a failure. (In KubeFleet's hub, Unknown takes
 /// precedence.) At least one cluster is required.
-pub fn rolling_update_rollup<'a>(
+pub(crate) fn rolling_update_rollup<'a>(
     view: &AggregateView<'a>,
     clusters: &[ClusterStatusEntry<'a>],
 ) -> Rollup<'a> {
@@ -73,7 +73,7 @@ pub fn rolling_update_rollup<'a>(
 
 /// External: the conditions are about the index that all clusters observe. If there is none, nothing is known for the
 /// placement as a whole. Unknown takes precedence over False. At least one cluster is required.
-pub fn external_strategy_rollup<'a>(
+pub(crate) fn external_strategy_rollup<'a>(
     view: &AggregateView<'a>,
     clusters: &[ClusterStatusEntry<'a>],
 ) -> Rollup<'a> {

@@ -11,7 +11,7 @@ use crate::reachable;
 
 /// The objects that a full entry lists.
 #[derive(Clone, Copy)]
-pub enum ObjectListKind {
+pub(crate) enum ObjectListKind {
     Diffed,
     Drifted,
     Leftovers,
@@ -19,7 +19,7 @@ pub enum ObjectListKind {
 
 impl ObjectListKind {
     /// The first kind of object list that the entry contains.
-    pub fn of(entry: &Entry) -> Option<Self> {
+    pub(crate) fn of(entry: &Entry) -> Option<Self> {
         let lists = [
             (Self::Diffed, entry.diffed_placements.is_some()),
             (Self::Drifted, entry.drifted_placements.is_some()),
@@ -60,7 +60,7 @@ pub fn unlisted_objects(entry: &Entry) -> Option<&'static str> {
 }
 
 /// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
-pub fn trim_redundant_messages(entry: &mut Entry) {
+pub(crate) fn trim_redundant_messages(entry: &mut Entry) {
     let is_pending = is_change_pending(entry);
     let conditions = entry.conditions.as_deref_mut().unwrap_or_default();
     let is_done = !is_pending && conditions.iter().all(|c| status(c) == Status::True);
@@ -78,7 +78,7 @@ pub fn trim_redundant_messages(entry: &mut Entry) {
 }
 
 /// A shortened entry: the name, the index, the last condition, and the conditions that KubeFleet does not have.
-pub fn brief_entry(entry: &Entry) -> Entry {
+pub(crate) fn brief_entry(entry: &Entry) -> Entry {
     let Some((last, earlier)) = entry.conditions.as_deref().and_then(<[_]>::split_last) else {
         return entry_with_conditions(entry, None);
     };
@@ -89,7 +89,7 @@ pub fn brief_entry(entry: &Entry) -> Entry {
 
 /// The name, the index and one condition without its message: Reachable if that is False, and else the last one.
 /// There is no room for the condition ChangePending or for lists of objects, so one word in the message stands for them.
-pub fn minimal_entry(entry: &Entry) -> Entry {
+pub(crate) fn minimal_entry(entry: &Entry) -> Entry {
     let last = entry.conditions.iter().flatten().next_back();
     let kept = reachable::mark_of(entry).or(last).map(|kept| Condition {
         type_: kept.type_.clone(),

@@ -13,7 +13,7 @@ use windlass_status::defaults::{self, EffectiveApply};
 use windlass_status::{Digest, conditions};
 
 /// Maximum size of a placement object. etcd rejects 1.5 MiB.
-pub const DEFAULT_BUDGET: usize = 1 << 20;
+pub(crate) const DEFAULT_BUDGET: usize = 1 << 20;
 
 /// Everything that determines a placement's status.
 #[derive(Clone, Copy)]
@@ -227,7 +227,7 @@ impl Default for StatusForm {
 impl StatusForm {
     /// How the status shows conditions while clusters have different indexes (External).
     #[must_use]
-    pub const fn external_unset(self) -> ExternalUnset {
+    pub(crate) const fn external_unset(self) -> ExternalUnset {
         match self {
             Self::Observed(unset) => unset,
             Self::KubeFleet => ExternalUnset::Omit,

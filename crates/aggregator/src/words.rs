@@ -8,7 +8,7 @@ const NAMED: usize = 3;
 
 /// Reason of a placement's condition. Entries of clusters use only the reasons for Unknown; their other reasons come
 /// from the binding.
-pub const fn condition_reason(stage: Stage, status: Status) -> Reason {
+pub(crate) const fn condition_reason(stage: Stage, status: Status) -> Reason {
     match (stage, status) {
         (Stage::RolloutStarted, Status::Unknown) => Reason::RolloutStartedUnknown,
         (Stage::RolloutStarted, Status::False) => Reason::RolloutNotStartedYet,
@@ -32,7 +32,7 @@ pub const fn condition_reason(stage: Stage, status: Status) -> Reason {
 }
 
 /// Message of a placement's condition about the clusters in the text `clusters` (see [`format_cluster_list`]).
-pub fn condition_message(stage: Stage, status: Status, clusters: &str) -> String {
+pub(crate) fn condition_message(stage: Stage, status: Status, clusters: &str) -> String {
     let what = match (stage, status) {
         (Stage::RolloutStarted, Status::Unknown) => {
             "No report yet whether the rollout has started on"
@@ -63,7 +63,7 @@ pub fn condition_message(stage: Stage, status: Status, clusters: &str) -> String
 }
 
 /// Formats a list of clusters, such as "5 clusters: a, b, c and 2 more".
-pub fn format_cluster_list(names: &[&str]) -> String {
+pub(crate) fn format_cluster_list(names: &[&str]) -> String {
     format!(
         "{}: {}",
         format_cluster_count(names.len()),
@@ -72,12 +72,12 @@ pub fn format_cluster_list(names: &[&str]) -> String {
 }
 
 /// Formats a number of clusters, such as "5 clusters".
-pub fn format_cluster_count(clusters: usize) -> String {
+pub(crate) fn format_cluster_count(clusters: usize) -> String {
     text::count(clusters, "cluster")
 }
 
 /// Formats the total number of clusters, such as "all 5 clusters" or "1 cluster".
-pub fn format_all_clusters(clusters: usize) -> String {
+pub(crate) fn format_all_clusters(clusters: usize) -> String {
     format!(
         "{}{}",
         text::agree(clusters, "", "all "),
@@ -87,7 +87,7 @@ pub fn format_all_clusters(clusters: usize) -> String {
 
 /// Why a condition of a cluster's entry is Unknown.
 #[derive(Clone, Copy)]
-pub enum UnknownStatusCause {
+pub(crate) enum UnknownStatusCause {
     /// The cluster has no live binding.
     Unbound,
     /// The binding refers to no snapshot.
@@ -100,7 +100,7 @@ pub enum UnknownStatusCause {
 
 impl UnknownStatusCause {
     /// The message of the condition for `stage`.
-    pub fn message(self, stage: Stage) -> String {
+    pub(crate) fn message(self, stage: Stage) -> String {
         match self {
             Self::Unbound => "The cluster has no binding for the current policy yet".to_owned(),
             Self::NotRolledOut => {

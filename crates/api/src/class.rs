@@ -7,18 +7,18 @@ mod check;
 mod failover;
 mod metric_check;
 mod replicas;
-pub mod status;
+pub(crate) mod status;
 
 use kube_core::{Resource, ResourceExt};
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::check::{Check, Header, OnNoData, OnWarnings, Prometheus};
+pub use self::check::{Check, OnNoData, OnWarnings, Prometheus};
 pub use self::failover::{Failover, OnReturn};
+pub(crate) use self::metric_check::ClusterMetricCheck;
 pub use self::metric_check::{
-    CheckLimits, CheckPhase, ClusterMetricCheck, Measurement, MetricCheckSpec, MetricCheckStatus,
-    Outcome,
+    CheckLimits, CheckPhase, Measurement, MetricCheckSpec, MetricCheckStatus, Outcome,
 };
 pub use self::replicas::{ReplicaRule, Replicas};
 use self::status::ClassStatus;

@@ -21,7 +21,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube_core::{CustomResourceExt, Resource};
 use serde_json::{Value, json};
 
-pub use self::admit::{Admitted, admit};
+pub use self::admit::admit;
 pub use self::fields::HUB_FIELDS;
 use self::twin::NamespacedTwin;
 use crate::addon::{self, Addon, AddonChart, AddonRepository};
@@ -92,7 +92,7 @@ pub fn applied_work() -> Result<Value, serde_json::Error> {
 ///
 /// # Errors
 /// As [`all_crds`].
-pub fn runtime() -> Result<Value, serde_json::Error> {
+pub(crate) fn runtime() -> Result<Value, serde_json::Error> {
     let crd = serde_json::to_value(Runtime::crd())?;
     let mut crd = default_observed_generation(finish_with_storage_version(
         crd,

@@ -46,7 +46,7 @@ impl GitOpsTool {
     }
 
     #[must_use]
-    pub fn of_tracking_mark(metadata: &ObjectMeta) -> Option<Self> {
+    pub(crate) fn of_tracking_mark(metadata: &ObjectMeta) -> Option<Self> {
         let (annotations, labels) = (metadata.annotations.as_ref(), metadata.labels.as_ref());
         if annotations.is_some_and(|it| it.contains_key(ARGO_CD_TRACKING_ID)) {
             return Some(Self::ArgoCd);

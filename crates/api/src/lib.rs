@@ -50,7 +50,7 @@ pub mod gzip;
 pub mod health;
 pub mod hooks;
 pub mod hosts;
-pub mod key;
+mod key;
 pub mod labels;
 pub mod log;
 pub mod member;
@@ -87,8 +87,8 @@ pub const CLUSTER_GROUP: &str = "cluster.kubernetes-fleet.io";
 /// The version objects are stored and written in.
 pub const STORAGE_VERSION: &str = "v1beta1";
 /// Every served version; the first is the one that discovery prefers.
-pub const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
+pub(crate) const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
 /// Served versions of overrides and their snapshots. Many existing manifests still use `v1alpha1`.
-pub const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
+pub(crate) const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
 /// Served versions of the cluster-scoped kinds of update runs. Many existing manifests still use `v1alpha1`.
-pub const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;
+pub(crate) const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;

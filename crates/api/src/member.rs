@@ -9,10 +9,9 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::labels;
 use crate::placement::TaintEffect;
 use crate::registry::reasons;
-use crate::schema;
+use crate::{labels, schema};
 
 /// MemberCluster is a cluster that has joined the fleet or will join it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]

@@ -19,7 +19,7 @@ use crate::schema;
 /// Name of the stage that removes the placement from clusters that it no longer selects.
 pub const DELETION_STAGE: &str = "kubernetes-fleet.io/deleteStage";
 /// Form of the durations in this API.
-pub const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+$";
+pub(crate) const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+$";
 
 /// ClusterStagedUpdateRun rolls out one version of a ClusterResourcePlacement to its clusters, stage by stage.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]

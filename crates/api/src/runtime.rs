@@ -4,14 +4,15 @@
 //! For each [`Runtime`], `windlass operator` creates a ConfigMap, a ServiceAccount, a Service, a Deployment and a
 //! PodDisruptionBudget on the cluster that it runs on. A hub may have the kind too, but it only places Runtimes.
 
-pub mod pod;
-pub mod status;
+pub(crate) mod pod;
+pub(crate) mod status;
 
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::pod::{PodMetadata, Quantity, Resources, Scheduling, Toleration};
+pub(crate) use self::pod::{PodMetadata, Scheduling};
+pub use self::pod::{Quantity, Resources, Toleration};
 pub use self::status::RuntimeStatus;
 
 /// API group.

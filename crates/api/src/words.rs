@@ -9,11 +9,11 @@ pub struct DocumentedWord {
 /// Declares an enum of API strings. If they are conditions or reasons, add the enum to [`crate::reference`].
 macro_rules! words {
     ($(#[$meta:meta])* $name:ident {
-        $($(#[doc = $doc:literal])* $(#[doc($hidden:ident)])* $variant:ident = $text:literal,)*
+        $($(#[doc = $doc:literal])*  $variant:ident = $text:literal,)*
     }) => {
         $(#[$meta])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub enum $name { $($(#[doc = $doc])* $(#[doc($hidden)])* $variant,)* }
+        pub enum $name { $($(#[doc = $doc])*  $variant,)* }
         impl $name {
             pub const WORDS: &[$crate::words::DocumentedWord] =
                 &[$($crate::words::DocumentedWord { text: $text, doc: concat!($($doc),*) },)*];

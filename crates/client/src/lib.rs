@@ -14,7 +14,7 @@ pub mod fleeting_marks;
 pub mod history;
 pub mod kubernetes;
 pub mod lease;
-pub mod log;
+mod log;
 pub mod member_clusters;
 pub mod member_credentials;
 pub mod objects;

@@ -9,7 +9,7 @@ use windlass_views::log::Log;
 use crate::objects;
 
 /// The log, or why it can't be read. That is no error, because a user's role may allow placements without logs.
-pub async fn read(client: &Client, placement: &ObjectKey) -> Log {
+pub(crate) async fn read(client: &Client, placement: &ObjectKey) -> Log {
     let api = api_in::<PlacementLog>(client.clone(), &placement.namespace);
     match objects::get(&api, &placement.name).await {
         Ok(log) => log.as_ref().map(Log::of).unwrap_or_default(),

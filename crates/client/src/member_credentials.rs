@@ -89,7 +89,7 @@ pub(crate) struct MemberIdentity {
 
 impl MemberIdentity {
     /// Reads only the UID.
-    pub async fn read(client: &Client) -> Result<Self, ApiError> {
+    pub(crate) async fn read(client: &Client) -> Result<Self, ApiError> {
         let api = Api::<Namespace>::all(client.clone());
         let found = none_if_refused_or_missing(objects::get(&api, "kube-system").await)?.flatten();
         Ok(Self {
@@ -99,7 +99,7 @@ impl MemberIdentity {
     }
 
     /// Adds the AppliedWorks, for a cluster that the UID does not identify.
-    pub async fn read_applied_works(&mut self, client: &Client) -> Result<(), ApiError> {
+    pub(crate) async fn read_applied_works(&mut self, client: &Client) -> Result<(), ApiError> {
         let found = once::list::<AppliedWork>(&Api::all(client.clone()), None).await;
         let works = none_if_refused_or_missing(found)?
             .unwrap_or_default()
@@ -112,12 +112,12 @@ impl MemberIdentity {
     }
 
     /// Whether this is the cluster, according to the UID. `None` if either side's is unknown.
-    pub fn has_uid_of(&self, cluster: &MemberCluster) -> Option<bool> {
+    pub(crate) fn has_uid_of(&self, cluster: &MemberCluster) -> Option<bool> {
         Some(cluster.annotations().get(labels::CLUSTER_UID)? == self.uid.as_ref()?)
     }
 
     /// Whether this is the cluster. Without UIDs, an AppliedWork for its name decides.
-    pub fn matches_cluster(&self, cluster: &MemberCluster) -> bool {
+    pub(crate) fn matches_cluster(&self, cluster: &MemberCluster) -> bool {
         self.has_uid_of(cluster).unwrap_or_else(|| {
             self.namespaces
                 .contains(&member_namespace(&cluster.name_any()))
@@ -125,7 +125,7 @@ impl MemberIdentity {
     }
 
     /// Describes this cluster if something shows that it is not `wanted`. `hub` is the hub's UID.
-    pub fn describe_mismatch(
+    pub(crate) fn describe_mismatch(
         &self,
         wanted: &MemberCluster,
         fleet: &[Arc<MemberCluster>],

@@ -14,7 +14,7 @@ mod objects;
 mod outline;
 pub mod proposal;
 pub mod review;
-pub mod summary;
+pub(crate) mod summary;
 mod switch;
 pub mod text;
 pub mod without;
@@ -266,7 +266,7 @@ impl View {
     }
 
     /// Reads the selected objects and fields that are not delivered. A failure becomes a warning.
-    pub async fn read_left_out(
+    pub(crate) async fn read_left_out(
         &mut self,
         client: &Client,
         filter: ApiFilter,

@@ -284,7 +284,7 @@ mod tests {
         );
     }
 
-    pub fn request() -> ApprovalRequest {
+    pub(super) fn request() -> ApprovalRequest {
         serde_json::from_value(json!({
             "metadata": { "name": "web-3-after-canary", "generation": 1, "resourceVersion": "7" },
             "spec": { "parentStageRollout": "web-3", "targetStage": "canary" },

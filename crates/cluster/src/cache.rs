@@ -42,6 +42,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use windlass_api::ObjectKey;
 
 use crate::error::ApiError;
 use crate::managed_fields::strip_and_decode;
@@ -52,7 +53,6 @@ use entry::{CacheEntry, Codec};
 use object::{ErasedObject, ObjectCodec, downcast_object, trim_metadata};
 pub use set::CacheSet;
 pub use store::version;
-use windlass_api::ObjectKey;
 
 /// An object on the server whose current state can't be read.
 #[derive(Clone, Debug)]

@@ -28,8 +28,6 @@ use crate::error::ApiError;
 use crate::kind_of::KindOf;
 use crate::writer::Writer;
 
-pub use self::limits::SERIES;
-
 /// Maximum number of events that wait to be sent.
 const CAPACITY: usize = 1024;
 /// Limit for one request, because later events wait for it.

@@ -88,6 +88,4 @@ pub use kubeconfig::parse_stored_kubeconfig;
 pub use queue::Queue;
 pub use rate::Rate;
 pub use requests::RequestCounter;
-pub use transport::TransportLayer;
-pub use windlass_api::ObjectKey;
 pub use writer::{Propagation, Writer};

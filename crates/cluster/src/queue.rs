@@ -24,7 +24,7 @@ const PART: u32 = 4;
 /// Maximum backoff, apart from the jitter.
 const MAX_DELAY: Duration = Duration::from_secs(60);
 /// Maximum delay that a caller can request.
-pub const LONGEST_DELAY: Duration = Duration::from_secs(365 * 24 * 3600);
+pub(crate) const LONGEST_DELAY: Duration = Duration::from_secs(365 * 24 * 3600);
 /// Fraction by which a backoff varies randomly.
 const JITTER: f64 = 0.2;
 

@@ -15,7 +15,8 @@ use tokio::time::Instant;
 use tower::BoxError;
 
 /// The future response of a simulated server.
-pub type Exchange = Pin<Box<dyn Future<Output = Result<Response<Box<DynBody>>, BoxError>> + Send>>;
+pub(crate) type Exchange =
+    Pin<Box<dyn Future<Output = Result<Response<Box<DynBody>>, BoxError>> + Send>>;
 /// Replaces the connection to a server.
 pub type Wire = Arc<dyn Fn(Request<Body>) -> Exchange + Send + Sync>;
 

@@ -15,8 +15,9 @@ use kube::client::{Body, DynBody};
 use tower::{BoxError, Service};
 
 use crate::clock;
-pub use crate::sim_state::{Exchange, Process, Random, Wire};
+pub(crate) use crate::sim_state::Exchange;
 use crate::sim_state::{PROCESS, SIMULATION, Simulation};
+pub use crate::sim_state::{Process, Random, Wire};
 
 /// From now on, time on this thread starts at `epoch` and follows its runtime, `seed` determines all random numbers,
 /// and connections use these wires, by the address of the server.

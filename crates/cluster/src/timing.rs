@@ -62,7 +62,7 @@ impl Timing {
 
     /// How long the holder is the leader without a renewal.
     #[must_use]
-    pub fn renew_deadline(&self) -> Duration {
+    pub(crate) fn renew_deadline(&self) -> Duration {
         self.renew_deadline
     }
 

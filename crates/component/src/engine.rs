@@ -54,7 +54,12 @@ pub(crate) struct EngineContext<'a> {
 
 impl Engine {
     /// The engine calls `wake` with the key of a component whose objects have changed.
-    pub fn new(reconciler: &'static str, client: Client, writer: Writer, wake: Wake) -> Self {
+    pub(crate) fn new(
+        reconciler: &'static str,
+        client: Client,
+        writer: Writer,
+        wake: Wake,
+    ) -> Self {
         let memory = Arc::<Memory>::default();
         let key = Owner::key(reconciler);
         let scope = Scope {
@@ -76,7 +81,7 @@ impl Engine {
     }
 
     /// Stops all watches.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.watches.stop();
     }
 
@@ -84,7 +89,7 @@ impl Engine {
     ///
     /// # Errors
     /// Discovery fails.
-    pub async fn discover_kinds(
+    pub(crate) async fn discover_kinds(
         &self,
         ids: impl Iterator<Item = &ManifestId>,
     ) -> Result<HashMap<ManifestId, KnownKind>, Error> {
@@ -100,13 +105,17 @@ impl Engine {
     }
 
     /// Registers the kinds that a component uses.
-    pub async fn register_kinds(&self, key: &ObjectKey, kinds: &HashMap<ManifestId, KnownKind>) {
+    pub(crate) async fn register_kinds(
+        &self,
+        key: &ObjectKey,
+        kinds: &HashMap<ManifestId, KnownKind>,
+    ) {
         let kinds: Vec<&KnownKind> = kinds.values().collect();
         self.watches.claim(&key.to_string(), &kinds).await;
     }
 
     /// Forgets a deleted component.
-    pub async fn forget(&self, key: &ObjectKey) {
+    pub(crate) async fn forget(&self, key: &ObjectKey) {
         let name = key.to_string();
         self.watches.claim(&name, &[]).await;
         self.objects.memory.end(&name);

@@ -56,7 +56,7 @@ pub(crate) enum LiveObjectState {
 }
 
 impl LiveObjectState {
-    pub fn object(&self) -> Option<&Arc<DynamicObject>> {
+    pub(crate) fn object(&self) -> Option<&Arc<DynamicObject>> {
         match self {
             Self::Cached(object) | Self::Read(object) => Some(object),
             Self::Absent => None,
@@ -96,7 +96,7 @@ pub(crate) struct ObjectWriter {
 }
 
 impl ObjectWriter {
-    pub fn new(writer: Writer, memory: Arc<Memory>) -> Self {
+    pub(crate) fn new(writer: Writer, memory: Arc<Memory>) -> Self {
         Self {
             applier: Applier::new(writer.clone()),
             writer,
@@ -105,7 +105,7 @@ impl ObjectWriter {
     }
 
     /// Reads an object from the server.
-    pub async fn read(
+    pub(crate) async fn read(
         &self,
         ObjectAddress { kind, id, .. }: ObjectAddress<'_>,
     ) -> Result<LiveObjectState, ApiError> {
@@ -122,7 +122,7 @@ impl ObjectWriter {
     ///
     /// # Errors
     /// The object can't be read. A failed write is a part of [`ObjectChange::Sent`].
-    pub async fn apply(
+    pub(crate) async fn apply(
         &self,
         target: ObjectAddress<'_>,
         desired: &dyn DesiredObject,

@@ -5,8 +5,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::ApprovalTool;
-use windlass_api::decisions::RollbackTarget;
+use windlass_api::decisions::{ApprovalTool, RollbackTarget};
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -24,7 +23,7 @@ use crate::model::run::Confirmation;
 use crate::route::{DashboardPage, PageRoute, PlacementAction, RunControlAction, Tab};
 
 /// A user action that is possible in the object's current state.
-pub struct PreparedAction {
+pub(crate) struct PreparedAction {
     pub question: Confirmation,
     subject: ObjectKey,
     write: ActionWrite,
@@ -48,7 +47,7 @@ enum PlacementWrite {
 }
 
 /// Reads the run or placement of a confirmation page, and finds out what the action would do.
-pub async fn prepare(hub: &Writer, route: &PageRoute) -> Result<PreparedAction, Failure> {
+pub(crate) async fn prepare(hub: &Writer, route: &PageRoute) -> Result<PreparedAction, Failure> {
     let (subject, (mut question, write)) = match &route.page {
         DashboardPage::Confirm(name, action) => {
             let key = route.key(name);
@@ -174,7 +173,7 @@ async fn prepare_for_placement(
 
 impl PreparedAction {
     /// Performs the action, and returns the page that shows its result. `reason` is for the log, and may be empty.
-    pub async fn execute(
+    pub(crate) async fn execute(
         self,
         hub: &Writer,
         confirmed: &str,

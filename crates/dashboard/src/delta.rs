@@ -12,7 +12,7 @@ const BOUNDARIES: [&str; 5] = ["<tr", "</tbody", "<li", "<section", "<pre"];
 /// One instruction for building the next version of a page.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Instruction<'a> {
+pub(crate) enum Instruction<'a> {
     /// Reuses the previous version's parts in this half-open range of indexes.
     Keep(usize, usize),
     New(&'a str),
@@ -20,11 +20,11 @@ pub enum Instruction<'a> {
 
 /// The hashes of the parts that a browser has.
 #[derive(Default)]
-pub struct SentParts(Vec<u64>);
+pub(crate) struct SentParts(Vec<u64>);
 
 impl SentParts {
     /// Returns the steps that build this version of the page. `None` if the browser already has it.
-    pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Instruction<'a>>> {
+    pub(crate) fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Instruction<'a>>> {
         let parts = split_into_parts(html);
         let hashes: Vec<u64> = parts.iter().map(hash).collect();
         if hashes == self.0 {
@@ -44,7 +44,7 @@ impl SentParts {
     }
 }
 
-pub fn hash(value: impl Hash) -> u64 {
+pub(crate) fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()

@@ -31,10 +31,12 @@ const LINGER: Duration = Duration::from_secs(120);
 /// How often a feed checks which objects can't be read.
 const UNREADABLE_CHECK: Duration = Duration::from_secs(2);
 /// The name of the cache index on [`FeedKind::parent`].
-pub const BY_PARENT: &str = "parent";
+pub(crate) const BY_PARENT: &str = "parent";
 
 /// A kind that the dashboard watches for its pages.
-pub trait FeedKind: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
+pub(crate) trait FeedKind:
+    Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static
+{
     /// Removes the fields that no page shows.
     fn trim(&mut self) {}
 
@@ -45,7 +47,7 @@ pub trait FeedKind: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 
 }
 
 /// A type-erased [`Cache`], so that feeds and checks are compiled once and not per kind.
-pub trait AnyCache: Any + Send + Sync {
+pub(crate) trait AnyCache: Any + Send + Sync {
     fn is_synced(&self) -> bool;
     fn failure(&self) -> Option<ApiError>;
     fn unreadable(&self) -> Vec<Unreadable>;
@@ -81,7 +83,7 @@ impl<K: FeedKind> AnyCache for Cache<K> {
 }
 
 /// The objects that a feed can watch.
-pub trait Collection: Sync {
+pub(crate) trait Collection: Sync {
     fn url(&self, client: Client) -> String;
     fn watch(
         &self,
@@ -116,7 +118,7 @@ impl<K: FeedKind> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
 
 /// The URL and selector of a feed. All users who can list it get the same answer from the API server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct FeedSource {
+pub(crate) struct FeedSource {
     pub url: String,
     /// The watch's field selector, if any.
     pub fields: Option<String>,
@@ -124,13 +126,13 @@ pub struct FeedSource {
 
 impl FeedSource {
     /// The plural of the kind.
-    pub fn resource(&self) -> String {
+    pub(crate) fn resource(&self) -> String {
         self.url.rsplit('/').next().unwrap_or_default().to_owned()
     }
 }
 
 /// A page's subscription to a shared watch.
-pub struct Subscription {
+pub(crate) struct Subscription {
     pub cache: Arc<dyn AnyCache>,
     /// The feed's version. It changes with the content and the watch's state, and is unique within a process.
     pub version: watch::Receiver<u64>,
@@ -144,14 +146,14 @@ struct Feed {
     clients: watch::Sender<Vec<Weak<Client>>>,
 }
 
-pub struct Feeds {
+pub(crate) struct Feeds {
     running: Mutex<HashMap<FeedSource, Feed>>,
     versions: AtomicU64,
     began: Instant,
 }
 
 impl Feeds {
-    pub fn new() -> Arc<Self> {
+    pub(crate) fn new() -> Arc<Self> {
         Arc::new(Self {
             running: Mutex::default(),
             // Start at a random version, so that a page that reconnects to another replica finds no match.
@@ -161,14 +163,14 @@ impl Feeds {
     }
 
     /// Whether a feed exists, and its watch works.
-    pub fn is_healthy(&self, source: &FeedSource) -> bool {
+    pub(crate) fn is_healthy(&self, source: &FeedSource) -> bool {
         let running = self.running.lock();
         let cache = running.get(source).map(|feed| &feed.cache);
         cache.is_some_and(|cache| cache.is_synced() && cache.failure().is_none())
     }
 
     /// Subscribes to a feed, and starts the feed if necessary.
-    pub fn subscribe(
+    pub(crate) fn subscribe(
         self: &Arc<Self>,
         source: &FeedSource,
         collection: &dyn Collection,

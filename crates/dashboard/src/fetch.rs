@@ -36,7 +36,7 @@ use crate::model::notice::Problem;
 use crate::model::object::current_status;
 
 /// The content of one version of a placement, with envelopes opened.
-pub async fn version_content(
+pub(crate) async fn version_content(
     client: &Client,
     placement: &ObjectKey,
     index: u64,
@@ -60,7 +60,7 @@ fn problem_from_get_error(resource: &str, error: kube::Error) -> Problem {
 }
 
 /// A placement on one cluster.
-pub struct Delivery {
+pub(crate) struct Delivery {
     pub client: Client,
     pub filter: ApiFilter,
     pub placement: Arc<Placement>,
@@ -72,7 +72,7 @@ pub struct Delivery {
 impl Delivery {
     /// Returns the binding's version and its manifests after overrides. During a rollout, this version can be older
     /// than the hub's latest.
-    pub async fn desired_manifests(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
+    pub(crate) async fn desired_manifests(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
         let spec = &self.binding.spec;
         let group = self.groups.by_name(&spec.resource_snapshot_name);
         let (index, group) = group.ok_or_else(|| {
@@ -127,7 +127,7 @@ impl Delivery {
 
     /// Compares a manifest with the cluster if the viewer can read the hub's credentials for it, or else uses the
     /// binding's status. If the request to the cluster fails, the result comes from the status and needs a retry.
-    pub async fn compare(
+    pub(crate) async fn compare(
         &self,
         manifest: Arc<Manifest>,
     ) -> Result<(Compared, PageLifetime), Problem> {
@@ -178,7 +178,7 @@ impl Delivery {
 }
 
 /// Computes the plan for a pasted manifest. `namespace` is the default for a ResourcePlacement.
-pub async fn plan(
+pub(crate) async fn plan(
     client: Client,
     text: String,
     namespace: String,
@@ -224,7 +224,10 @@ pub async fn plan(
 }
 
 /// The manifest of an existing placement, to edit.
-pub async fn placement_manifest(client: &Client, key: &ObjectKey) -> Result<String, Problem> {
+pub(crate) async fn placement_manifest(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<String, Problem> {
     let placement = existing(client, key).await.map_err(Problem::failed)?;
     let placement = placement.ok_or_else(|| Problem::placement_not_found(key))?;
     let mut metadata = json!({ "name": key.name });

@@ -10,7 +10,7 @@ const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "[::1]"];
 
 /// Why a request is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub(crate) enum Refusal {
     /// Another site may have pointed its own name at this address (DNS rebinding).
     UnknownHost,
     CrossSite,
@@ -28,11 +28,11 @@ pub fn host_name(text: &str) -> Result<String, String> {
 }
 
 /// A header's value, if it is text.
-pub fn header(headers: &HeaderMap, name: impl http::header::AsHeaderName) -> Option<&str> {
+pub(crate) fn header(headers: &HeaderMap, name: impl http::header::AsHeaderName) -> Option<&str> {
     headers.get(name)?.to_str().ok()
 }
 
-pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     let lines = headers
         .get_all(COOKIE)
         .iter()
@@ -48,12 +48,12 @@ fn host(headers: &HeaderMap) -> Option<String> {
     Some(authority.host().to_ascii_lowercase())
 }
 
-pub fn is_loopback(headers: &HeaderMap) -> bool {
+pub(crate) fn is_loopback(headers: &HeaderMap) -> bool {
     host(headers).is_some_and(|host| LOOPBACK.contains(&host.as_str()))
 }
 
 /// Rejects unknown hosts, and cross-site requests except links. `hosts` are allowed in addition to loopback names.
-pub fn check_host_and_origin(
+pub(crate) fn check_host_and_origin(
     method: &Method,
     headers: &HeaderMap,
     hosts: &[String],
@@ -74,12 +74,12 @@ pub fn check_host_and_origin(
 }
 
 /// Derives the CSRF token for forms from a secret, so that no replica has to store the token.
-pub fn form_token(secret: &[u8]) -> String {
+pub(crate) fn form_token(secret: &[u8]) -> String {
     Digest::of_bytes(&[b"windlass dashboard form\0", secret].concat()).to_string()
 }
 
 /// Compares digests, so that the time of the comparison reveals nothing about the token.
-pub fn is_same_token(expected: &str, given: &str) -> bool {
+pub(crate) fn is_same_token(expected: &str, given: &str) -> bool {
     Digest::of_bytes(expected.as_bytes()) == Digest::of_bytes(given.as_bytes())
 }
 

@@ -53,7 +53,7 @@ const HEADERS: [(&str, &str); 6] = [
 ];
 
 #[derive(Clone)]
-pub struct DashboardState {
+pub(crate) struct DashboardState {
     access: Arc<ViewerAuth>,
     hosts: Arc<[String]>,
     renderer: Arc<Renderer>,
@@ -61,7 +61,7 @@ pub struct DashboardState {
 
 impl DashboardState {
     /// Creates the app. `hosts` are the allowed host names in addition to the loopback names.
-    pub fn new(access: ViewerAuth, hosts: Vec<String>, filter: ApiFilter) -> Self {
+    pub(crate) fn new(access: ViewerAuth, hosts: Vec<String>, filter: ApiFilter) -> Self {
         Self {
             access: Arc::new(access),
             hosts: hosts.into(),
@@ -70,7 +70,7 @@ impl DashboardState {
     }
 }
 
-pub fn router(app: DashboardState) -> Router {
+pub(crate) fn router(app: DashboardState) -> Router {
     let mut router = Router::new();
     for asset in ASSETS.iter() {
         let headers = [

@@ -1,28 +1,28 @@
 //! HTML templates. They only render view models, and maud escapes all their text.
 
-pub mod addons;
+pub(crate) mod addons;
 mod checks;
-pub mod fleet;
-pub mod forms;
-pub mod grid;
-pub mod layout;
-pub mod log;
+pub(crate) mod fleet;
+pub(crate) mod forms;
+pub(crate) mod grid;
+pub(crate) mod layout;
+pub(crate) mod log;
 mod names;
 mod news;
-pub mod object;
+pub(crate) mod object;
 mod parts;
-pub mod placement;
-pub mod placements;
-pub mod preview;
-pub mod problem;
-pub mod run;
+pub(crate) mod placement;
+pub(crate) mod placements;
+pub(crate) mod preview;
+pub(crate) mod problem;
+pub(crate) mod run;
 
 use http::StatusCode;
 use maud::Markup;
 
 /// The content of a page's `main` element.
 #[derive(Clone)]
-pub struct PageContent {
+pub(crate) struct PageContent {
     pub status: StatusCode,
     title: String,
     pub body: Markup,
@@ -31,7 +31,7 @@ pub struct PageContent {
 
 /// How long a drawn page is valid.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum PageLifetime {
+pub(crate) enum PageLifetime {
     UntilChanged,
     /// A request has failed. The page needs a timed retry, because no change may follow.
     UntilRetried,
@@ -47,7 +47,7 @@ impl PageContent {
         }
     }
 
-    pub fn full_title(&self) -> String {
+    pub(crate) fn full_title(&self) -> String {
         format!("{} · Windlass", self.title)
     }
 }

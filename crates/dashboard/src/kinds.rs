@@ -5,8 +5,7 @@ use k8s_openapi::api::core::v1::Event;
 
 use kube::ResourceExt;
 
-use windlass_api::addon::Addon;
-use windlass_api::addon::{AddonChart, AddonRepository};
+use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;

@@ -41,7 +41,7 @@ const OUTDATED: u64 = 0;
 
 type SharedRender = Arc<OnceCell<PageContent>>;
 
-pub struct Renderer {
+pub(crate) struct Renderer {
     pub filter: ApiFilter,
     feeds: Arc<Feeds>,
     recent: Mutex<VecDeque<(u64, SharedRender)>>,
@@ -59,7 +59,7 @@ struct PageData {
 }
 
 impl Renderer {
-    pub fn new(filter: ApiFilter) -> Arc<Self> {
+    pub(crate) fn new(filter: ApiFilter) -> Arc<Self> {
         Arc::new(Self {
             filter,
             feeds: Feeds::new(),
@@ -71,7 +71,11 @@ impl Renderer {
     }
 
     /// Renders a page, and returns it with its version.
-    pub async fn render_page(&self, route: &PageRoute, viewer: Arc<Viewer>) -> (PageContent, u64) {
+    pub(crate) async fn render_page(
+        &self,
+        route: &PageRoute,
+        viewer: Arc<Viewer>,
+    ) -> (PageContent, u64) {
         let mut reader = FeedReader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
         let version = read.version;
@@ -83,7 +87,7 @@ impl Renderer {
     }
 
     /// Streams the changes of a page, starting from the browser's version. None if too many pages are open.
-    pub fn stream_updates(
+    pub(crate) fn stream_updates(
         self: &Arc<Self>,
         route: PageRoute,
         viewer: Arc<Viewer>,
@@ -110,7 +114,7 @@ impl Renderer {
     }
 
     /// Runs a job to completion even if the browser disconnects, because only the job can stop its watches.
-    pub async fn run_detached<T: Send + 'static>(
+    pub(crate) async fn run_detached<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Result<T, Problem> {
@@ -182,7 +186,7 @@ impl Renderer {
 }
 
 /// The event that makes the browser reload the page, which then asks for a token.
-pub fn signed_out_event() -> Event {
+pub(crate) fn signed_out_event() -> Event {
     Event::default().event("signed-out").data("{}")
 }
 

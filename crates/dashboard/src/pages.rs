@@ -41,7 +41,7 @@ use crate::reader::FeedReader;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// How to draw a page.
-pub enum DrawJob {
+pub(crate) enum DrawJob {
     /// The page depends only on feeds, so viewers with the same feeds share it.
     Shared(Box<dyn FnOnce() -> PageContent + Send>),
     /// The page sends requests with the viewer's credentials. They are repeated only when this version number changes.
@@ -55,7 +55,7 @@ fn shared_draw_job(
 }
 
 /// Reads the data for a live page.
-pub async fn prepare_page(
+pub(crate) async fn prepare_page(
     route: PageRoute,
     reader: &mut FeedReader,
     filter: &ApiFilter,

@@ -46,7 +46,7 @@ const MAX_UNREADABLE_NOTICES: usize = 5;
 type ApiFactory<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
 /// Reads the shared feeds for one request of a viewer.
-pub struct FeedReader {
+pub(crate) struct FeedReader {
     pub viewer: Arc<Viewer>,
     feeds: Arc<Feeds>,
     checks: HashMap<FeedSource, PermissionCheck>,
@@ -93,7 +93,7 @@ impl PageReads {
 }
 
 impl FeedReader {
-    pub fn new(feeds: Arc<Feeds>, viewer: Arc<Viewer>) -> Self {
+    pub(crate) fn new(feeds: Arc<Feeds>, viewer: Arc<Viewer>) -> Self {
         Self {
             viewer,
             feeds,
@@ -103,7 +103,7 @@ impl FeedReader {
     }
 
     /// Starts the reads for a new version of the page.
-    pub async fn begin_reads(&mut self) {
+    pub(crate) async fn begin_reads(&mut self) {
         for subscription in self.checks.values_mut().flat_map(|check| &mut check.result) {
             subscription.version.mark_unchanged();
         }
@@ -114,23 +114,23 @@ impl FeedReader {
     }
 
     /// Identifies the feeds that were read since [`Self::begin_reads`], and their content.
-    pub fn version(&self) -> u64 {
+    pub(crate) fn version(&self) -> u64 {
         hash(&self.page_reads.versions)
     }
 
-    pub fn notices(&self) -> &[Notice] {
+    pub(crate) fn notices(&self) -> &[Notice] {
         &self.page_reads.notices
     }
 
     /// Whether the API server no longer accepts the viewer's token.
-    pub fn is_signed_out(&self) -> bool {
+    pub(crate) fn is_signed_out(&self) -> bool {
         let mut results = self.checks.values().map(|check| &check.result);
         self.viewer.credentials != ViewerCredentialSource::Kubeconfig
             && results.any(|result| matches!(result, Err(ApiError::Unauthorized(_))))
     }
 
     /// Waits until the page's data may have changed.
-    pub async fn wait_for_change(&mut self) {
+    pub(crate) async fn wait_for_change(&mut self) {
         let subscriptions = self.checks.values_mut().flat_map(|check| &mut check.result);
         let mut waits: Vec<_> = subscriptions
             .map(|of| of.version.changed().map(drop).boxed())
@@ -143,7 +143,7 @@ impl FeedReader {
     }
 
     /// Unwraps an optional read. After an error, the page says that `missing` is not shown, and why.
-    pub fn ok_or_add_notice<T>(
+    pub(crate) fn ok_or_add_notice<T>(
         &mut self,
         missing: &'static str,
         result: Result<T, Problem>,
@@ -156,7 +156,7 @@ impl FeedReader {
     }
 
     /// Like [`Self::read_scoped`], with a short timeout. The page adds these objects when their list is complete.
-    pub async fn read_scoped_or_loading<K: FeedKind + Scoped>(
+    pub(crate) async fn read_scoped_or_loading<K: FeedKind + Scoped>(
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
@@ -168,12 +168,14 @@ impl FeedReader {
     }
 
     /// All objects of a cluster-scoped kind.
-    pub async fn read_all<K: FeedKind<DynamicType = ()>>(&mut self) -> Result<Cache<K>, Problem> {
+    pub(crate) async fn read_all<K: FeedKind<DynamicType = ()>>(
+        &mut self,
+    ) -> Result<Cache<K>, Problem> {
         self.watch(&Api::all, None).await
     }
 
     /// Reads the cluster-scoped kind, or the namespaced kind for a namespace. The cache may span more namespaces.
-    pub async fn read_scoped<K: FeedKind + Scoped>(
+    pub(crate) async fn read_scoped<K: FeedKind + Scoped>(
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
@@ -184,7 +186,7 @@ impl FeedReader {
     }
 
     /// Reads the namespaced kind in all namespaces, or only in the given one if the viewer lacks permission.
-    pub async fn read_namespaced<K: FeedKind + Scoped>(
+    pub(crate) async fn read_namespaced<K: FeedKind + Scoped>(
         &mut self,
         namespace: Option<&str>,
     ) -> Result<Cache<K>, Problem> {
@@ -198,7 +200,7 @@ impl FeedReader {
     }
 
     /// The objects of a kind that belong to a placement.
-    pub async fn read_owned_by<K: FeedKind + Scoped>(
+    pub(crate) async fn read_owned_by<K: FeedKind + Scoped>(
         &mut self,
         placement: &ObjectKey,
     ) -> Result<Vec<Arc<K>>, Problem> {
@@ -207,7 +209,10 @@ impl FeedReader {
     }
 
     /// The events about a placement.
-    pub async fn read_events(&mut self, placement: &ObjectKey) -> Result<Vec<Arc<Event>>, Problem> {
+    pub(crate) async fn read_events(
+        &mut self,
+        placement: &ObjectKey,
+    ) -> Result<Vec<Arc<Event>>, Problem> {
         let kind = Placement::default()
             .within(&placement.namespace)
             .kind_text();

@@ -13,7 +13,7 @@ const MAX_ROWS: usize = 10_000;
 
 /// A page and its parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct PageRoute {
+pub(crate) struct PageRoute {
     pub page: DashboardPage,
     /// The namespace of the named object, or the filter of a list. Empty means cluster-scoped, or all namespaces.
     pub namespace: String,
@@ -30,7 +30,7 @@ pub struct PageRoute {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum DashboardPage {
+pub(crate) enum DashboardPage {
     Fleet,
     Grid,
     Cluster(String),
@@ -49,7 +49,7 @@ pub enum DashboardPage {
 
 /// A page about one placement.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Tab {
+pub(crate) enum Tab {
     Clusters,
     Scheduling,
     Versions,
@@ -66,7 +66,7 @@ pub enum Tab {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum RunControlAction {
+pub(crate) enum RunControlAction {
     /// Approves the request with this name.
     Approve(String),
     Stop,
@@ -75,7 +75,7 @@ pub enum RunControlAction {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum PlacementAction {
+pub(crate) enum PlacementAction {
     Rollback,
     Pause,
     Resume,
@@ -90,7 +90,7 @@ impl PlacementAction {
         }
     }
 
-    pub const fn button(self) -> &'static str {
+    pub(crate) const fn button(self) -> &'static str {
         match self {
             Self::Rollback => "Roll back",
             Self::Pause => "Pause",
@@ -106,7 +106,7 @@ impl PlacementAction {
 
 /// The order of the fleet's clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Sort {
+pub(crate) enum Sort {
     #[default]
     Health,
     Name,
@@ -126,7 +126,7 @@ impl Sort {
         Self::Memory,
     ];
 
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Health => "health",
             Self::Name => "name",
@@ -139,10 +139,10 @@ impl Sort {
 }
 
 /// The fields of a query or a form.
-pub struct UrlEncodedFields(Vec<(String, String)>);
+pub(crate) struct UrlEncodedFields(Vec<(String, String)>);
 
 impl UrlEncodedFields {
-    pub fn parse(encoded: &[u8]) -> Self {
+    pub(crate) fn parse(encoded: &[u8]) -> Self {
         /// The maximum number of fields. No form has more, and tiny fields take far more memory than their text.
         const MAX_FIELDS: usize = 32;
         Self(
@@ -154,7 +154,7 @@ impl UrlEncodedFields {
     }
 
     /// Returns a field's value, or an empty string if the field is missing.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         let found = self.0.iter().find(|(key, _)| key == name);
         found.map_or("", |(_, value)| value)
     }
@@ -171,7 +171,7 @@ fn parse_object_name(text: &str) -> Option<String> {
 }
 
 impl PageRoute {
-    pub fn to(page: DashboardPage) -> Self {
+    pub(crate) fn to(page: DashboardPage) -> Self {
         Self {
             page,
             namespace: String::new(),
@@ -184,26 +184,26 @@ impl PageRoute {
         }
     }
 
-    pub fn with_namespace(mut self, namespace: &str) -> Self {
+    pub(crate) fn with_namespace(mut self, namespace: &str) -> Self {
         namespace.clone_into(&mut self.namespace);
         self
     }
 
-    pub fn placement(key: &ObjectKey, tab: Tab) -> Self {
+    pub(crate) fn placement(key: &ObjectKey, tab: Tab) -> Self {
         Self::to(DashboardPage::Placement(key.name.clone(), tab)).with_namespace(&key.namespace)
     }
 
-    pub fn run(key: &ObjectKey) -> Self {
+    pub(crate) fn run(key: &ObjectKey) -> Self {
         Self::to(DashboardPage::Run(key.name.clone())).with_namespace(&key.namespace)
     }
 
     /// The key of an object that the page names.
-    pub fn key(&self, name: &str) -> ObjectKey {
+    pub(crate) fn key(&self, name: &str) -> ObjectKey {
         ObjectKey::namespaced(&self.namespace, name)
     }
 
     /// The page of the run or placement that a confirmation is about.
-    pub fn subject(&self) -> Option<Self> {
+    pub(crate) fn subject(&self) -> Option<Self> {
         match &self.page {
             DashboardPage::Confirm(run, _) => Some(Self::run(&self.key(run))),
             DashboardPage::Decide(name, _) => Some(Self::placement(&self.key(name), Tab::Clusters)),
@@ -212,7 +212,7 @@ impl PageRoute {
     }
 
     /// The route of the same page with more rows. `None` at the row limit.
-    pub fn with_more_rows(&self) -> Option<Self> {
+    pub(crate) fn with_more_rows(&self) -> Option<Self> {
         let rows = (self.rows * 2 + 100).min(MAX_ROWS);
         (rows > self.rows).then(|| Self {
             rows,
@@ -221,7 +221,7 @@ impl PageRoute {
     }
 
     /// Parses a path with its query. Returns `None` if there is no such page.
-    pub fn parse(url: &str) -> Option<Self> {
+    pub(crate) fn parse(url: &str) -> Option<Self> {
         let (path, query) = url.split_once('?').unwrap_or((url, ""));
         let fields = UrlEncodedFields::parse(query.as_bytes());
         let steps: Vec<&str> = path.strip_prefix('/')?.split_terminator('/').collect();
@@ -280,7 +280,7 @@ impl DashboardPage {
     }
 
     /// The URL without its query.
-    pub fn path(&self) -> String {
+    pub(crate) fn path(&self) -> String {
         match self {
             Self::Fleet => "/".to_owned(),
             Self::Cluster(name) => format!("/clusters/{name}"),

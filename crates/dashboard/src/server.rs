@@ -23,7 +23,7 @@ const HEAD: usize = 64 * 1024;
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `axum::serve` has none of these limits.
-pub async fn serve(listener: TcpListener, app: DashboardState) -> Infallible {
+pub(crate) async fn serve(listener: TcpListener, app: DashboardState) -> Infallible {
     let service = TowerToHyperService::new(handlers::router(app));
     let permits = Arc::new(Semaphore::new(CONNECTIONS));
     loop {

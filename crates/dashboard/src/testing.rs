@@ -16,7 +16,7 @@ use crate::viewer::{Viewer, ViewerCredentialSource};
 
 /// The mock API server as one user sees it.
 #[derive(Default)]
-pub struct Account {
+pub(crate) struct Account {
     /// Each object, with the plural of its kind.
     objects: Vec<(&'static str, Value)>,
     /// The path suffix for which requests fail, and the status code that they get.
@@ -27,26 +27,26 @@ pub struct Account {
 }
 
 impl Account {
-    pub fn with(objects: Vec<(&'static str, Value)>) -> Self {
+    pub(crate) fn with(objects: Vec<(&'static str, Value)>) -> Self {
         Self {
             objects,
             ..Self::default()
         }
     }
 
-    pub fn refuse(&self, path_end: &'static str, code: u16) {
+    pub(crate) fn refuse(&self, path_end: &'static str, code: u16) {
         *self.refusal.lock() = Some((path_end, code));
     }
 
-    pub fn accept(&self) {
+    pub(crate) fn accept(&self) {
         *self.refusal.lock() = None;
     }
 
-    pub fn requests(&self) -> usize {
+    pub(crate) fn requests(&self) -> usize {
         self.requests.load(Ordering::SeqCst)
     }
 
-    pub fn viewer(self: &Arc<Self>) -> Arc<Viewer> {
+    pub(crate) fn viewer(self: &Arc<Self>) -> Arc<Viewer> {
         let account = Arc::clone(self);
         let service = tower::service_fn(move |request: Request<Body>| {
             let (code, body) = account.answer(request.uri().path());

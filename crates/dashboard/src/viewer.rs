@@ -15,14 +15,14 @@ use windlass_cluster::{ApiError, Writer, clock};
 use crate::guard::{cookie, form_token, header};
 
 /// The cookie with a pasted token.
-pub const TOKEN_COOKIE: &str = "windlass-token";
+pub(crate) const TOKEN_COOKIE: &str = "windlass-token";
 /// The header in which oauth2-proxy and others pass an access token.
 const PROXY_HEADER: &str = "x-forwarded-access-token";
 /// The dashboard's name in managedFields.
 const FIELD_MANAGER: &str = "windlass-dashboard";
 
 /// The user behind a request.
-pub struct Viewer {
+pub(crate) struct Viewer {
     pub client: Client,
     pub credentials: ViewerCredentialSource,
     /// The namespace to show if the user can't read all namespaces.
@@ -32,7 +32,7 @@ pub struct Viewer {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ViewerCredentialSource {
+pub(crate) enum ViewerCredentialSource {
     Kubeconfig,
     /// A token from a proxy.
     Header,
@@ -41,7 +41,7 @@ pub enum ViewerCredentialSource {
 }
 
 /// How requests get their credentials.
-pub enum ViewerAuth {
+pub(crate) enum ViewerAuth {
     /// All requests use the kubeconfig of the user who started the command. The string is that user's name.
     Own(Arc<Viewer>, Option<String>),
     /// Each request carries a token. This client has no credentials.
@@ -50,7 +50,10 @@ pub enum ViewerAuth {
 
 impl ViewerAuth {
     /// Uses the client's credentials. A non-empty `namespace` overrides the kubeconfig's namespace.
-    pub async fn with_own_credentials(client: Client, namespace: &str) -> Result<Self, Failure> {
+    pub(crate) async fn with_own_credentials(
+        client: Client,
+        namespace: &str,
+    ) -> Result<Self, Failure> {
         let namespace = match namespace {
             "" => client.default_namespace(),
             chosen => chosen,
@@ -68,7 +71,7 @@ impl ViewerAuth {
     }
 
     /// Keeps only the server and its certificate authority from the hub's kubeconfig.
-    pub async fn with_viewer_tokens(mut kubeconfig: Kubeconfig) -> Result<Self, Failure> {
+    pub(crate) async fn with_viewer_tokens(mut kubeconfig: Kubeconfig) -> Result<Self, Failure> {
         // Behind plain HTTP there is usually `kubectl proxy`, which would add its own credentials.
         if !server(&kubeconfig).is_some_and(|url| url.starts_with("https://")) {
             return Err("--dashboard sends users' tokens to the API server, so its URL must begin with https://".into());
@@ -78,7 +81,7 @@ impl ViewerAuth {
     }
 
     /// Returns the user behind a request, or `None` if the request has no token.
-    pub fn viewer(&self, headers: &HeaderMap) -> Option<Arc<Viewer>> {
+    pub(crate) fn viewer(&self, headers: &HeaderMap) -> Option<Arc<Viewer>> {
         match self {
             Self::Own(viewer, _) => Some(Arc::clone(viewer)),
             Self::Token(_) => {
@@ -89,7 +92,7 @@ impl ViewerAuth {
     }
 
     /// The user with this token; none if the token is malformed.
-    pub fn viewer_for_token(
+    pub(crate) fn viewer_for_token(
         &self,
         token: &str,
         credentials: ViewerCredentialSource,
@@ -134,12 +137,12 @@ fn token(headers: &HeaderMap) -> Option<(&str, ViewerCredentialSource)> {
 }
 
 impl Viewer {
-    pub fn writer(&self) -> Writer {
+    pub(crate) fn writer(&self) -> Writer {
         Writer::new(self.client.clone(), FIELD_MANAGER)
     }
 
     /// Asks the API server for the viewer's user name.
-    pub async fn name(&self) -> Result<String, ApiError> {
+    pub(crate) async fn name(&self) -> Result<String, ApiError> {
         let review = self.writer().create(&SelfSubjectReview::default()).await?;
         let name = review.status.and_then(|status| status.user_info?.username);
         Ok(name.unwrap_or_default())

@@ -8,11 +8,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use windlass_api::ObjectKey;
 use windlass_api::class::{DEPENDS_ON, GateReason, dependencies_of};
 use windlass_api::names::is_object_name;
 use windlass_api::scoped::Placement;
-use windlass_api::text;
+use windlass_api::{ObjectKey, text};
 
 use crate::problem::Problem;
 

@@ -18,7 +18,7 @@ pub mod dependencies;
 mod failover;
 pub mod notification;
 mod problem;
-pub mod query;
+mod query;
 mod variables;
 pub mod windows;
 

@@ -84,7 +84,7 @@ pub(crate) struct Template {
 
 impl Template {
     /// An error continues a sentence that begins with the name of the field.
-    pub fn new(text: &str) -> Result<Self, String> {
+    pub(crate) fn new(text: &str) -> Result<Self, String> {
         let (mut parts, mut plain, mut rest) = (Vec::new(), String::new(), text);
         while let Some((before, after)) = rest.split_once("${") {
             plain.push_str(before);
@@ -105,12 +105,12 @@ impl Template {
         })
     }
 
-    pub fn is_per_cluster(&self) -> bool {
+    pub(crate) fn is_per_cluster(&self) -> bool {
         self.parts.iter().any(|(_, it)| it.is_per_cluster())
     }
 
     /// Replaces each variable with what `value` returns for it and its position.
-    pub fn expand(
+    pub(crate) fn expand(
         &self,
         value: impl Fn(usize, &CheckVariable) -> Result<String, String>,
     ) -> Result<String, String> {

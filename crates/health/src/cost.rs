@@ -43,19 +43,19 @@ impl fmt::Display for EvalError {
 pub(crate) struct CostBudget(usize);
 
 impl CostBudget {
-    pub const fn new() -> Self {
+    pub(crate) const fn new() -> Self {
         Self(STEPS)
     }
 
     /// Pays for steps. After one failure, all later calls fail.
-    pub fn spend(&mut self, steps: usize) -> Result<(), EvalError> {
+    pub(crate) fn spend(&mut self, steps: usize) -> Result<(), EvalError> {
         let left = self.0.checked_sub(steps.max(1));
         self.0 = left.unwrap_or(0);
         left.map(drop).ok_or(EvalError::TooExpensive)
     }
 
     /// Pays for reading or copying a whole value, and returns the price.
-    pub fn charge_for_value(&mut self, value: &Value) -> Result<usize, EvalError> {
+    pub(crate) fn charge_for_value(&mut self, value: &Value) -> Result<usize, EvalError> {
         let before = self.0;
         self.spend(1 + value.byte_len() / BYTES_PER_STEP)?;
         match value {

@@ -26,7 +26,7 @@ pub(crate) struct Evaluation<'a> {
 }
 
 impl<'a> Evaluation<'a> {
-    pub fn new(id: &'a ManifestId, object: &'a DynamicObject) -> Self {
+    pub(crate) fn new(id: &'a ManifestId, object: &'a DynamicObject) -> Self {
         Self {
             id,
             object,
@@ -36,7 +36,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    pub fn eval_bool(&mut self, node: &'a Node) -> EvalResult<bool> {
+    pub(crate) fn eval_bool(&mut self, node: &'a Node) -> EvalResult<bool> {
         match self.eval(node)? {
             Value::Bool(value) => Ok(value),
             _ => Err(EvalError::NotBoolean),

@@ -35,7 +35,7 @@ pub(crate) struct LocalDateTime {
 }
 
 impl Timestamp {
-    pub fn from_seconds(seconds: i64) -> Option<Self> {
+    pub(crate) fn from_seconds(seconds: i64) -> Option<Self> {
         SECONDS.contains(&seconds).then_some(Self {
             seconds,
             fraction: 0,
@@ -44,7 +44,7 @@ impl Timestamp {
     }
 
     /// Reads RFC 3339. jiff's parser also accepts other forms of ISO 8601, which are errors in CEL.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let (start, rest) = text.split_at_checked(19)?;
         // jiff would turn a leap second into the second before it.
         let is_valid =
@@ -71,24 +71,24 @@ impl Timestamp {
         })
     }
 
-    pub const fn seconds(self) -> i64 {
+    pub(crate) const fn seconds(self) -> i64 {
         self.seconds
     }
 
     /// The nanoseconds since 1970.
-    pub fn nanos(self) -> i128 {
+    pub(crate) fn nanos(self) -> i128 {
         i128::from(self.seconds) * i128::from(SECOND) + i128::from(self.fraction)
     }
 
-    pub const fn is_min(self) -> bool {
+    pub(crate) const fn is_min(self) -> bool {
         self.seconds == *SECONDS.start() && self.fraction == 0
     }
 
-    pub const fn in_utc(self) -> Self {
+    pub(crate) const fn in_utc(self) -> Self {
         Self { offset: 0, ..self }
     }
 
-    pub fn checked_add_nanos(self, nanos: i128) -> Option<Self> {
+    pub(crate) fn checked_add_nanos(self, nanos: i128) -> Option<Self> {
         let sum = self.nanos() + nanos;
         let whole = Self::from_seconds(sum.div_euclid(SECOND.into()).try_into().ok()?)?;
         Some(Self {
@@ -98,7 +98,7 @@ impl Timestamp {
         })
     }
 
-    pub fn in_zone(self, zone: &TimeZone) -> Option<LocalDateTime> {
+    pub(crate) fn in_zone(self, zone: &TimeZone) -> Option<LocalDateTime> {
         // jiff's instants end a day before CEL's, so late ones move back by a cycle.
         let cycles = i64::from(self.seconds > SECONDS.end() - CYCLE);
         let since_epoch = SignedDuration::new(self.seconds - cycles * CYCLE, self.fraction);
@@ -108,7 +108,7 @@ impl Timestamp {
     }
 
     /// RFC 3339, without zeros at the end of the fraction.
-    pub fn to_rfc3339(self) -> Option<String> {
+    pub(crate) fn to_rfc3339(self) -> Option<String> {
         let zone = TimeZone::fixed(Offset::from_seconds(self.offset).ok()?);
         let LocalDateTime { year, rest } = self.in_zone(&zone)?;
         let minutes = self.offset.abs() / 60;

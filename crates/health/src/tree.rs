@@ -50,7 +50,7 @@ pub(crate) enum ComprehensionKind {
 
 impl Node {
     /// The number of nodes on the longest path to a leaf.
-    pub fn height(&self) -> usize {
+    pub(crate) fn height(&self) -> usize {
         let children: Vec<&Self> = match self {
             Self::Literal(_) | Self::Root(..) | Self::Variable(_) => Vec::new(),
             Self::Get(parts, _) | Self::Fallback(parts, _) | Self::Loop(parts, _) => {

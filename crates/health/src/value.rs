@@ -34,19 +34,19 @@ pub(crate) enum Value {
 }
 
 impl Value {
-    pub fn optional(value: Option<Self>) -> Self {
+    pub(crate) fn optional(value: Option<Self>) -> Self {
         Self::Optional(value.map(Arc::new))
     }
 
-    pub fn from_usize(number: usize) -> Self {
+    pub(crate) fn from_usize(number: usize) -> Self {
         Self::Int(i64::try_from(number).unwrap_or(i64::MAX))
     }
 
-    pub fn type_named(name: &str) -> Option<Self> {
+    pub(crate) fn type_named(name: &str) -> Option<Self> {
         TYPES.into_iter().find(|it| *it == name).map(Self::Type)
     }
 
-    pub const fn type_name(&self) -> &'static str {
+    pub(crate) const fn type_name(&self) -> &'static str {
         match self {
             Self::Null => "null_type",
             Self::Bool(_) => "bool",
@@ -65,7 +65,7 @@ impl Value {
     }
 
     /// The content of an optional; none if the value is not an optional.
-    pub fn as_optional(&self) -> Option<Option<&Self>> {
+    pub(crate) fn as_optional(&self) -> Option<Option<&Self>> {
         match self {
             Self::Optional(inner) => Some(inner.as_deref()),
             _ => None,
@@ -73,7 +73,7 @@ impl Value {
     }
 
     /// A number of any type that has no fraction. CEL accepts each of them as an index or a key.
-    pub fn as_integer(&self) -> Option<i128> {
+    pub(crate) fn as_integer(&self) -> Option<i128> {
         match *self {
             Self::Int(number) => Some(number.into()),
             Self::Uint(number) => Some(number.into()),
@@ -83,7 +83,7 @@ impl Value {
     }
 
     /// A number of any type, rounded to a double.
-    pub const fn as_double(&self) -> Option<f64> {
+    pub(crate) const fn as_double(&self) -> Option<f64> {
         match *self {
             Self::Int(number) => Some(number as f64),
             Self::Uint(number) => Some(number as f64),
@@ -93,12 +93,12 @@ impl Value {
     }
 
     /// Whether a value of this type can find an entry of a map.
-    pub const fn is_lookup_key(&self) -> bool {
+    pub(crate) const fn is_lookup_key(&self) -> bool {
         matches!(self, Self::Bool(_) | Self::String(_)) || self.as_double().is_some()
     }
 
     /// The number of bytes in a string or in bytes; 0 for other values.
-    pub fn byte_len(&self) -> usize {
+    pub(crate) fn byte_len(&self) -> usize {
         match self {
             Self::String(text) => text.len(),
             Self::Bytes(bytes) => bytes.len(),
@@ -106,7 +106,7 @@ impl Value {
         }
     }
 
-    pub fn is_zero(&self) -> bool {
+    pub(crate) fn is_zero(&self) -> bool {
         match self {
             Self::Null | Self::Bool(false) | Self::Duration(0) => true,
             Self::String(_) | Self::Bytes(_) => self.byte_len() == 0,
@@ -118,7 +118,7 @@ impl Value {
     }
 
     /// The order of two values; none if CEL defines none for them.
-    pub fn compare(&self, other: &Self) -> Option<Ordering> {
+    pub(crate) fn compare(&self, other: &Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Bool(a), Self::Bool(b)) => Some(a.cmp(b)),
             (Self::String(a), Self::String(b)) => Some(a.cmp(b)),
@@ -193,26 +193,26 @@ pub(crate) struct CelMap(HashMap<CelMapKey, (Value, Value)>);
 
 impl CelMap {
     /// Adds an entry. False if the map has that key already, or if its type can't be a key.
-    pub fn insert(&mut self, key: Value, value: Value) -> bool {
+    pub(crate) fn insert(&mut self, key: Value, value: Value) -> bool {
         let identity = CelMapKey::of(&key).filter(|_| !matches!(key, Value::Double(_)));
         identity.is_some_and(|it| self.0.insert(it, (key, value)).is_none())
     }
 
-    pub fn get(&self, key: &Value) -> Option<&Value> {
+    pub(crate) fn get(&self, key: &Value) -> Option<&Value> {
         self.0.get(&CelMapKey::of(key)?).map(|(_, value)| value)
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
     /// The keys and values, in any order.
-    pub fn entries(&self) -> impl Iterator<Item = &(Value, Value)> {
+    pub(crate) fn entries(&self) -> impl Iterator<Item = &(Value, Value)> {
         self.0.values()
     }
 
     /// The keys, in an order that depends only on them.
-    pub fn sorted_keys(&self) -> impl Iterator<Item = &Value> {
+    pub(crate) fn sorted_keys(&self) -> impl Iterator<Item = &Value> {
         let mut entries: Vec<_> = self.0.iter().collect();
         entries.sort_unstable_by_key(|(identity, _)| *identity);
         entries.into_iter().map(|(_, (key, _))| key)

@@ -64,7 +64,7 @@ fn envelope_resource() -> ApiResource {
 
 impl AuthorPolicyMonitor {
     /// Until [`Self::run`] knows more, placements wait with the envelopes that need a check.
-    pub fn new(writer: Writer, resources: Resources, confinement: &Confinement) -> Self {
+    pub(crate) fn new(writer: Writer, resources: Resources, confinement: &Confinement) -> Self {
         resources.set_authors(AuthorCheckState::Unknown);
         let needed = [Privilege::Rbac, Privilege::Quota]
             .into_iter()
@@ -78,7 +78,7 @@ impl AuthorPolicyMonitor {
     }
 
     /// Runs while this process leads.
-    pub async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>) {
         let client = self.writer.client();
         let policy = self.watch(Api::all_with(
             client.clone(),

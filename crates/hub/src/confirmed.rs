@@ -16,7 +16,7 @@ use windlass_plan::owner::placement_of;
 
 /// Tracks which binding statuses are confirmed, and which placements wait for that. Clones share their state.
 #[derive(Clone, Default)]
-pub struct ConfirmedStatuses {
+pub(crate) struct ConfirmedStatuses {
     /// A hash of the last confirmed status of each binding.
     statuses: Arc<DashMap<ObjectKey, u64>>,
     /// Placements that wait for clusters to answer.
@@ -26,7 +26,7 @@ pub struct ConfirmedStatuses {
 impl ConfirmedStatuses {
     /// Records that a binding's status matches its cluster. Returns the placement if it waits for confirmations.
     #[must_use]
-    pub fn mark_confirmed(&self, binding: &Binding) -> Option<ObjectKey> {
+    pub(crate) fn mark_confirmed(&self, binding: &Binding) -> Option<ObjectKey> {
         let hash = hash(binding.status.as_ref());
         let before = self.statuses.insert(ObjectKey::of(binding), hash);
         let placement = placement_of(binding).filter(|_| before != Some(hash));
@@ -34,13 +34,13 @@ impl ConfirmedStatuses {
     }
 
     /// Forgets a deleted binding.
-    pub fn forget(&self, binding: &ObjectKey) {
+    pub(crate) fn forget(&self, binding: &ObjectKey) {
         self.statuses.remove(binding);
     }
 
     /// The clusters of these bindings that have not answered yet. A binding without a snapshot needs nothing from its
     /// cluster.
-    pub fn unconfirmed_clusters(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+    pub(crate) fn unconfirmed_clusters(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
         bindings
             .iter()
             .filter(|binding| binding.metadata.deletion_timestamp.is_none())
@@ -51,12 +51,12 @@ impl ConfirmedStatuses {
     }
 
     /// Lets each answer of its clusters wake a placement, until [`Self::stop_waiting`].
-    pub fn start_waiting(&self, placement: &ObjectKey) {
+    pub(crate) fn start_waiting(&self, placement: &ObjectKey) {
         self.waiting.insert(placement.clone());
     }
 
     /// Stops waking a placement when its clusters answer.
-    pub fn stop_waiting(&self, placement: &ObjectKey) {
+    pub(crate) fn stop_waiting(&self, placement: &ObjectKey) {
         self.waiting.remove(placement);
     }
 

@@ -35,7 +35,7 @@ const MOST_KEPT: usize = 3;
 
 /// Fetches and shares contents. Clones share the fetched contents.
 #[derive(Clone)]
-pub struct Contents {
+pub(crate) struct Contents {
     world: World,
     client: Client,
     /// The filter for objects that envelopes must not contain.
@@ -63,7 +63,7 @@ type FetchLock = Arc<tokio::sync::Mutex<()>>;
 impl Contents {
     /// Creates an empty store.
     #[must_use]
-    pub fn new(world: World, client: Client, filter: Arc<ApiFilter>) -> Self {
+    pub(crate) fn new(world: World, client: Client, filter: Arc<ApiFilter>) -> Self {
         Self {
             world,
             client,
@@ -79,7 +79,7 @@ impl Contents {
     ///
     /// # Errors
     /// The hub's API server did not answer.
-    pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
+    pub(crate) async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
         let content = self.get_without_caching(master).await?;
         content
             .iter()
@@ -200,7 +200,7 @@ impl Contents {
     ///
     /// # Errors
     /// The hub's API server did not answer.
-    pub async fn places(&self, group: &Group) -> Result<Places, ApiError> {
+    pub(crate) async fn places(&self, group: &Group) -> Result<Places, ApiError> {
         let mut places = Places::new();
         for (number, part) in group.objects().enumerate() {
             let part = self.fetch(part).await?;
@@ -216,7 +216,7 @@ impl Contents {
     ///
     /// # Errors
     /// The hub's API server did not answer.
-    pub async fn objects(&self, group: &Group) -> Result<Vec<Value>, ApiError> {
+    pub(crate) async fn objects(&self, group: &Group) -> Result<Vec<Value>, ApiError> {
         let mut objects = Vec::new();
         for part in group.objects() {
             let part = self.fetch(part).await?;
@@ -324,7 +324,7 @@ impl Contents {
     }
 
     /// Forgets a deleted placement.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.kept.lock().remove(placement);
         self.sizes.lock().remove(placement);
     }

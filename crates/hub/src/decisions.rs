@@ -61,17 +61,17 @@ pub(crate) struct DecisionStore {
 }
 
 impl DecisionStore {
-    pub fn tick(&self) -> LogicalTime {
+    pub(crate) fn tick(&self) -> LogicalTime {
         LogicalTime(self.ticks.fetch_add(1, Ordering::Relaxed) + 1)
     }
 
     /// Records that a reconcile begins.
-    pub fn begin_reconcile(&self, placement: &ObjectKey) {
+    pub(crate) fn begin_reconcile(&self, placement: &ObjectKey) {
         self.entry(placement).state.lock().running = Some(self.tick());
     }
 
     /// Publishes a decision. Call it after the reconcile has written its bindings, or has failed to.
-    pub fn publish(&self, placement: &ObjectKey, mut decision: ReconcileDecision) {
+    pub(crate) fn publish(&self, placement: &ObjectKey, mut decision: ReconcileDecision) {
         let entry = self.entry(placement);
         let mut state = entry.state.lock();
         let hash = |decision: &ReconcileDecision| {
@@ -96,14 +96,14 @@ impl DecisionStore {
     }
 
     /// Drops the decision of a deleted placement.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         if let Some((_, entry)) = self.entries.remove(placement) {
             entry.changed.notify_waiters();
         }
     }
 
     /// The last decision, however old it is.
-    pub fn last(&self, placement: &ObjectKey) -> Option<Arc<ReconcileDecision>> {
+    pub(crate) fn last(&self, placement: &ObjectKey) -> Option<Arc<ReconcileDecision>> {
         let entry = self.entries.get(placement)?;
         let state = entry.state.lock();
         state
@@ -114,7 +114,7 @@ impl DecisionStore {
 
     /// Waits for a decision that reflects all events before `asked`. Returns `None` if the deadline passes first, or if
     /// `is_there` reports that the placement is deleted.
-    pub async fn wait_for_current(
+    pub(crate) async fn wait_for_current(
         &self,
         placement: &Placement,
         queue: &Queue<ObjectKey>,

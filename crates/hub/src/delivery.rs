@@ -13,7 +13,7 @@ mod data;
 mod dependents;
 mod found;
 mod health_rules;
-pub mod kept;
+pub(crate) mod kept;
 mod late_hooks;
 mod migrate;
 mod prepare;
@@ -77,7 +77,7 @@ use crate::world::World;
 
 /// Delivers bindings. Clones share their state.
 #[derive(Clone)]
-pub struct Delivery {
+pub(crate) struct Delivery {
     world: World,
     contents: Contents,
     members: Members,
@@ -99,7 +99,7 @@ pub struct Delivery {
 impl Delivery {
     /// Creates the controller without starting it.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         world: World,
         contents: Contents,
         members: Members,
@@ -138,7 +138,7 @@ impl Delivery {
     }
 
     /// Reconciles bindings until the queue is closed. Many workers run this at once, so they share `self`.
-    pub async fn work(self: Arc<Self>) {
+    pub(crate) async fn work(self: Arc<Self>) {
         let queue = self.world.queues.bindings.clone();
         let this = &self;
         run_worker(

@@ -23,19 +23,19 @@ pub(crate) struct Dependents(Arc<Mutex<Subscriptions>>);
 
 impl Dependents {
     /// Subscribes a placement to the bindings of a dependency, or of a dependent that may keep one of its copies.
-    pub fn subscribe_to_bindings(&self, dependent: &ObjectKey, dependency: &ObjectKey) {
+    pub(crate) fn subscribe_to_bindings(&self, dependent: &ObjectKey, dependency: &ObjectKey) {
         let mut all = self.0.lock();
         let followers = all.bindings.entry(dependency.clone()).or_default();
         followers.insert(dependent.clone());
     }
 
     /// Subscribes a placement to which placements and Addons exist, and what they depend on.
-    pub fn subscribe_to_graph(&self, dependent: &ObjectKey) {
+    pub(crate) fn subscribe_to_graph(&self, dependent: &ObjectKey) {
         self.0.lock().graph.insert(dependent.clone());
     }
 
     /// Where a dependency lacks its latest version. The first call runs `ask`, which must cause its reconcile.
-    pub fn lag_of(&self, dependency: &ObjectKey, ask: impl FnOnce()) -> Arc<RolloutLag> {
+    pub(crate) fn lag_of(&self, dependency: &ObjectKey, ask: impl FnOnce()) -> Arc<RolloutLag> {
         let mut all = self.0.lock();
         let is_new = !all.lags.contains_key(dependency);
         let lag = Arc::clone(
@@ -50,12 +50,16 @@ impl Dependents {
         lag
     }
 
-    pub fn is_dependency(&self, placement: &ObjectKey) -> bool {
+    pub(crate) fn is_dependency(&self, placement: &ObjectKey) -> bool {
         self.0.lock().lags.contains_key(placement)
     }
 
     /// Records the result of a dependency's plan. Returns the placements to reconcile.
-    pub fn publish_lag(&self, dependency: &ObjectKey, lag: &RolloutLag) -> BTreeSet<ObjectKey> {
+    pub(crate) fn publish_lag(
+        &self,
+        dependency: &ObjectKey,
+        lag: &RolloutLag,
+    ) -> BTreeSet<ObjectKey> {
         let mut all = self.0.lock();
         let Some(known) = all
             .lags
@@ -69,12 +73,12 @@ impl Dependents {
     }
 
     /// Forgets a placement that is deleted.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.0.lock().lags.remove(placement);
     }
 
     /// The placements to reconcile after a binding has changed. `placement` is called only if there are any.
-    pub fn take_binding_subscribers(
+    pub(crate) fn take_binding_subscribers(
         &self,
         placement: impl FnOnce() -> Option<ObjectKey>,
     ) -> BTreeSet<ObjectKey> {
@@ -86,7 +90,7 @@ impl Dependents {
     }
 
     /// The placements to reconcile after a placement or an Addon has appeared, disappeared or changed its dependencies.
-    pub fn take_graph_subscribers(&self) -> BTreeSet<ObjectKey> {
+    pub(crate) fn take_graph_subscribers(&self) -> BTreeSet<ObjectKey> {
         let mut all = self.0.lock();
         all.bindings.clear();
         std::mem::take(&mut all.graph)

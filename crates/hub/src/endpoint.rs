@@ -103,7 +103,7 @@ pub(crate) struct EndpointClient {
 
 impl EndpointClient {
     /// Reads `headers`, `ca.crt`, `tls.crt` and `tls.key`. All are optional.
-    pub fn new(data: SecretData) -> Result<Self, String> {
+    pub(crate) fn new(data: SecretData) -> Result<Self, String> {
         let words = |failure: windlass_addons::Failure| failure.to_string();
         Ok(Self {
             headers: headers::parse(data.get("headers").map_or(&[], Vec::as_slice))?,
@@ -115,25 +115,25 @@ impl EndpointClient {
     }
 
     /// The value of a key of the Secret, without the trailing newline that `echo` adds. An empty value is absent.
-    pub fn secret_value(&self, key: &str) -> Option<&[u8]> {
+    pub(crate) fn secret_value(&self, key: &str) -> Option<&[u8]> {
         let value = self.data.get(key)?;
         let last = value.iter().rposition(|byte| !b"\r\n".contains(byte))?;
         value.get(..=last)
     }
 
     /// The value of a key as text, without white space around it.
-    pub fn secret_text(&self, key: &str) -> Option<&str> {
+    pub(crate) fn secret_text(&self, key: &str) -> Option<&str> {
         let text = std::str::from_utf8(self.secret_value(key)?).ok()?;
         Some(text.trim_start_matches('\u{feff}').trim()).filter(|it| !it.is_empty())
     }
 
     /// Whether the key `headers` has this header.
-    pub fn has_header(&self, name: &str) -> bool {
+    pub(crate) fn has_header(&self, name: &str) -> bool {
         self.headers.contains_key(name)
     }
 
     /// The header for `token`, or for `username` and `password`.
-    pub fn authorization(&self) -> Result<Option<HeaderValue>, String> {
+    pub(crate) fn authorization(&self) -> Result<Option<HeaderValue>, String> {
         let words = |failure: windlass_addons::Failure| failure.to_string();
         let credentials = source::optional_credentials(&self.data).map_err(words)?;
         credentials
@@ -145,7 +145,10 @@ impl EndpointClient {
 
     /// Sends a request once, with the Secret's headers, which replace those of the request. Returns the body of an
     /// answer whose status is 2xx.
-    pub async fn send(&self, mut request: EndpointRequest) -> Result<Vec<u8>, EndpointError> {
+    pub(crate) async fn send(
+        &self,
+        mut request: EndpointRequest,
+    ) -> Result<Vec<u8>, EndpointError> {
         request.headers.extend(self.headers.clone());
         self.send_without_secret_headers(request).await
     }

@@ -50,28 +50,28 @@ struct FailoverCoordinatorState {
 pub(crate) struct FailoverCoordinator(Arc<Mutex<FailoverCoordinatorState>>);
 
 impl FailoverCoordinator {
-    pub fn failover_limit(&self) -> Brake {
+    pub(crate) fn failover_limit(&self) -> Brake {
         self.0.lock().failover_limit
     }
 
     /// Records that this process has begun to lead. Earlier permissions wait until it confirms them.
-    pub fn on_started_leading(&self, now: Timestamp) {
+    pub(crate) fn on_started_leading(&self, now: Timestamp) {
         let mut state = self.0.lock();
         state.failover_limit.since = Some(now);
         state.confirmed.clear();
     }
 
     /// Lets a cluster's permission from an earlier leader count. Returns whether that is new.
-    pub fn confirm_permission(&self, cluster: &str) -> bool {
+    pub(crate) fn confirm_permission(&self, cluster: &str) -> bool {
         self.0.lock().confirmed.insert(cluster.to_owned())
     }
 
-    pub fn confirmed_clusters(&self) -> BTreeSet<String> {
+    pub(crate) fn confirmed_clusters(&self) -> BTreeSet<String> {
         self.0.lock().confirmed.clone()
     }
 
     /// Call this before reading the cluster's bindings, so that no change of them is missed.
-    pub fn set_lacks_nodes(&self, cluster: &str, lacks_nodes: bool) {
+    pub(crate) fn set_lacks_nodes(&self, cluster: &str, lacks_nodes: bool) {
         let all = &mut self.0.lock().without_nodes;
         match lacks_nodes {
             true => all.insert(cluster.to_owned()),
@@ -79,13 +79,13 @@ impl FailoverCoordinator {
         };
     }
 
-    pub fn lacks_nodes(&self, cluster: &str) -> bool {
+    pub(crate) fn lacks_nodes(&self, cluster: &str) -> bool {
         self.0.lock().without_nodes.contains(cluster)
     }
 
     /// Counts a change of a cluster. Returns the failover rate limit if that engages or releases it while this process
     /// leads.
-    pub fn record_cluster_change(
+    pub(crate) fn record_cluster_change(
         &self,
         old: Option<&MemberCluster>,
         new: Option<&MemberCluster>,
@@ -104,20 +104,20 @@ impl FailoverCoordinator {
     }
 
     /// Records that a plan needs permission for a cluster. Returns whether that is new.
-    pub fn request_permission(&self, cluster: &str) -> bool {
+    pub(crate) fn request_permission(&self, cluster: &str) -> bool {
         self.0.lock().requested.insert(cluster.to_owned())
     }
 
-    pub fn is_requested(&self, cluster: &str) -> bool {
+    pub(crate) fn is_requested(&self, cluster: &str) -> bool {
         self.0.lock().requested.contains(cluster)
     }
 
-    pub fn requested_clusters(&self) -> BTreeSet<String> {
+    pub(crate) fn requested_clusters(&self) -> BTreeSet<String> {
         self.0.lock().requested.clone()
     }
 
     /// Puts a cluster in line unless it is there, and gives it permission if it is its turn.
-    pub fn try_acquire_permission(&self, cluster: &str, now: Instant) -> FailoverAdmission {
+    pub(crate) fn try_acquire_permission(&self, cluster: &str, now: Instant) -> FailoverAdmission {
         let mut state = self.0.lock();
         if !state.line.iter().any(|waiting| waiting == cluster) {
             state.line.push_back(cluster.to_owned());
@@ -141,16 +141,16 @@ impl FailoverCoordinator {
     }
 
     /// The cluster that is first in line.
-    pub fn first_in_queue(&self) -> Option<String> {
+    pub(crate) fn first_in_queue(&self) -> Option<String> {
         self.0.lock().line.front().cloned()
     }
 
-    pub fn remove_from_queue(&self, cluster: &str) {
+    pub(crate) fn remove_from_queue(&self, cluster: &str) {
         self.0.lock().line.retain(|waiting| waiting != cluster);
     }
 
     /// Drops the request for a cluster that is healthy or gone.
-    pub fn withdraw_request(&self, cluster: &str) {
+    pub(crate) fn withdraw_request(&self, cluster: &str) {
         self.0.lock().confirmed.remove(cluster);
         if self.0.lock().requested.remove(cluster) {
             self.remove_from_queue(cluster);
@@ -158,28 +158,28 @@ impl FailoverCoordinator {
     }
 
     /// Subscribes a placement to the failover rate limit, to the health of all clusters, and to its disruption budget.
-    pub fn subscribe(&self, placement: &ObjectKey) {
+    pub(crate) fn subscribe(&self, placement: &ObjectKey) {
         self.0.lock().followers.insert(placement.clone());
     }
 
-    pub fn is_subscribed(&self, placement: &ObjectKey) -> bool {
+    pub(crate) fn is_subscribed(&self, placement: &ObjectKey) -> bool {
         self.0.lock().followers.contains(placement)
     }
 
     /// Ends all subscriptions, and returns the placements to reconcile.
-    pub fn take_subscribers(&self) -> BTreeSet<ObjectKey> {
+    pub(crate) fn take_subscribers(&self) -> BTreeSet<ObjectKey> {
         std::mem::take(&mut self.0.lock().followers)
     }
 
     /// Subscribes a placement to the next contact with a cluster.
-    pub fn subscribe_to_contact(&self, placement: &ObjectKey, cluster: &str) {
+    pub(crate) fn subscribe_to_contact(&self, placement: &ObjectKey, cluster: &str) {
         let mut state = self.0.lock();
         let waiting = state.awaiting_contact.entry(cluster.to_owned());
         waiting.or_default().insert(placement.clone());
     }
 
     /// The placements to reconcile after a contact with a cluster.
-    pub fn take_contact_subscribers(&self, cluster: &str) -> BTreeSet<ObjectKey> {
+    pub(crate) fn take_contact_subscribers(&self, cluster: &str) -> BTreeSet<ObjectKey> {
         let waiting = self.0.lock().awaiting_contact.remove(cluster);
         waiting.unwrap_or_default()
     }

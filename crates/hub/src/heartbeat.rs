@@ -118,7 +118,7 @@ impl<T: PartialEq> Heartbeat<T> {
     /// How long until the verdict is Silent if the value does not change, so when to check again. None if it is
     /// already Silent, or if the value was never seen.
     #[must_use]
-    pub fn until_silent(&self, now: Instant, threshold: Duration) -> Option<Duration> {
+    pub(crate) fn until_silent(&self, now: Instant, threshold: Duration) -> Option<Duration> {
         let seen = self.seen.as_ref()?;
         let since = seen.changed.unwrap_or(seen.first).instant;
         let silent = now.saturating_duration_since(since);
@@ -129,7 +129,7 @@ impl<T: PartialEq> Heartbeat<T> {
 impl<T: PartialEq> Heartbeat<Option<T>> {
     /// Records a report that may be empty. An empty report is no sign of life, because the hub itself creates one if
     /// the previous report was deleted.
-    pub fn observe_report(&mut self, value: Option<T>, now: Moment) -> bool {
+    pub(crate) fn observe_report(&mut self, value: Option<T>, now: Moment) -> bool {
         (value.is_some() || self.seen.is_none()) && self.observe(value, now)
     }
 }
@@ -138,7 +138,7 @@ impl<T: PartialEq> Heartbeat<Option<T>> {
 /// the time that the member wrote, unless that is in the future by the hub's clock. So a fast clock never makes a
 /// silent member look alive, and a slow clock costs at most one heartbeat period after a restart of the hub.
 #[must_use]
-pub fn heartbeat(
+pub(crate) fn heartbeat(
     last_heartbeat: Option<Timestamp>,
     reported: Option<Timestamp>,
     now: Timestamp,
@@ -150,14 +150,14 @@ pub fn heartbeat(
 /// last sign of life, which was at `before`. A cluster that has never reported becomes eligible with its first
 /// status.
 #[must_use]
-pub fn ends_silence(before: Option<Timestamp>, now: Timestamp) -> bool {
+pub(crate) fn ends_silence(before: Option<Timestamp>, now: Timestamp) -> bool {
     before.is_some_and(|before| now.duration_since(before) > HEARTBEAT_TOLERANCE)
 }
 
 /// When this process first saw a cluster. After a restart, the heartbeat writes of a whole fleet may be due, so each
 /// cluster waits a different time, between half a period and a whole one.
 #[derive(Clone, Copy, Debug)]
-pub struct KnownSince {
+pub(crate) struct KnownSince {
     /// When the cluster was first seen.
     pub moment: Moment,
     /// The fraction of a period that the first heartbeat write waits.
@@ -167,7 +167,7 @@ pub struct KnownSince {
 impl KnownSince {
     /// Starts counting for a cluster that the hub sees for the first time.
     #[must_use]
-    pub fn now() -> Self {
+    pub(crate) fn now() -> Self {
         Self {
             moment: Moment {
                 instant: clock::monotonic(),
@@ -179,7 +179,7 @@ impl KnownSince {
 
     /// Whether a heartbeat may be written without other changes, given the minimum time between such writes.
     #[must_use]
-    pub fn is_settled(&self, now: Instant, heartbeat_every: Duration) -> bool {
+    pub(crate) fn is_settled(&self, now: Instant, heartbeat_every: Duration) -> bool {
         let known = now.saturating_duration_since(self.moment.instant);
         known >= heartbeat_every.mul_f64(self.periods)
     }

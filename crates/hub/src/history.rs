@@ -37,7 +37,7 @@ pub(crate) struct ObjectHistory(
 impl ObjectHistory {
     /// Locks the placement's entry. All its clusters need the same data at the same time, so the first one reads it
     /// while the others wait.
-    pub async fn lock(
+    pub(crate) async fn lock(
         &self,
         placement: &ObjectKey,
     ) -> tokio::sync::OwnedMutexGuard<HistoryCacheEntry> {
@@ -45,13 +45,13 @@ impl ObjectHistory {
         remembered.lock_owned().await
     }
 
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.0.remove(placement);
     }
 
     /// Whether the hub's object has an annotation that prevents its deletion. A deleted placement makes no more
     /// snapshots, so its snapshots may lack an annotation that was just added.
-    pub async fn is_kept_on_hub(
+    pub(crate) async fn is_kept_on_hub(
         &self,
         writer: &Writer,
         placement: &ObjectKey,

@@ -44,7 +44,7 @@ pub(crate) struct RenderedVersion<'a> {
 
 impl ImageSets {
     /// Remembers the images of a version. Returns their ID, and whether they are new.
-    pub fn record(&self, version: RenderedVersion<'_>) -> RecordedImageSet {
+    pub(crate) fn record(&self, version: RenderedVersion<'_>) -> RecordedImageSet {
         let set = image_set_of_cluster(self.images(version.sent), version.cluster, || {
             self.images(version.stored)
         });
@@ -76,7 +76,7 @@ impl ImageSets {
     }
 
     /// The sets that were delivered lately.
-    pub fn of(&self, placement: &ObjectKey) -> Vec<Arc<ImageSet>> {
+    pub(crate) fn of(&self, placement: &ObjectKey) -> Vec<Arc<ImageSet>> {
         let Some(mut own) = self.by_placement.get_mut(placement) else {
             return Vec::new();
         };
@@ -88,7 +88,7 @@ impl ImageSets {
         all
     }
 
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.by_placement.remove(placement);
     }
 }

@@ -69,7 +69,7 @@ where
 
 /// Name of the CRD of a kind.
 #[must_use]
-pub fn crd_of<K: Resource>(kind: &K::DynamicType) -> String {
+pub(crate) fn crd_of<K: Resource>(kind: &K::DynamicType) -> String {
     format!("{}.{}", K::plural(kind), K::group(kind))
 }
 
@@ -78,7 +78,7 @@ pub fn crd_of<K: Resource>(kind: &K::DynamicType) -> String {
 ///
 /// # Errors
 /// The CRD can't be read.
-pub async fn is_kind_deleted(hub: &Writer, crd: &str) -> Result<bool, ApiError> {
+pub(crate) async fn is_kind_deleted(hub: &Writer, crd: &str) -> Result<bool, ApiError> {
     let api: Api<CustomResourceDefinition> = Api::all(hub.client().clone());
     let found = api.get_metadata_opt(crd).await;
     let found = found.map_err(ApiError::from_kube)?;

@@ -15,7 +15,7 @@ const CROWDED: usize = 256;
 
 /// One lane per cluster, with a queue of the bindings that wait for a place. Clones share their state.
 #[derive(Clone)]
-pub struct PerClusterLimiter {
+pub(crate) struct PerClusterLimiter {
     inner: Arc<PerClusterLimiterInner>,
 }
 
@@ -52,7 +52,7 @@ struct ClusterLane {
 }
 
 /// A permit to process a binding in its cluster's lane. Dropping it admits the next key.
-pub struct DeliveryPermit {
+pub(crate) struct DeliveryPermit {
     inner: Arc<PerClusterLimiterInner>,
     cluster: String,
 }
@@ -60,7 +60,7 @@ pub struct DeliveryPermit {
 impl PerClusterLimiter {
     /// Creates empty lanes. `resume` is called with a waiting key when it is its turn.
     #[must_use]
-    pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Self {
+    pub(crate) fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Self {
         let inner = PerClusterLimiterInner {
             state: Mutex::default(),
             resume: Box::new(resume),
@@ -72,7 +72,7 @@ impl PerClusterLimiter {
 
     /// Takes a permit for a key. If the lane is full, returns `None` and calls `resume` with the key later.
     #[must_use]
-    pub fn try_acquire(&self, cluster: &str, key: &ObjectKey) -> Option<DeliveryPermit> {
+    pub(crate) fn try_acquire(&self, cluster: &str, key: &ObjectKey) -> Option<DeliveryPermit> {
         let state = &mut *self.inner.state.lock();
         state.resumed.remove(key);
         let width = if state.running < CROWDED { WIDTH } else { 1 };
@@ -92,7 +92,7 @@ impl PerClusterLimiter {
     }
 
     /// Withdraws a key that no longer needs a place. If it was its turn, the turn passes to the next key.
-    pub fn cancel_wait(&self, key: &ObjectKey) {
+    pub(crate) fn cancel_wait(&self, key: &ObjectKey) {
         let mut state = self.inner.state.lock();
         let next = state
             .resumed

@@ -42,12 +42,12 @@ pub(crate) struct LogInbox {
 
 impl LogInbox {
     /// Starts to collect. A process that doesn't lead would never write the facts.
-    pub fn open(&self) {
+    pub(crate) fn open(&self) {
         self.is_open.store(true, Ordering::Relaxed);
     }
 
     /// Collects the facts that a change has added to an object of a placement.
-    pub fn observe<K>(
+    pub(crate) fn observe<K>(
         &self,
         change: &Change<K>,
         placement: &ObjectKey,
@@ -69,14 +69,14 @@ impl LogInbox {
     }
 
     /// Lets the actor compare a log with the caches.
-    pub fn enqueue(&self, placement: &ObjectKey) {
+    pub(crate) fn enqueue(&self, placement: &ObjectKey) {
         if self.is_open.load(Ordering::Relaxed) {
             self.queue.add(placement.clone());
         }
     }
 
     /// Collects the facts that are not among the old ones.
-    pub fn add_new(&self, placement: &ObjectKey, old: &[Fact], mut new: Vec<Fact>) {
+    pub(crate) fn add_new(&self, placement: &ObjectKey, old: &[Fact], mut new: Vec<Fact>) {
         new.retain(|fact| !old.iter().any(|it| it.is_like(fact)));
         if !new.is_empty() && self.is_open.load(Ordering::Relaxed) {
             self.unwritten
@@ -88,7 +88,7 @@ impl LogInbox {
     }
 
     /// Collects the step of a move, after its binding was written.
-    pub fn add_move(&self, placement: &ObjectKey, step: &Step) {
+    pub(crate) fn add_move(&self, placement: &ObjectKey, step: &Step) {
         let mut unwritten = self.unwritten.entry(placement.clone()).or_default();
         let first = || (Vec::new(), clock::precise_now(), clock::monotonic());
         unwritten
@@ -101,7 +101,7 @@ impl LogInbox {
     }
 
     /// Removes the facts of a placement. Also returns how long further ones still wait.
-    pub fn take(&self, placement: &ObjectKey) -> (Vec<Fact>, Option<Duration>) {
+    pub(crate) fn take(&self, placement: &ObjectKey) -> (Vec<Fact>, Option<Duration>) {
         let Some(mut unwritten) = self.unwritten.get_mut(placement) else {
             return (Vec::new(), None);
         };
@@ -118,7 +118,7 @@ impl LogInbox {
     }
 
     /// Returns facts that could not be written.
-    pub fn put_back(&self, placement: &ObjectKey, facts: Vec<Fact>) {
+    pub(crate) fn put_back(&self, placement: &ObjectKey, facts: Vec<Fact>) {
         let mut unwritten = self.unwritten.entry(placement.clone()).or_default();
         let newer = std::mem::replace(&mut unwritten.facts, facts);
         unwritten.extend(newer);

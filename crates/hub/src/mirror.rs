@@ -27,11 +27,11 @@ const PAUSE: Duration = Duration::from_secs(1);
 const REFUSED: Duration = Duration::from_secs(10);
 
 /// The result of a round of copying, unless it is too early for one, and when to try again.
-pub type Round = Result<(Option<ReportBackStatus>, Option<Duration>), ApiError>;
+pub(crate) type Round = Result<(Option<ReportBackStatus>, Option<Duration>), ApiError>;
 
 /// The result of a round for the binding's status; none if nothing is copied.
 #[must_use]
-pub fn copy_result(round: Option<&Round>) -> report::Copied<'_> {
+pub(crate) fn copy_result(round: Option<&Round>) -> report::Copied<'_> {
     match round {
         None => report::Copied::Off,
         Some(Ok((Some(stated), _))) => report::Copied::ReportBackStatus(stated),
@@ -41,7 +41,7 @@ pub fn copy_result(round: Option<&Round>) -> report::Copied<'_> {
 
 /// Copies statuses. Clones share the record of copied statuses.
 #[derive(Clone)]
-pub struct ReportBack {
+pub(crate) struct ReportBack {
     writer: Writer,
     discovery: Discovery,
     resources: Resources,
@@ -72,7 +72,7 @@ enum DeliveredGeneration {
 impl ReportBack {
     /// Creates an instance that has copied nothing yet. `discovery` is that of the hub.
     #[must_use]
-    pub fn new(writer: Writer, discovery: Discovery, resources: Resources) -> Self {
+    pub(crate) fn new(writer: Writer, discovery: Discovery, resources: Resources) -> Self {
         Self {
             writer,
             discovery,
@@ -82,7 +82,7 @@ impl ReportBack {
     }
 
     /// Forgets a binding.
-    pub fn forget(&self, binding: &ObjectKey) {
+    pub(crate) fn forget(&self, binding: &ObjectKey) {
         self.copied.lock().remove(binding);
     }
 
@@ -91,7 +91,7 @@ impl ReportBack {
     ///
     /// # Errors
     /// The hub's API server did not answer. A permanent rejection is part of the result.
-    pub async fn copy(
+    pub(crate) async fn copy(
         &self,
         binding: &ObjectKey,
         placement: &ObjectKey,

@@ -61,7 +61,7 @@ pub(crate) struct Notifier {
 
 impl Notifier {
     /// Creates the notifier. It starts a task only when there is something to send.
-    pub fn new(world: World, writer: Writer) -> Self {
+    pub(crate) fn new(world: World, writer: Writer) -> Self {
         Self {
             secrets: EndpointSecrets::new(world.addons.secrets.clone(), writer),
             world: Arc::new(world),
@@ -71,7 +71,7 @@ impl Notifier {
     }
 
     /// Reports that the hub has replaced the status of `run` with `new`.
-    pub fn notify_run_status(&self, run: &UpdateRun, new: Option<&UpdateRunStatus>) {
+    pub(crate) fn notify_run_status(&self, run: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let placement = self.world.placements.get(&placement_of_run(run));
         let class = placement.and_then(|placement| self.class_with_receivers(&placement));
         if let Some((class, new)) = class.zip(new) {
@@ -86,7 +86,7 @@ impl Notifier {
     }
 
     /// Reports that a new cause blocks the rollout of a placement.
-    pub fn notify_rollout_blocked(&self, placement: &Placement, summary: &str) {
+    pub(crate) fn notify_rollout_blocked(&self, placement: &Placement, summary: &str) {
         if let Some(class) = self.class_with_receivers(placement) {
             let notice = Notice::blocked(placement, summary, clock::now());
             self.enqueue(&class, &notice.with_version(self.latest_version(placement)));
@@ -119,7 +119,7 @@ impl Notifier {
     }
 
     /// Reports a step of a move, after its binding was written.
-    pub fn notify_move_step(&self, placement: &Placement, step: &Step) {
+    pub(crate) fn notify_move_step(&self, placement: &Placement, step: &Step) {
         let Some(class) = self.class_with_receivers(placement) else {
             return;
         };
@@ -141,7 +141,11 @@ impl Notifier {
     }
 
     /// Reports that the hub has replaced the status of `placement` with `new`.
-    pub fn notify_placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
+    pub(crate) fn notify_placement_status(
+        &self,
+        placement: &Placement,
+        new: Option<&PlacementStatus>,
+    ) {
         let old = placement.status.as_ref();
         for gate in new.into_iter().flat_map(|new| new_gate_problems(old, new)) {
             // A class that applies only in part blocks nothing.
@@ -158,7 +162,7 @@ impl Notifier {
     }
 
     /// Gives pending requests a moment, and then ends all tasks. Call this before the process ends.
-    pub async fn shut_down(&self) {
+    pub(crate) async fn shut_down(&self) {
         let mut tasks = std::mem::take(&mut *self.tasks.lock());
         tokio::select! {
             biased;

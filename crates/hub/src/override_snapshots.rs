@@ -20,7 +20,7 @@ use crate::world::World;
 
 /// Reconciles overrides. Clones share their state.
 #[derive(Clone)]
-pub struct OverrideActor {
+pub(crate) struct OverrideActor {
     world: World,
     writer: Writer,
     due: EffectCheckSchedule,
@@ -29,7 +29,7 @@ pub struct OverrideActor {
 impl OverrideActor {
     /// Creates the actor without starting it.
     #[must_use]
-    pub fn new(world: World, writer: Writer) -> Self {
+    pub(crate) fn new(world: World, writer: Writer) -> Self {
         Self {
             world,
             writer,
@@ -38,7 +38,7 @@ impl OverrideActor {
     }
 
     /// Reconciles overrides until the queue is closed.
-    pub async fn work(self) {
+    pub(crate) async fn work(self) {
         let queue = self.world.queues.overrides.clone();
         run_worker(queue, "override", |key| {
             let this = self.clone();

@@ -30,7 +30,7 @@ const BACKLOG_FACTOR: usize = 20;
 
 /// When each placement can be reconciled again. Clones share their state.
 #[derive(Clone, Default)]
-pub struct RateLimit {
+pub(crate) struct RateLimit {
     latest: Arc<DashMap<ObjectKey, LastReconcile>>,
 }
 
@@ -42,7 +42,7 @@ struct LastReconcile {
 
 impl RateLimit {
     /// Records that a reconcile starts for a placement with that many bindings.
-    pub fn record_reconcile_start(&self, placement: &ObjectKey, bindings: usize) {
+    pub(crate) fn record_reconcile_start(&self, placement: &ObjectKey, bindings: usize) {
         if bindings <= SMALL {
             return self.forget(placement);
         }
@@ -52,13 +52,18 @@ impl RateLimit {
     }
 
     /// Forgets a deleted placement.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.latest.remove(placement);
     }
 
     /// Enqueues a placement because only the status of one of its bindings has changed, while that many deliveries are
     /// due or in progress.
-    pub fn enqueue(&self, queue: &Queue<ObjectKey>, placement: ObjectKey, deliveries: usize) {
+    pub(crate) fn enqueue(
+        &self,
+        queue: &Queue<ObjectKey>,
+        placement: ObjectKey,
+        deliveries: usize,
+    ) {
         let factor = if deliveries > BACKLOG {
             BACKLOG_FACTOR
         } else {

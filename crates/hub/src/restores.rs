@@ -33,7 +33,7 @@ pub(crate) struct RestoreDetector {
 impl RestoreDetector {
     /// Looks for placements that have gone back to an earlier state, also from before a deletion, and passes all
     /// changes on to `next`.
-    pub fn wrap_handler(&self, next: OnChange<Placement>) -> OnChange<Placement> {
+    pub(crate) fn wrap_handler(&self, next: OnChange<Placement>) -> OnChange<Placement> {
         let is_seen = self.is_seen.clone();
         let deleted = Mutex::new(VecDeque::<(ObjectKey, Option<u64>)>::new());
         Arc::new(move |change| {
@@ -61,14 +61,18 @@ impl RestoreDetector {
     }
 
     /// Turns [`Self::blocks`] on, and returns when a restore was seen.
-    pub async fn arm_and_wait_for_restore(&self) {
+    pub(crate) async fn arm_and_wait_for_restore(&self) {
         self.is_guarded.store(true, Ordering::Relaxed);
         // The sender is in `self`, so the wait can't fail.
         drop(self.is_seen.subscribe().wait_for(|it| *it).await);
     }
 
     /// Whether a placement must be neither planned nor delivered, because the API server may have been restored.
-    pub fn blocks(&self, placements: &ScopedCache<Placement>, placement: &ObjectKey) -> bool {
+    pub(crate) fn blocks(
+        &self,
+        placements: &ScopedCache<Placement>,
+        placement: &ObjectKey,
+    ) -> bool {
         // A list reports its changes before it ends the failure.
         self.is_guarded.load(Ordering::Relaxed)
             && (placements.is_failing(placement) || *self.is_seen.borrow())

@@ -17,7 +17,7 @@ pub(crate) struct BindingsWithLeftovers(Arc<Mutex<BTreeMap<String, BTreeSet<Obje
 impl BindingsWithLeftovers {
     /// Records a change of a binding. If it asks for something new, returns the others with such objects there.
     /// With its first leftovers, returns the binding itself: another one may have changed during its delivery.
-    pub fn record_and_find_affected(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
+    pub(crate) fn record_and_find_affected(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
         let Some(binding) = change.new.as_ref().or(change.old.as_ref()) else {
             return Vec::new();
         };

@@ -32,7 +32,7 @@ pub(crate) struct StorageMetricSource {
 
 impl StorageMetricSource {
     /// Registers the metrics.
-    pub fn register(self, registry: &Registry, quota: u64) -> Result<(), prometheus::Error> {
+    pub(crate) fn register(self, registry: &Registry, quota: u64) -> Result<(), prometheus::Error> {
         let limit = IntGauge::new("windlass_etcd_quota_bytes", "The hub's flag --etcd-quota.")?;
         limit.set(quota.try_into().unwrap_or(i64::MAX));
         registry.register(Box::new(limit))?;

@@ -36,7 +36,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Node, Secret};
+use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::class::{AUTO_RUN_RECORD, CLASS, DEPENDS_ON, class_of};
@@ -186,7 +186,7 @@ impl Triggers {
     }
 
     /// Handles changes of the copy of a placement's status. If somebody changes or deletes it, it is written again.
-    pub fn status_copy(&self) -> OnChange<ClusterResourcePlacementStatus> {
+    pub(crate) fn status_copy(&self) -> OnChange<ClusterResourcePlacementStatus> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
             if !queues
@@ -333,7 +333,7 @@ impl Triggers {
     }
 
     /// Enqueues a placement whose update run can take its next step at once.
-    pub fn run_continues(&self, placement: &ObjectKey) {
+    pub(crate) fn run_continues(&self, placement: &ObjectKey) {
         self.queues.placements.add(placement.clone());
     }
 
@@ -375,7 +375,7 @@ impl Triggers {
     }
 
     /// Call this when a member cluster reports again after a silence, because any placement may now select it.
-    pub fn silence_ended(&self, placements: &ScopedCache<Placement>) {
+    pub(crate) fn silence_ended(&self, placements: &ScopedCache<Placement>) {
         self.queues
             .fleet_changes
             .record(ClusterChange::of(None, None));
@@ -404,7 +404,7 @@ impl Triggers {
     }
 
     /// Handles changes of placed objects and AppliedWorks on a member cluster.
-    pub fn placed_object(&self, cluster: &str, bindings: &ScopedCache<Binding>) -> Wake {
+    pub(crate) fn placed_object(&self, cluster: &str, bindings: &ScopedCache<Binding>) -> Wake {
         let (queues, cluster, bindings) =
             (self.queues.clone(), cluster.to_owned(), bindings.clone());
         Arc::new(move |work: &str, wait: Duration| {
@@ -419,12 +419,6 @@ impl Triggers {
                 }
             }
         })
-    }
-
-    /// Handles changes of the Nodes of a member cluster.
-    pub fn node(&self, cluster: &str) -> OnChange<Node> {
-        let changed = self.properties_handler(cluster);
-        Arc::new(move |_| changed())
     }
 
     /// Handles changes of a member cluster's properties.
@@ -454,7 +448,7 @@ impl Triggers {
     }
 
     /// Enqueues a placement's bindings after a selected object's generation changed. Mirrored statuses contain it.
-    pub fn mirrored(&self, placement: &ObjectKey, bindings: &ScopedCache<Binding>) {
+    pub(crate) fn mirrored(&self, placement: &ObjectKey, bindings: &ScopedCache<Binding>) {
         for binding in bindings.under(BY_PLACEMENT, placement) {
             self.queues.bindings.add(ObjectKey::of(&*binding));
         }

@@ -11,7 +11,7 @@ use crate::observe::actors;
 use windlass_cluster::worker::Next;
 
 /// Processes a queue until it is closed. `what` names the actor in metrics, and the key in log lines.
-pub async fn run_worker<K, F>(queue: Queue<K>, what: &'static str, process: impl Fn(K) -> F)
+pub(crate) async fn run_worker<K, F>(queue: Queue<K>, what: &'static str, process: impl Fn(K) -> F)
 where
     K: Clone + Eq + Hash + Display,
     F: Future<Output = Result<Next, ApiError>>,

@@ -199,7 +199,7 @@ impl World {
 
     /// Bindings of a placement, by name. Those that wait for their agents have a status that is not written.
     #[must_use]
-    pub fn bindings_of(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
+    pub(crate) fn bindings_of(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
         let mut bindings = self.bindings.under(BY_PLACEMENT, placement);
         self.awaited.overlay_statuses(&mut bindings);
         bindings
@@ -212,14 +212,14 @@ impl World {
 
     /// Bindings of a placement for one cluster. This does not search through those of the whole fleet.
     #[must_use]
-    pub fn bindings_to(&self, placement: &ObjectKey, cluster: &str) -> Vec<Arc<Binding>> {
+    pub(crate) fn bindings_to(&self, placement: &ObjectKey, cluster: &str) -> Vec<Arc<Binding>> {
         self.bindings
             .by_index(BY_TARGET, &target_index_key(placement, cluster))
     }
 
     /// The snapshot groups of a placement.
     #[must_use]
-    pub fn groups_of(&self, placement: &ObjectKey) -> Groups {
+    pub(crate) fn groups_of(&self, placement: &ObjectKey) -> Groups {
         Groups::of(&self.snapshots.under(BY_PLACEMENT, placement))
     }
 

@@ -1,6 +1,6 @@
 //! Reads and edits MemberClusters.
 
-pub mod cleanup;
+pub(crate) mod cleanup;
 
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
@@ -11,13 +11,16 @@ use windlass_hub::members::claims;
 use windlass_status::conditions;
 
 /// Reads a MemberCluster by name, if it exists.
-pub async fn get_cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
+pub(crate) async fn get_cluster(
+    hub: &Writer,
+    name: &str,
+) -> Result<Option<MemberCluster>, Failure> {
     let found = hub.get(None, name).await;
     found.context("reading the MemberCluster")
 }
 
 /// Edits a MemberCluster as [`update::edit_with_retry`] does. Returns `None` if it does not exist.
-pub async fn edit_cluster(
+pub(crate) async fn edit_cluster(
     hub: &Writer,
     name: &str,
     edit: impl Fn(&mut MemberCluster) -> bool,
@@ -26,12 +29,12 @@ pub async fn edit_cluster(
     changed.context("updating the MemberCluster")
 }
 
-pub fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
+pub(crate) fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
     conditions::find(cluster.status.as_ref()?.conditions.as_deref()?, type_)
 }
 
 /// The UID that identifies the hub in the ownership locks on its clusters.
-pub async fn hub_uid(hub: &Writer) -> Result<String, Failure> {
+pub(crate) async fn hub_uid(hub: &Writer) -> Result<String, Failure> {
     let uid = claims::hub_uid(hub).await;
     uid.context("reading the hub's namespace kube-system")
 }

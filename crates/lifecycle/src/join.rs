@@ -301,11 +301,16 @@ fn is_conflict_or_outage(error: &ApiError) -> bool {
 
 /// Fails while the ClusterRole from an earlier join is being deleted. Its deletion would cascade to the new objects.
 async fn check_role_not_terminating(member: &Writer) -> Result<(), ApiError> {
-    let role: Option<ClusterRole> = member.get(None, install::SERVICE_ACCOUNT).await?;
+    let role: Option<ClusterRole> = member
+        .get(None, windlass_api::names::SERVICE_ACCOUNT)
+        .await?;
     match role {
-        Some(role) if role.metadata.deletion_timestamp.is_some() => Err(ApiError::transient(
-            format!("ClusterRole {} is being deleted", install::SERVICE_ACCOUNT),
-        )),
+        Some(role) if role.metadata.deletion_timestamp.is_some() => {
+            Err(ApiError::transient(format!(
+                "ClusterRole {} is being deleted",
+                windlass_api::names::SERVICE_ACCOUNT
+            )))
+        }
         _ => Ok(()),
     }
 }

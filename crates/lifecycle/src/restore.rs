@@ -5,11 +5,11 @@
 //! 3. [`write`] creates and replaces them there.
 
 mod check;
-pub mod kept;
+pub(crate) mod kept;
 mod read;
-pub mod settle;
-pub mod snapshots;
-pub mod works;
+pub(crate) mod settle;
+pub(crate) mod snapshots;
+pub(crate) mod works;
 mod write;
 
 use serde_json::Value;
@@ -17,13 +17,13 @@ use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_plan::selection::authored;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-pub use self::check::check_selection;
-pub use self::read::{objects_from_manifests, reconstruct_objects};
-pub use self::write::write;
+pub(crate) use self::check::check_selection;
+pub(crate) use self::read::{objects_from_manifests, reconstruct_objects};
+pub(crate) use self::write::write;
 
 /// An object as the hub had it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct RestoredObject {
+pub(crate) struct RestoredObject {
     pub id: ManifestId,
     /// The object in the form that snapshots store.
     pub manifest: Value,
@@ -40,7 +40,7 @@ impl RestoredObject {
 }
 
 /// Whether the manifests describe exactly these objects.
-pub fn matches_manifests<'a>(
+pub(crate) fn matches_manifests<'a>(
     objects: &[RestoredObject],
     manifests: impl ExactSizeIterator<Item = &'a Manifest>,
 ) -> bool {
@@ -53,12 +53,12 @@ pub fn matches_manifests<'a>(
 }
 
 /// The error message for problems that were found before anything was written.
-pub fn refusal_message(problems: &[String]) -> String {
+pub(crate) fn refusal_message(problems: &[String]) -> String {
     format!("nothing was changed:\n  {}", problems.join("\n  "))
 }
 
 /// The objects that an AppliedWork lists.
-pub fn applied_resources(work: &AppliedWork) -> &[AppliedResourceMeta] {
+pub(crate) fn applied_resources(work: &AppliedWork) -> &[AppliedResourceMeta] {
     let status = work.status.as_ref();
     let entries = status.and_then(|status| status.applied_resources.as_deref());
     entries.unwrap_or_default()

@@ -58,7 +58,7 @@
 
 mod client;
 mod join;
-pub mod member;
+mod member;
 pub mod properties;
 mod removal;
 mod rules;
@@ -73,7 +73,7 @@ pub use join::{claim, credentials, install};
 pub use removal::{contents, regroup, release, wants};
 pub use rules::{
     changed_fields as diff, decision, extract, ignored, inventory, marks as object, merge,
-    ownership, schema, subset as compare, takeover, waves,
+    ownership, schema, subset as compare,
 };
 pub use sync::preview;
 pub use watch::{memory, placed as watches};

@@ -24,7 +24,7 @@ use crate::owned::{Owner, RuntimeObject, desired_objects};
 use crate::world::OperatorCaches;
 
 /// Field manager of every write, and name of the lease.
-pub const FIELD_MANAGER: &str = "windlass-operator";
+pub(crate) const FIELD_MANAGER: &str = "windlass-operator";
 
 /// Reconciles Runtimes. Clones share their state.
 #[derive(Clone)]

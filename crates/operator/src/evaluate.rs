@@ -201,7 +201,7 @@ pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
 
 /// The in-cluster URL of a Runtime. `None` if it has no name or namespace.
 #[must_use]
-pub fn endpoint(runtime: &Runtime) -> Option<String> {
+pub(crate) fn endpoint(runtime: &Runtime) -> Option<String> {
     let name = runtime.metadata.name.as_deref()?;
     let namespace = runtime.metadata.namespace.as_deref()?;
     let port = runtime.spec.port();

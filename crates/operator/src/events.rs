@@ -31,7 +31,7 @@ const RECONCILE: &str = "ReconcileRuntime";
 
 /// Returns the events for a status change. Without an old status, every condition counts as new.
 #[must_use]
-pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Transition> {
+pub(crate) fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Transition> {
     let before = old.and_then(|status| status.conditions.as_deref());
     let changed = ConditionChanges {
         before: before.unwrap_or_default(),
@@ -58,7 +58,7 @@ pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Tran
 
 /// The event for each failed reconcile.
 #[must_use]
-pub fn failure(why: &str) -> Transition {
+pub(crate) fn failure(why: &str) -> Transition {
     Transition {
         is_warning: true,
         reason: Reason::ReconciliationFailed.as_str().to_owned(),

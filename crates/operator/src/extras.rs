@@ -13,7 +13,7 @@ use serde_json::Value;
 
 /// Returns a JSON pointer to the first forbidden addition. `wanted` and `live` are Deployments.
 #[must_use]
-pub fn first(wanted: &Value, live: &Value) -> Option<String> {
+pub(crate) fn first(wanted: &Value, live: &Value) -> Option<String> {
     let path = "/spec/template/spec";
     let (wanted, live) = (wanted.pointer(path)?, live.pointer(path)?);
     let found = extra_in_pod(wanted, live).or_else(|| {

@@ -13,14 +13,13 @@
 
 mod controller;
 pub mod evaluate;
-pub mod events;
-pub mod extras;
+mod events;
+mod extras;
 mod metrics;
 pub mod objects;
-pub mod owned;
-pub mod reasons;
+mod owned;
+mod reasons;
 mod run;
 mod world;
 
-pub use controller::FIELD_MANAGER;
-pub use run::{OperatorError, OperatorOptions, run};
+pub use run::{OperatorOptions, run};

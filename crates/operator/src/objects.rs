@@ -25,13 +25,13 @@ use windlass_api::runtime::{self, Runtime, RuntimeSpec, ServiceType};
 use windlass_status::Digest;
 
 /// Label on every object that the operator creates. Its watches select on this label.
-pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
+pub(crate) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Value of [`MANAGED_BY`].
-pub const OPERATOR: &str = "windlass-operator";
+pub(crate) const OPERATOR: &str = "windlass-operator";
 /// Value of the label `app.kubernetes.io/name`.
-pub const NAME: &str = "windlass-runtime";
+pub(crate) const NAME: &str = "windlass-runtime";
 /// Name of the pods' container.
-pub const CONTAINER: &str = "runtime";
+pub(crate) const CONTAINER: &str = "runtime";
 /// Annotation on each object: the SHA-256 of its manifest. It reveals when a field was removed from the manifest.
 pub const APPLIED: &str = keys::RUNTIME_APPLIED;
 /// Annotation on the Pods: the SHA-256 of the ConfigMap's data.

@@ -35,7 +35,7 @@ use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Owned, objec
 
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub(crate) enum Decision {
     /// Leave the object unchanged.
     Leave,
     /// Wait until the object is gone. Its deletion triggers a reconcile.
@@ -52,7 +52,7 @@ pub enum Decision {
 
 /// The Runtime that is being reconciled.
 #[derive(Clone, Copy, Debug)]
-pub struct Owner<'a> {
+pub(crate) struct Owner<'a> {
     /// The Runtime's name.
     pub name: &'a str,
     /// The Runtime's UID.
@@ -61,7 +61,7 @@ pub struct Owner<'a> {
 
 /// Decides the action for one object of a Runtime, from its desired and live state.
 #[must_use]
-pub fn decide(
+pub(crate) fn decide(
     kind: Kind,
     wanted: &Manifest,
     live: Option<&DynamicObject>,
@@ -168,7 +168,11 @@ fn compare_content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Conte
 /// Returns a JSON pointer to the first difference from the desired state. In the response to an apply, that is a field
 /// that the cluster has mutated.
 #[must_use]
-pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
+pub(crate) fn first_difference(
+    kind: Kind,
+    wanted: &Manifest,
+    live: &DynamicObject,
+) -> Option<String> {
     find_missing_or_changed_field(wanted, live)
         .or_else(|| find_forbidden_addition(kind, wanted, live))
 }
@@ -176,7 +180,7 @@ pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> 
 /// The objects of a Runtime whose Deployment is `live`. A variable that the operator adds restarts no Pod by itself,
 /// but comes with the next change of the Pods.
 #[must_use]
-pub fn desired_objects(
+pub(crate) fn desired_objects(
     runtime: &Runtime,
     deadline: Deadline,
     live: Option<&DynamicObject>,

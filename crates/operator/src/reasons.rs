@@ -6,7 +6,7 @@ use windlass_api::registry::{condition_types, reasons};
 
 /// Type of a condition of a Runtime, in the order in which the status lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Type {
+pub(crate) enum Type {
     /// All referenced objects exist.
     ConfigurationValid,
     /// A change is in progress.
@@ -26,7 +26,7 @@ pub enum Type {
 impl Type {
     /// The string in the API.
     #[must_use]
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::ConfigurationValid => condition_types::CONFIGURATION_VALID,
             Self::Progressing => condition_types::PROGRESSING,
@@ -41,7 +41,7 @@ impl Type {
 
 /// Reason of a condition of a Runtime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Reason {
+pub(crate) enum Reason {
     /// All Secrets exist.
     ReferencesResolved,
     /// A Secret is missing.
@@ -81,7 +81,7 @@ pub enum Reason {
 impl Reason {
     /// The string in the API.
     #[must_use]
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::ReferencesResolved => reasons::REFERENCES_RESOLVED,
             Self::SecretNotFound => reasons::SECRET_NOT_FOUND,

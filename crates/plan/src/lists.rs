@@ -17,9 +17,9 @@ use crate::identifier::identifier_of;
 use crate::omission::{self, DiffOmissionReason};
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
-pub const BUDGET: usize = 256 * 1024;
+pub(crate) const BUDGET: usize = 256 * 1024;
 /// How a condition's message ends if the lists are incomplete.
-pub const OMITTED: &str = "omitted from the lists to limit the size of the status";
+pub(crate) const OMITTED: &str = "omitted from the lists to limit the size of the status";
 /// Maximum number of objects in each list.
 pub const LIMIT: usize = 100;
 /// Bytes that are kept of each message if the lists are too large.
@@ -131,7 +131,7 @@ fn truncate<T>(list: &mut Vec<T>) -> usize {
 
 /// Converts objects that can't be deleted to status entries.
 #[must_use]
-pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacement> {
+pub(crate) fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacement> {
     let listed = stuck.iter().take(LIMIT);
     listed
         .map(|(id, why)| LeftoverResourcePlacement {
@@ -143,7 +143,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
 
 /// Appends `more` to a condition's message.
 #[must_use]
-pub fn and(message: &str, more: &str) -> String {
+pub(crate) fn and(message: &str, more: &str) -> String {
     format!("{}; {more}", shortened(message, MAX_MESSAGE_BYTES))
 }
 

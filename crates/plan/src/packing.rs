@@ -10,10 +10,10 @@ use windlass_api::raw::stored_size;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 /// Size of a part above which nothing is added to it, in bytes of JSON.
-pub const PART_LIMIT: usize = 800 * 1024;
+pub(crate) const PART_LIMIT: usize = 800 * 1024;
 /// Size of a part above which objects that have grown move to another part. It is below etcd's limit (1.5 MiB) and
 /// leaves room for overrides and statuses.
-pub const PART_MOST: usize = 1024 * 1024;
+pub(crate) const PART_MOST: usize = 1024 * 1024;
 
 /// The part of each object, numbered from 0, by [`ManifestId::any_version`].
 pub type Places = BTreeMap<ManifestId, usize>;
@@ -54,7 +54,10 @@ impl SnapshotPart {
 /// part. An empty selection makes one empty part. A part that has lost all its objects stays, empty, if a later part
 /// is not empty.
 #[must_use]
-pub fn pack<'a>(manifests: &'a [Arc<Manifest>], before: &Places) -> Vec<Vec<&'a Arc<Manifest>>> {
+pub(crate) fn pack<'a>(
+    manifests: &'a [Arc<Manifest>],
+    before: &Places,
+) -> Vec<Vec<&'a Arc<Manifest>>> {
     let sizes: Vec<usize> = manifests.iter().map(|manifest| size_of(manifest)).collect();
     let was: Vec<Option<usize>> = manifests
         .iter()

@@ -32,20 +32,20 @@ fn template_of(object: &Value) -> Option<&Value> {
 }
 
 /// Whether any of the selected objects, or of those in their envelopes, has Pods that an update can replace.
-pub fn has_pod_template(selected: &[Arc<Manifest>]) -> bool {
+pub(crate) fn has_pod_template(selected: &[Arc<Manifest>]) -> bool {
     let mut objects = selected.iter().flat_map(|it| manifests_or_self(&it.object));
     objects.any(|it| template_of(it).is_some())
 }
 
 /// The templates of the workloads that run Pods on one cluster, by the workload's key.
-pub struct PodTemplates<'a> {
+pub(crate) struct PodTemplates<'a> {
     templates: HashMap<String, &'a Value>,
     /// The values that each uses, if new ones restart it.
     values: HashMap<String, Fingerprint>,
 }
 
 impl<'a> PodTemplates<'a> {
-    pub fn of(manifests: &'a [Arc<Manifest>], shares: Option<&Shares>) -> Self {
+    pub(crate) fn of(manifests: &'a [Arc<Manifest>], shares: Option<&Shares>) -> Self {
         let running = manifests.iter().filter_map(|manifest| {
             let (template, key) = (template_of(&manifest.object)?, key_of(&manifest.id));
             let count = match shares.and_then(|it| it.workloads.get(&key)) {
@@ -61,7 +61,7 @@ impl<'a> PodTemplates<'a> {
     }
 
     /// Lets Pods also differ by the values that they use of these ConfigMaps and Secrets.
-    pub fn with_values(mut self, manifests: &[Arc<Manifest>]) -> Self {
+    pub(crate) fn with_values(mut self, manifests: &[Arc<Manifest>]) -> Self {
         let index = ConfigIndex::of(manifests);
         for manifest in manifests {
             let key = key_of(&manifest.id);
@@ -74,7 +74,7 @@ impl<'a> PodTemplates<'a> {
     }
 
     /// Whether all Pods of `other` run here, too.
-    pub fn includes(&self, other: &Self) -> bool {
+    pub(crate) fn includes(&self, other: &Self) -> bool {
         let fields = |template: &'a Value| {
             let all = template.as_object().into_iter().flatten();
             let kept = all.filter(|(name, _)| *name != "replicas");
@@ -88,7 +88,7 @@ impl<'a> PodTemplates<'a> {
     }
 
     /// Whether some Pods go and others come. That includes a renamed workload.
-    pub fn are_replaced_by(&self, next: &Self) -> bool {
+    pub(crate) fn are_replaced_by(&self, next: &Self) -> bool {
         !self.includes(next) && !next.includes(self)
     }
 }

@@ -20,13 +20,14 @@ use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
 use windlass_api::{division, labels, moves};
 
-pub use self::values::{
-    AbandonMarker, AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion,
-    ParsedShares, PinnedLabels, ReportingCluster, UnreadableShares,
+pub use self::values::Choice;
+pub use self::values::{AbandonMarker, ParsedShares};
+pub(crate) use self::values::{
+    AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion, PinnedLabels,
+    ReportingCluster, UnreadableShares,
 };
-pub use self::values::{
-    BakeRecord, BakeRole, Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker,
-    SnapshotHash,
+pub(crate) use self::values::{
+    BakeRecord, BakeRole, ContentHistory, InheritedStage, Provisional, RollbackMarker, SnapshotHash,
 };
 use crate::effect::Effect;
 
@@ -48,14 +49,14 @@ macro_rules! schema {
         }
 
         impl BindingRecord {
-            pub fn of(binding: &Binding) -> Self {
+            pub(crate) fn of(binding: &Binding) -> Self {
                 let mut record = Self { $($field: $key.get(binding),)* };
                 record.replacement = replacement_of(binding);
                 record
             }
 
             /// Writes only the fields that differ from `stored`, so that the others keep their text.
-            pub fn write_changes(&self, stored: &Self, binding: &mut Binding) {
+            pub(crate) fn write_changes(&self, stored: &Self, binding: &mut Binding) {
                 $(if self.$field != stored.$field {
                     $key.set(binding, self.$field.as_ref());
                 })*
@@ -205,33 +206,33 @@ pub fn shares_of(binding: &Binding) -> Option<division::Shares> {
 
 impl BindingRecord {
     /// As [`shares_of`].
-    pub fn shares(&self) -> Option<&division::Shares> {
+    pub(crate) fn shares(&self) -> Option<&division::Shares> {
         self.replicas.as_ref()?.as_ref().ok()
     }
 
     /// Whether the binding does the work of its scheduled copy, and no move or eviction is about to end that.
-    pub const fn is_in_service(&self) -> bool {
+    pub(crate) const fn is_in_service(&self) -> bool {
         self.failed_over.is_none() && self.moves_to.is_none() && self.evicting.is_none()
     }
 
     /// Whether it is a replacement that has never been available.
-    pub fn is_pending_replacement(&self) -> bool {
+    pub(crate) fn is_pending_replacement(&self) -> bool {
         self.replacement
             .as_ref()
             .is_some_and(|it| !it.was_available)
     }
 
     /// Whether a move or an eviction concerns the copy.
-    pub const fn is_moving(&self) -> bool {
+    pub(crate) const fn is_moving(&self) -> bool {
         self.replaces.is_some() || self.moving_replicas.is_some() || !self.is_in_service()
     }
 
     /// Makes it the original of its scheduled copy.
-    pub fn promote_to_original(&mut self) {
+    pub(crate) fn promote_to_original(&mut self) {
         (self.replaces, self.replacement, self.tried_since) = (None, None, None);
     }
 
-    pub fn clear_move_state(&mut self) {
+    pub(crate) fn clear_move_state(&mut self) {
         self.promote_to_original();
         self.stage_of = None;
         (self.failed_over, self.moves_to, self.moving_replicas) = (None, None, None);

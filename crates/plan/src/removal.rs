@@ -299,7 +299,7 @@ pub fn confirm(placement: &mut Placement) {
 }
 
 /// Records on a binding that an eviction deletes it.
-pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
+pub(crate) fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
     let evicted = match cluster.spec.taints.iter().flatten().next() {
         Some(_) => EvictionTaintState::Tainted,
         None => EvictionTaintState::Untainted,
@@ -310,7 +310,7 @@ pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
 /// Whether the removal of a binding stops if the scheduler selects its cluster. Under External, an eviction from a
 /// cluster without taints continues: that cluster was selectable all along, and gets no version until the next run.
 #[must_use]
-pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
+pub(crate) fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
     binding.metadata.deletion_timestamp.is_some()
         && binding.spec.state == BindingState::Unscheduled
         && (rollout_type(strategy) != RolloutStrategyType::External
@@ -319,7 +319,7 @@ pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) 
 
 /// Marks a binding whose objects must be removed with it. The mark is written before the deletion, so that it
 /// survives this process.
-pub fn give_up(binding: &mut Binding) {
+pub(crate) fn give_up(binding: &mut Binding) {
     if binding.spec.state != BindingState::Unscheduled {
         let previous = std::mem::replace(&mut binding.spec.state, BindingState::Unscheduled);
         PREVIOUS_STATE.set(binding, Some(&previous));

@@ -40,7 +40,7 @@ pub enum ReportBackMode {
 
 /// Determines the report-back mode from a placement's strategy and policy.
 #[must_use]
-pub fn mode(
+pub(crate) fn mode(
     policy: Option<&PlacementPolicy>,
     strategy: Option<&RolloutStrategy>,
 ) -> ReportBackMode {
@@ -117,7 +117,7 @@ impl ReportBackStatus {
 
 /// The result for a placement's status; none if nothing is requested. `pushed`: the selected clusters in push mode.
 #[must_use]
-pub fn of_placement(
+pub(crate) fn of_placement(
     placement: &Placement,
     bindings: &[Arc<Binding>],
     pushed: &[&str],
@@ -173,7 +173,7 @@ fn status_from_bindings(bindings: &[Arc<Binding>]) -> ReportBackStatus {
 
 /// Type of a placement's condition.
 #[must_use]
-pub fn condition_type(placement: &Placement) -> &'static str {
+pub(crate) fn condition_type(placement: &Placement) -> &'static str {
     conditions::placement_reported_back(Scope::of(placement))
 }
 

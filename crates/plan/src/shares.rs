@@ -32,7 +32,7 @@ pub fn key_of(id: &ManifestId) -> String {
 
 /// Extends the digest of a binding's version by its counts. Without a record, the digest stays the same.
 #[must_use]
-pub fn digest(version: Digest, binding: &Binding) -> Digest {
+pub(crate) fn digest(version: Digest, binding: &Binding) -> Digest {
     digest_with_shares(version, record::REPLICAS.get(binding).as_ref())
 }
 

@@ -174,7 +174,7 @@ pub struct LatestSnapshot {
 
 /// Index of the group that a snapshot belongs to.
 #[must_use]
-pub fn index_of(snapshot: &SnapshotMeta) -> Option<u64> {
+pub(crate) fn index_of(snapshot: &SnapshotMeta) -> Option<u64> {
     snapshot.labels().get(labels::RESOURCE_INDEX)?.parse().ok()
 }
 

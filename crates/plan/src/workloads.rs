@@ -29,9 +29,8 @@ use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pointer;
 use windlass_render::replicas::autoscaler_target;
-use windlass_render::{ObjectId, envelopes, ignore_rules, is_vouched, replicas};
+use windlass_render::{ObjectId, envelopes, ignore_rules, is_vouched, pointer, replicas};
 
 use crate::binding_status::report::ignored;
 use crate::identifier::{id_of, identifier_in};

@@ -108,7 +108,7 @@ impl AppOverride {
     }
 
     /// The overrides in an envelope.
-    pub fn find_in_envelope(envelope: &Value) -> impl Iterator<Item = Self> {
+    pub(crate) fn find_in_envelope(envelope: &Value) -> impl Iterator<Item = Self> {
         let data = envelope["data"]
             .as_object()
             .filter(|_| app_of(envelope).is_some());

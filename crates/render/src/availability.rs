@@ -193,7 +193,7 @@ pub(crate) const PAUSED: &str =
     "is paused; run kubectl rollout resume on the cluster, or remove spec.paused from its manifest";
 
 /// Maximum length of a reported reason, in bytes. PodSecurity uses about 500 for one container.
-pub const WHY_LIMIT: usize = 1024;
+pub(crate) const WHY_LIMIT: usize = 1024;
 
 /// Returns why the cluster rejects the workload's Pods, from its ReplicaFailure condition.
 pub(crate) fn replica_failure_message(live: &DynamicObject) -> Option<String> {

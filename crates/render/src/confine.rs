@@ -246,7 +246,7 @@ impl Confinement {
     ///
     /// # Errors
     /// The kind requires a privilege that is not granted.
-    pub fn leave_out(&self, object: &Value) -> Result<(), Refusal> {
+    pub(crate) fn leave_out(&self, object: &Value) -> Result<(), Refusal> {
         let id = ObjectId::of(object);
         match self.missing_privilege(id.group, id.kind) {
             None => Ok(()),

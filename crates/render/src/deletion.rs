@@ -532,7 +532,7 @@ pub fn has_keep_mark(metadata: &ObjectMeta) -> bool {
 /// Like [`is_kept`], but takes a function that looks up annotations. Every value of `windlass.dev/keep` except `false`
 /// keeps the object. Helm's annotation ignores case and surrounding spaces, as in Helm. Flux's marks can also be
 /// labels, which this function doesn't see.
-pub fn keeps<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
+pub(crate) fn keeps<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
     keeps_hook(&annotation) || gitops::has_keep_annotation(annotation)
 }
 

@@ -67,7 +67,7 @@ impl fmt::Display for RenderError {
 impl std::error::Error for RenderError {}
 
 /// Formats an envelope's kind and name for messages.
-pub fn describe(envelope: &EnvelopeIdentifier) -> impl fmt::Display {
+pub(crate) fn describe(envelope: &EnvelopeIdentifier) -> impl fmt::Display {
     match &envelope.namespace {
         Some(namespace) => format!("ResourceEnvelope {namespace}/{}", envelope.name),
         None => format!("ClusterResourceEnvelope {}", envelope.name),

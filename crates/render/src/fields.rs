@@ -29,7 +29,7 @@ pub fn annotate(object: &mut Value, key: &str, text: &str) {
 }
 
 /// As [`annotate`], for a label.
-pub fn set_label(object: &mut Value, key: &str, text: &str) {
+pub(crate) fn set_label(object: &mut Value, key: &str, text: &str) {
     set_in_metadata(object, "labels", key, text);
 }
 

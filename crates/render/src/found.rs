@@ -20,7 +20,7 @@ pub enum MayReplace {
 
 impl MayReplace {
     #[must_use]
-    pub const fn is_anything(&self) -> bool {
+    pub(crate) const fn is_anything(&self) -> bool {
         matches!(self, Self::Anything)
     }
 }

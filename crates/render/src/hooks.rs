@@ -23,7 +23,7 @@ use crate::fields::{annotation, is_secret};
 use crate::manifest::{Manifest, ManifestId};
 
 /// The most hooks in a version.
-pub const MOST: usize = 50;
+pub(crate) const MOST: usize = 50;
 /// The most bytes of `pre-delete` hooks. An annotation of the AppliedWork stores them.
 const LARGEST_ON_DELETE: usize = 128 * 1024;
 /// A Job's name is also the value of a label.

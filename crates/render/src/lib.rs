@@ -80,9 +80,9 @@ use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
-pub use envelope::{Opened, OpenedPart, envelopes, is_divisible_envelope, open, placed};
+pub use envelope::{Opened, envelopes, is_divisible_envelope, open, placed};
 pub use envelope::{manifests_or_self, reserved_namespace_advice};
-pub use error::{OverrideName, RenderError};
+pub use error::RenderError;
 pub use fields::is_vouched;
 pub use idle::Placed;
 pub use object::{ObjectId, is_cluster_scoped};

@@ -18,7 +18,7 @@ use crate::variables::substitute;
 use crate::{Part, Rendered, View, pointer, scope};
 
 /// Applies the overrides that select a manifest.
-pub fn render_part(
+pub(crate) fn render_part(
     view: &View<'_>,
     effective: &[MatchedOverride<'_>],
     part: &Part<'_>,

@@ -9,8 +9,7 @@ use std::fmt;
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
-use windlass_api::work::AppliedWork;
-use windlass_api::work::{AppliedCounts, AppliedRevision, AppliedVersion};
+use windlass_api::work::{AppliedCounts, AppliedRevision, AppliedVersion, AppliedWork};
 use windlass_status::digest::Digest;
 
 use crate::deletion::holds_data;
@@ -153,7 +152,7 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
 
 /// Whether a removal has left nothing of the recorded version but its data.
 #[must_use]
-pub fn has_only_data(work: &AppliedWork) -> bool {
+pub(crate) fn has_only_data(work: &AppliedWork) -> bool {
     let mut entries = work
         .status
         .iter()
@@ -246,11 +245,16 @@ mod time {
     use windlass_api::Time;
 
     #[expect(clippy::ref_option, reason = "serde passes a reference")]
-    pub fn serialize<S: Serializer>(time: &Option<Timestamp>, to: S) -> Result<S::Ok, S::Error> {
+    pub(super) fn serialize<S: Serializer>(
+        time: &Option<Timestamp>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
         time.map(Time).serialize(to)
     }
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Timestamp>, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<Timestamp>, D::Error> {
         Ok(Option::<Time>::deserialize(from)?.map(|time| time.0))
     }
 }
@@ -293,15 +297,11 @@ pub enum Unknown {
 /// | the same without a digest: it belongs to another implementation | taken |
 /// | a version of this placement that is still taking over earlier objects | taken |
 /// | no version | ours |
+///
+/// With divided replicas, counts from a later state of the binding are an unknown version, and the same counts are the
+/// desired state whatever their serial.
 #[must_use]
-pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
-    assess_version_with_counts(work, desired, known, None)
-}
-
-/// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
-/// version, and the same counts are the desired state whatever their serial.
-#[must_use]
-pub fn assess_version_with_counts(
+pub fn judge(
     work: &AppliedWork,
     desired: Digest,
     known: &Known,

@@ -113,11 +113,11 @@ fn hub_overwrites_only_applied_versions_that_it_knows() {
             Standing::Ours,
         ),
     ] {
-        let standing = judge(&work(Some(&text)), digest("wanted"), &known());
+        let standing = judge(&work(Some(&text)), digest("wanted"), &known(), None);
         assert_eq!(standing, expected, "{about}");
     }
     assert_eq!(
-        judge(&work(None), digest("wanted"), &known()),
+        judge(&work(None), digest("wanted"), &known(), None),
         Standing::Ours
     );
 }
@@ -129,7 +129,7 @@ fn unfinished_takeover_resumes_unless_the_version_is_unknown() {
     let text = record.to_string();
     assert!(text.ends_with("/7/taking"), "{text}");
     let known = known();
-    let judged = |text: &str| judge(&work(Some(text)), digest("wanted"), &known);
+    let judged = |text: &str| judge(&work(Some(text)), digest("wanted"), &known, None);
     assert_eq!(judged(&text), Standing::Taken);
     assert_eq!(judged(text.trim_end_matches("/taking")), Standing::Ours);
     let later = text.replace("/3/", "/9/");
@@ -157,7 +157,7 @@ fn undone_binding_generation_counts_as_an_unknown_version() {
         ),
     ] {
         let text = Record::new(Some(digest("other overrides")), &revision).to_string();
-        let standing = judge(&work(Some(&text)), digest("wanted"), &known());
+        let standing = judge(&work(Some(&text)), digest("wanted"), &known(), None);
         assert_eq!(standing, expected, "{about}");
     }
 }
@@ -174,7 +174,7 @@ fn unversioned_applied_work_is_matched_by_creation_time() {
         ("another implementation's", None, Standing::Taken),
     ] {
         let text = record.map(|record| digest(record).to_string());
-        let standing = judge(&work(text.as_deref()), digest("wanted"), &young);
+        let standing = judge(&work(text.as_deref()), digest("wanted"), &young, None);
         assert_eq!(standing, expected, "{about}");
     }
     let plain = digest("old").to_string();
@@ -183,19 +183,22 @@ fn unversioned_applied_work_is_matched_by_creation_time() {
             reported: Some(Timestamp::from_second(reported * HOUR).unwrap()),
             ..young.clone()
         };
-        let standing = judge(&work(Some(&plain)), digest("wanted"), &with_report);
+        let standing = judge(&work(Some(&plain)), digest("wanted"), &with_report, None);
         assert_eq!(standing, expected, "reported on after {reported} h");
     }
     let mut empty = work(None);
     empty.status = None;
-    assert_eq!(judge(&empty, digest("wanted"), &young), Standing::Ours);
+    assert_eq!(
+        judge(&empty, digest("wanted"), &young, None),
+        Standing::Ours
+    );
 }
 
 #[test]
 fn unknown_version_is_kept_until_its_exact_record_is_accepted() {
     let text = Record::new(Some(digest("new")), &revision("mine", 5, "eeeeeeee")).to_string();
     let live = work(Some(&text));
-    let judged = |known: &Known| judge(&live, digest("wanted"), known);
+    let judged = |known: &Known| judge(&live, digest("wanted"), known, None);
     let mut later = known();
     // The hub gives new snapshots higher indexes than any that it has seen on clusters.
     later.snapshots.insert(7, "ffffffff".into());
@@ -298,7 +301,7 @@ fn counts_from_a_later_state_of_the_binding_are_kept() {
         let record = Record::new(Some(digest("old")), &revision);
         let mut current = work(None);
         set_version(&mut current, Some(record.into_version(Some(&recorded))));
-        let found = assess_version_with_counts(&current, digest("wanted"), &known(), Some(&wanted));
+        let found = judge(&current, digest("wanted"), &known(), Some(&wanted));
         assert_eq!(found, expected, "{current:?}");
     }
 }
@@ -349,7 +352,7 @@ fn rebuilt_hub_takes_over_the_retained_data_of_its_own_version() {
             ..AppliedResourceMeta::default()
         }]);
         assert_eq!(
-            judge(&left, digest("wanted"), &known()),
+            judge(&left, digest("wanted"), &known(), None),
             expected,
             "{kind} {hash}"
         );

@@ -22,7 +22,7 @@ pub enum Scope<'a> {
 }
 
 /// Returns an error for each object that the placement must not contain.
-pub fn confinement_errors(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
+pub(crate) fn confinement_errors(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     let refused = parts.iter().filter_map(|part| {
         let why = refusal(view.scope, view.confinement, part)?;
         let id = ObjectId::of(part.object);
@@ -66,13 +66,17 @@ fn author_namespace<'a>(scope: Scope<'a>, part: &Part<'a>) -> Option<&'a str> {
 }
 
 /// Checks that a ResourceOverride's patch changes no protected field. An administrator's overrides are not checked.
-pub struct PatchGuard<'a> {
+pub(crate) struct PatchGuard<'a> {
     before: Option<(&'a Confinement, Value)>,
 }
 
 impl<'a> PatchGuard<'a> {
     /// Records the object before a patch.
-    pub fn capture_before_patch(view: &View<'a>, source: &Override<'_>, object: &Value) -> Self {
+    pub(crate) fn capture_before_patch(
+        view: &View<'a>,
+        source: &Override<'_>,
+        object: &Value,
+    ) -> Self {
         Self {
             before: source
                 .is_confined
@@ -84,7 +88,7 @@ impl<'a> PatchGuard<'a> {
     ///
     /// # Errors
     /// The patch has changed something that it must not change.
-    pub fn check_after_patch(self, object: &Value) -> Result<(), String> {
+    pub(crate) fn check_after_patch(self, object: &Value) -> Result<(), String> {
         let Some((confinement, before)) = self.before else {
             return Ok(());
         };

@@ -66,7 +66,7 @@ pub type VariableResolver<'a> = dyn FnMut(&ClusterVariable) -> Result<String, St
 ///
 /// # Errors
 /// The cluster has no such label or value, or the closing brace is missing.
-pub fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> {
+pub(crate) fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> {
     substitute_with(value, &mut |variable| {
         variable.value_for_cluster(cluster).map(str::to_owned)
     })

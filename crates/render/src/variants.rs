@@ -264,7 +264,7 @@ impl VariantTable {
 }
 
 #[must_use]
-pub fn is_table(object: &Value) -> bool {
+pub(crate) fn is_table(object: &Value) -> bool {
     let group = object["apiVersion"]
         .as_str()
         .and_then(|it| it.split_once('/'));

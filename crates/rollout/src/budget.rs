@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_status::defaults::Amount;
 
 /// Default of `maxUnavailable` and `maxSurge`.
-pub const DEFAULT_BUDGET_PERCENT: u8 = 25;
+pub(crate) const DEFAULT_BUDGET_PERCENT: u8 = 25;
 
 /// The value of `maxUnavailable` or `maxSurge` for `total` clusters: the number itself, or the percentage rounded up.
 /// If it is missing, or if the schema would reject it, this is [`DEFAULT_BUDGET_PERCENT`]. A negative number means 0.

@@ -19,7 +19,7 @@ pub mod run;
 mod strategy;
 mod view;
 
-pub use budget::{DEFAULT_BUDGET_PERCENT, resolve};
+pub use budget::resolve;
 pub use eviction::{
     EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Verdict, Why, is_over,
     plan_evictions,

@@ -9,10 +9,9 @@ use windlass_api::placement::{PlacementPolicy, Toleration};
 
 use crate::affinity::RequiredAffinity;
 use crate::eligibility::{self, Ineligible};
-use crate::reason;
-use crate::taint;
 use crate::unselected::Obstacle;
 use crate::view::{ClusterView, ExistingBinding, Namespaces, SchedulingView};
+use crate::{reason, taint};
 
 /// The scheduling input, sorted and indexed.
 pub(crate) struct SchedulingContext<'a> {

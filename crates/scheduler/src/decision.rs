@@ -77,7 +77,7 @@ pub(crate) struct PolicyFulfilment {
 }
 
 impl PolicyFulfilment {
-    pub fn of(found: usize, wanted: usize) -> Self {
+    pub(crate) fn of(found: usize, wanted: usize) -> Self {
         let is_fulfilled = found == wanted;
         let message = if is_fulfilled {
             reason::fulfilled_message(found)

@@ -31,7 +31,7 @@ pub enum Ineligible {
 impl Ineligible {
     /// Whether the cluster may recover without a change of the fleet.
     #[must_use]
-    pub const fn is_passing(self) -> bool {
+    pub(crate) const fn is_passing(self) -> bool {
         !matches!(self, Self::Leaving)
     }
 

@@ -38,7 +38,7 @@ mod unselected;
 mod view;
 
 pub use decision::{MAX_DECISIONS, MAX_UNSELECTED, Schedule};
-pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE, may_become_eligible};
+pub use eligibility::{HEARTBEAT_TOLERANCE, may_become_eligible};
 pub use reason::with_short_reason;
 pub use schedule::schedule;
 pub use taint::tolerates;

@@ -7,10 +7,9 @@ use windlass_api::placement::PlacementType;
 
 use crate::context::{FilterResult, SchedulingContext};
 use crate::decision::{PolicyFulfilment, Schedule};
-use crate::pick_n;
-use crate::reason;
 use crate::unselected::Unselected;
 use crate::view::SchedulingView;
+use crate::{pick_n, reason};
 
 /// Selects the clusters of a placement.
 #[must_use]

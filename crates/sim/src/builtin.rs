@@ -20,7 +20,7 @@ use crate::kinds::{Kind, ServedVersion, Subresource};
 use crate::types::{FieldSchema, ListItemIdentity, ListSchema, MapSchema, Scalar, Type};
 
 /// The contents of `builtin.txt`.
-pub const TEXT: &str = include_str!("builtin.txt");
+pub(crate) const TEXT: &str = include_str!("builtin.txt");
 
 struct BuiltinCatalog {
     names: Vec<&'static str>,

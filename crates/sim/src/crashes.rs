@@ -26,7 +26,7 @@ pub(crate) struct CrashPhase {
 
 impl CrashPhase {
     /// Like a kubelet, this restarts the container at once the first time, and then after 10 to 300 seconds.
-    pub fn at(now: i64, created: i64, run: i64) -> Self {
+    pub(crate) fn at(now: i64, created: i64, run: i64) -> Self {
         let mut phase = Self {
             is_running: true,
             ends: created + run,
@@ -51,7 +51,7 @@ impl CrashPhase {
         phase
     }
 
-    pub fn pod_status(&self, spec: &Value) -> Value {
+    pub(crate) fn pod_status(&self, spec: &Value) -> Value {
         let time = |second: i64| {
             Timestamp::from_second(second)
                 .unwrap_or_default()

@@ -26,7 +26,7 @@
 mod accounts;
 mod action;
 mod admission;
-pub mod builtin;
+mod builtin;
 mod call;
 mod checks;
 mod conditions;
@@ -75,5 +75,4 @@ pub use contents::Contents;
 pub use kinds::text;
 pub use listen::Certificate;
 pub use server::{Answer, Backup, Node, Server};
-pub use service::Service;
 pub use state::Workloads;

@@ -19,12 +19,8 @@ use windlass_cluster::signal::Flag;
 
 use crate::action::RequestAttributes;
 use crate::call::{self, PatchType, Path, Query, ResponseFormat};
-use crate::control;
 use crate::delete::DeleteRequestOptions;
-use crate::discovery;
 use crate::kinds::{JsonObjectExt, ServedVersion, text};
-use crate::proto;
-use crate::read;
 use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
 use crate::shared::ServerInner;
@@ -34,6 +30,7 @@ use crate::state::{
 use crate::store::VersionedStore;
 use crate::user::{ADMIN, RequestUser};
 use crate::watch::watch;
+use crate::{control, discovery, proto, read};
 
 /// The body of a response.
 pub enum Answer {

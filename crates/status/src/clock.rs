@@ -30,7 +30,7 @@ pub struct Stored<'a> {
 impl Stored<'_> {
     /// When the clock started for this digest; none if it is stopped or runs for another digest.
     #[must_use]
-    pub fn running_about(&self, digest: Digest) -> Option<Timestamp> {
+    pub(crate) fn running_about(&self, digest: Digest) -> Option<Timestamp> {
         self.since
             .filter(|_| self.digest.is_some_and(|about| digest.is(about)))
     }

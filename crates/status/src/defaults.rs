@@ -158,7 +158,7 @@ pub fn rollout_type(strategy: Option<&RolloutStrategy>) -> RolloutStrategyType {
 }
 
 /// How long a reachable cluster may take to become ready, unless the placement sets another time.
-pub const TIMEOUT: SignedDuration = SignedDuration::from_mins(10);
+pub(crate) const TIMEOUT: SignedDuration = SignedDuration::from_mins(10);
 
 /// How long a reachable cluster may take to become ready: [`TIMEOUT`], unless the placement sets another time; none:
 /// without a limit. A text that the schema would reject is ignored.

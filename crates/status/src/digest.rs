@@ -154,7 +154,7 @@ impl<'de> Deserialize<'de> for Digest {
 
 /// The parts of the desired state of one placement on one cluster.
 #[derive(Clone, Copy, Debug)]
-pub struct BindingInputs<'a> {
+pub(crate) struct BindingInputs<'a> {
     /// Hash of the content of the whole snapshot group. The name does not matter, because equal content is an equal
     /// state.
     pub snapshot_hash: &'a str,
@@ -170,7 +170,7 @@ pub struct BindingInputs<'a> {
 
 /// Digest of a binding's desired state. Bindings with equal digests request the same from their members.
 #[must_use]
-pub fn binding_digest(inputs: &BindingInputs<'_>) -> Digest {
+pub(crate) fn binding_digest(inputs: &BindingInputs<'_>) -> Digest {
     let overrides: Vec<_> = inputs
         .resource_overrides
         .iter()

@@ -2,8 +2,7 @@
 //! message of Scheduled repeat them for users.
 
 use windlass_api::conditions::Status;
-use windlass_api::placement::OmittedEntries;
-use windlass_api::placement::PlacementStatus;
+use windlass_api::placement::{OmittedEntries, PlacementStatus};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, text};
 

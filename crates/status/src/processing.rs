@@ -79,7 +79,7 @@ pub enum Wake {
 
 /// The state of a clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Clock {
+pub(crate) struct Clock {
     /// When the clock started, in whole seconds; none while it is stopped.
     pub since: Option<Timestamp>,
     /// The digest that the clock measures; none while it is stopped.
@@ -92,7 +92,7 @@ pub struct Clock {
 
 /// Computes the state of a binding's processing clock. `list` are the new conditions of its status.
 #[must_use]
-pub fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
+pub(crate) fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
     let is_true = |stage: &&Stage| conditions::is_true(list, stage.as_str());
     let open = facts.chain.iter().find(|stage| !is_true(stage)).copied();
     let (Some(digest), Some(open)) = (facts.digest, open) else {
@@ -147,7 +147,7 @@ pub fn apply_timeout(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
 
 /// The clock in a written status.
 #[must_use]
-pub fn stored(status: &BindingStatus) -> Stored<'_> {
+pub(crate) fn stored(status: &BindingStatus) -> Stored<'_> {
     Stored {
         since: status.processing_since.as_ref().map(|since| since.0),
         digest: status.processing_digest.as_deref(),

@@ -2,12 +2,11 @@
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::Condition;
 use windlass_api::addon::render::variant_name;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
-use windlass_api::text;
+use windlass_api::{Condition, text};
 use windlass_render::Cluster;
 use windlass_render::variants::{VariantRule, matching_rule_names};
 use windlass_status::clock::deadline;
@@ -31,7 +30,7 @@ pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
 
 /// The chart versions that clusters run.
 #[must_use]
-pub fn running_version(addon: &Addon) -> Option<&str> {
+pub(crate) fn running_version(addon: &Addon) -> Option<&str> {
     addon.status.as_ref()?.running_version.as_deref()
 }
 

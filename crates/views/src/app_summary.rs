@@ -72,7 +72,7 @@ pub(crate) struct AppState {
 }
 
 impl AppState {
-    pub fn of(placement: &Placement) -> Self {
+    pub(crate) fn of(placement: &Placement) -> Self {
         let (badge, waits_for) = placement_badge(placement);
         let silence = entries(placement).iter().find_map(mark_of);
         // A status in KubeFleet's form stays ready while a cluster is silent.

@@ -83,7 +83,7 @@ fn named_count(names: &[String]) -> usize {
 
 /// Whether [`named`] leaves out a name.
 #[must_use]
-pub fn is_abridged(names: &[String]) -> bool {
+pub(crate) fn is_abridged(names: &[String]) -> bool {
     named_count(names) < names.len()
 }
 

@@ -41,12 +41,6 @@ impl LogRow {
         format!("{before}{}", self.time())
     }
 
-    /// Whether a person did it, and nothing has verified who.
-    #[must_use]
-    pub const fn is_unverified(&self) -> bool {
-        !self.0.automatic && !self.0.verified
-    }
-
     /// `alice`, `alice (unverified)`, `unknown (unverified)` or `(hub)`.
     #[must_use]
     pub fn who(&self) -> String {

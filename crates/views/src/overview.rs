@@ -13,8 +13,7 @@ use windlass_api::class::GateReason;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::PerClusterPlacementStatus as Entry;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{PerClusterPlacementStatus as Entry, VersionStatus};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
@@ -29,11 +28,10 @@ use windlass_status::ready::is_failure;
 
 use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
-use crate::placement::retained;
 use crate::placement::view::{self, ConditionView};
 use crate::placement::{
     cluster_summary_condition, entries, has_failing_workload, is_external, notes, observed_index,
-    of_placement, policy_and_strategy,
+    of_placement, policy_and_strategy, retained,
 };
 use crate::run;
 use crate::running::ClusterRunning;

@@ -4,7 +4,7 @@ pub mod gates;
 pub mod progress;
 pub mod replicas;
 pub mod retained;
-pub mod rollback;
+pub(crate) mod rollback;
 pub mod view;
 
 use std::collections::BTreeSet;
@@ -39,7 +39,7 @@ use crate::timeouts::{self, Clocks};
 const UNREACHABLE: &str = "Unreachable";
 
 /// The heading of the table of placements.
-pub fn heading(wide: bool) -> Vec<String> {
+pub(crate) fn heading(wide: bool) -> Vec<String> {
     let mut row = cells([
         "PLACEMENT",
         "VERSION",
@@ -56,7 +56,7 @@ pub fn heading(wide: bool) -> Vec<String> {
 }
 
 /// A placement's row in the table of placements.
-pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
+pub(crate) fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     let (state, shown) = headline(placement);
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
@@ -84,7 +84,7 @@ pub(crate) fn list_message(placement: &Placement, message: &str) -> String {
 }
 
 /// The placement type and the rollout type, as the spec spells them.
-pub fn policy_and_strategy(placement: &Placement) -> [String; 2] {
+pub(crate) fn policy_and_strategy(placement: &Placement) -> [String; 2] {
     let policy = placement_type(placement.spec.policy.as_ref());
     let strategy = rollout_type(placement.spec.strategy.as_ref());
     [format!("{policy:?}"), format!("{strategy:?}")]
@@ -215,7 +215,7 @@ fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
 
 /// Notes that matter even if all clusters are ready: the hub's additions to the Scheduled message, such as why the
 /// current content can't roll out, and the objects that deletion protection keeps.
-pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
+pub(crate) fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
     let scope = Scope::of(placement);
     conditions(placement)
         .iter()
@@ -349,7 +349,7 @@ fn not_ready_condition(placement: &Placement) -> Option<(Readiness, &Condition)>
 }
 
 /// The condition that summarizes the state of a placement.
-pub fn of_placement(placement: &Placement) -> Option<&Condition> {
+pub(crate) fn of_placement(placement: &Placement) -> Option<&Condition> {
     let (conditions, scope) = (conditions(placement), Scope::of(placement));
     if placement.metadata.deletion_timestamp.is_some() {
         let deleting = find(conditions, placement_deleting(scope));

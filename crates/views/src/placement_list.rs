@@ -4,12 +4,11 @@ use std::iter::once;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Placement;
-use windlass_api::text;
+use windlass_api::{ObjectKey, text};
 
 use crate::app_summary::{AppState, addon_fault};
 use crate::groups::table_with_details;

@@ -3,14 +3,14 @@
 mod argo_cd;
 mod hooks;
 mod labels;
-pub mod mistakes;
-pub mod name;
-pub mod namespaces;
-pub mod objects;
-pub mod overrides;
-pub mod placement;
-pub mod policy;
-pub mod secrets;
+pub(crate) mod mistakes;
+pub(crate) mod name;
+pub(crate) mod namespaces;
+pub(crate) mod objects;
+pub(crate) mod overrides;
+pub(crate) mod placement;
+pub(crate) mod policy;
+pub(crate) mod secrets;
 #[cfg(test)]
 mod tests;
-pub mod version;
+pub(crate) mod version;

@@ -1,7 +1,7 @@
 //! One module per command. No command imports another; shared code lives in the other folders of this crate.
 
-pub mod agent;
-pub mod completion;
+pub(crate) mod agent;
+pub(crate) mod completion;
 mod convert;
 mod cordon;
 mod crds;
@@ -12,7 +12,7 @@ mod discover;
 mod drain;
 mod history;
 mod hook;
-pub mod hub;
+pub(crate) mod hub;
 mod join;
 mod leave;
 mod migrate;
@@ -36,7 +36,7 @@ use clap::Subcommand;
 use windlass_client::Failure;
 
 #[derive(Subcommand)]
-pub enum CliCommand {
+pub(crate) enum CliCommand {
     /// Run the agent on a member cluster.
     ///
     /// It fetches the placements of its cluster from the hub, and applies them.
@@ -137,7 +137,7 @@ pub enum CliCommand {
 
 impl CliCommand {
     /// The runtime for the command.
-    pub fn runtime(&self) -> std::io::Result<tokio::runtime::Runtime> {
+    pub(crate) fn runtime(&self) -> std::io::Result<tokio::runtime::Runtime> {
         match self {
             Self::Agent(_) => agent::runtime(),
             _ => tokio::runtime::Runtime::new(),
@@ -145,7 +145,7 @@ impl CliCommand {
     }
 
     /// Checks the required arguments that clap can't enforce.
-    pub fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         match self {
             Self::Discover(args) => args.check(),
             Self::Join(args) => args.check(),
@@ -155,7 +155,7 @@ impl CliCommand {
         }
     }
 
-    pub async fn run(self) -> Result<(), Failure> {
+    pub(crate) async fn run(self) -> Result<(), Failure> {
         self.check()?;
         match self {
             Self::Agent(args) => agent::run(args).await,

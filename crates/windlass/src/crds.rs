@@ -3,7 +3,7 @@
 use windlass_client::Failure;
 
 /// Every CRD as its file name and its YAML.
-pub fn files() -> Result<Vec<(String, String)>, Failure> {
+pub(crate) fn files() -> Result<Vec<(String, String)>, Failure> {
     let mut files = Vec::new();
     for crd in windlass_api::crd::all_crds()? {
         let name = crd["metadata"]["name"].as_str().unwrap_or_default();

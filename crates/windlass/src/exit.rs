@@ -4,19 +4,19 @@ use windlass_client::Failure;
 
 /// An error that ends a command with a specific exit code.
 #[derive(Debug)]
-pub struct ExitError {
+pub(crate) struct ExitError {
     pub code: u8,
     /// The error to print, if there is one.
     pub cause: Option<Failure>,
 }
 
 impl ExitError {
-    pub fn failure(code: u8, cause: Option<Failure>) -> Failure {
+    pub(crate) fn failure(code: u8, cause: Option<Failure>) -> Failure {
         Self { code, cause }.into()
     }
 
     /// A usage error that clap can't detect. It has the same exit code as clap's errors.
-    pub fn usage(message: &str) -> Self {
+    pub(crate) fn usage(message: &str) -> Self {
         Self {
             code: 2,
             cause: Some(message.into()),

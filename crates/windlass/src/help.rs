@@ -6,7 +6,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, Command};
 
 /// Commands or flags that belong together.
-pub struct Group {
+pub(crate) struct Group {
     pub heading: &'static str,
     /// Names of commands, or long names of flags, separated by spaces.
     names: &'static str,
@@ -18,14 +18,14 @@ impl Group {
     }
 
     /// The group's commands among those of `parent`, in the group's order.
-    pub fn commands<'a>(&self, parent: &'a Command) -> impl Iterator<Item = &'a Command> {
+    pub(crate) fn commands<'a>(&self, parent: &'a Command) -> impl Iterator<Item = &'a Command> {
         let names = self.names.split(' ');
         names.filter_map(|name| parent.find_subcommand(name))
     }
 }
 
 /// What people do every day comes first.
-pub const COMMANDS: [Group; 7] = [
+pub(crate) const COMMANDS: [Group; 7] = [
     Group::new("Deploy apps", "place plan wait"),
     Group::new("See what runs", "status history diff dashboard"),
     Group::new("Control a rollout", "run rollback pause resume"),
@@ -142,7 +142,7 @@ const FLAGS: [(&str, &[Group]); 6] = [
 ];
 
 /// Changes only what the help prints, and not what the command line accepts.
-pub fn arrange(cli: Command) -> Command {
+pub(crate) fn arrange(cli: Command) -> Command {
     let template = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n{}\n\
          Add --help to a command to see its flags and examples. --version prints the version of this program.\n",
@@ -157,7 +157,7 @@ pub fn arrange(cli: Command) -> Command {
 }
 
 /// The error for a word that users try in order to remove an app. By its spelling, clap would suggest `leave`.
-pub fn removal_advice(word: &str) -> Option<clap::Error> {
+pub(crate) fn removal_advice(word: &str) -> Option<clap::Error> {
     ["remove", "delete", "rm", "uninstall"]
         .contains(&word)
         .then(|| {

@@ -14,7 +14,7 @@ use crate::terminal::output::Output;
 
 /// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// Human-readable text.
     Table,
     /// Human-readable text with more details.
@@ -31,12 +31,12 @@ pub enum Format {
 
 impl Format {
     /// Whether the output is read apart from standard error.
-    pub const fn is_document(self) -> bool {
+    pub(crate) const fn is_document(self) -> bool {
         matches!(self, Self::Json | Self::Yaml | Self::Markdown)
     }
 
     /// The format that other commands have, too; none for Markdown.
-    pub const fn to_common_output(self) -> Option<Output> {
+    pub(crate) const fn to_common_output(self) -> Option<Output> {
         Some(match self {
             Self::Table => Output::Table,
             Self::Wide => Output::Wide,
@@ -50,7 +50,7 @@ impl Format {
 
 /// What to show of plans.
 #[derive(Clone, Copy)]
-pub struct PlanPrintOptions {
+pub(crate) struct PlanPrintOptions {
     pub format: Format,
     /// All details, as with the format `wide`.
     pub all: bool,
@@ -76,7 +76,7 @@ struct PlansReport<'a> {
 
 impl PlanPrintOptions {
     /// Prints the plans, and the warnings about their files. Fails if one has no decision.
-    pub fn print(
+    pub(crate) fn print(
         self,
         mut plans: Vec<Plan>,
         mut warnings: Vec<String>,

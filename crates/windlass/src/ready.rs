@@ -5,13 +5,13 @@
 
 mod addon;
 mod assessment;
-pub mod dead_end;
+pub(crate) mod dead_end;
 mod first_status;
 mod gates;
-pub mod namespaces;
+pub(crate) mod namespaces;
 mod progress;
 mod replicas;
-pub mod rollback;
+pub(crate) mod rollback;
 mod runs;
 mod tolerance;
 
@@ -61,7 +61,7 @@ const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_se
 
 /// How long to wait, and for which clusters.
 #[derive(clap::Args)]
-pub struct WaitFlags {
+pub(crate) struct WaitFlags {
     /// How long to wait in total: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
@@ -84,7 +84,7 @@ impl WaitFlags {
     ///
     /// # Errors
     /// It is stalled, or not ready in time; each has its exit code.
-    pub async fn wait_until_ready(
+    pub(crate) async fn wait_until_ready(
         &self,
         hub: &Client,
         key: &ObjectKey,
@@ -104,7 +104,7 @@ impl WaitFlags {
     ///
     /// # Errors
     /// As there.
-    pub async fn wait_for_app(
+    pub(crate) async fn wait_for_app(
         &self,
         hub: &Client,
         name: &AppName,
@@ -284,14 +284,14 @@ fn print_progress(
 }
 
 /// Why the class, or a part of it, doesn't apply to the placement's current generation.
-pub fn current_class_warnings(placement: &Placement) -> impl Iterator<Item = &str> {
+pub(crate) fn current_class_warnings(placement: &Placement) -> impl Iterator<Item = &str> {
     let all = placement.status.iter().flat_map(class_warnings);
     all.filter(|it| it.observed_generation >= placement.metadata.generation)
         .map(|it| it.message.as_str())
 }
 
 /// Prints a warning about a placement.
-pub fn warn(key: &ObjectKey, message: &str) {
+pub(crate) fn warn(key: &ObjectKey, message: &str) {
     eprintln!(
         "warning: {}: {}",
         naming::placement_text(key),

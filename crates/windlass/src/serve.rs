@@ -1,9 +1,9 @@
 //! Runs a long-lived process: the hub, the operator or the dashboard.
 
-pub mod dashboard;
-pub mod election;
-pub mod hub;
-pub mod kubefleet_flags;
-pub mod listen;
-pub mod log;
-pub mod otlp;
+pub(crate) mod dashboard;
+pub(crate) mod election;
+pub(crate) mod hub;
+pub(crate) mod kubefleet_flags;
+pub(crate) mod listen;
+pub(crate) mod log;
+pub(crate) mod otlp;

@@ -25,7 +25,7 @@ struct SimulatedJoinCli {
 }
 
 /// The folder for the kubeconfigs. A temporary one is deleted on drop.
-pub struct KubeconfigFolder {
+pub(crate) struct KubeconfigFolder {
     pub path: PathBuf,
     is_temporary: bool,
 }
@@ -38,7 +38,9 @@ impl Drop for KubeconfigFolder {
     }
 }
 
-pub fn create_kubeconfig_folder(given: Option<PathBuf>) -> Result<KubeconfigFolder, Failure> {
+pub(crate) fn create_kubeconfig_folder(
+    given: Option<PathBuf>,
+) -> Result<KubeconfigFolder, Failure> {
     let is_temporary = given.is_none();
     let path = given.unwrap_or_else(|| {
         std::env::temp_dir().join(format!("windlass-demo-{}", std::process::id()))
@@ -52,7 +54,7 @@ pub fn create_kubeconfig_folder(given: Option<PathBuf>) -> Result<KubeconfigFold
 }
 
 /// Raises the limit on open files to the maximum, because both ends of every connection are in this process.
-pub fn raise_open_file_limit() {
+pub(crate) fn raise_open_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
         current: limit.maximum,
@@ -63,7 +65,7 @@ pub fn raise_open_file_limit() {
 }
 
 /// Joins all members, each with the labels for its index.
-pub async fn join_all(
+pub(crate) async fn join_all(
     fleet: &SimulatedFleet,
     labels: impl Fn(usize) -> [String; 2],
 ) -> Result<(), Failure> {
@@ -98,7 +100,7 @@ pub async fn join_all(
 const READY_AFTER: Duration = Duration::from_secs(1);
 
 /// The simulated API servers. They stop when this is dropped.
-pub struct SimulatedFleet {
+pub(crate) struct SimulatedFleet {
     folder: PathBuf,
     members: Vec<(String, Server)>,
     // Keeps the hub's server running.
@@ -107,7 +109,7 @@ pub struct SimulatedFleet {
 
 impl SimulatedFleet {
     /// Starts a hub's API server and those of its members, and writes their kubeconfigs.
-    pub async fn start(
+    pub(crate) async fn start(
         folder: &Path,
         clusters: u16,
         certificate: Certificate,
@@ -159,22 +161,22 @@ impl SimulatedFleet {
         )?)
     }
 
-    pub fn kubeconfig(&self, name: &str) -> PathBuf {
+    pub(crate) fn kubeconfig(&self, name: &str) -> PathBuf {
         self.folder.join(format!("{name}.kubeconfig"))
     }
 
     /// Names of the members.
-    pub fn members(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn members(&self) -> impl Iterator<Item = &String> {
         self.members.iter().map(|(name, _)| name)
     }
 
     /// The API servers of the members.
-    pub fn servers(&self) -> impl Iterator<Item = &Server> {
+    pub(crate) fn servers(&self) -> impl Iterator<Item = &Server> {
         self.members.iter().map(|(_, server)| server)
     }
 
     /// Makes a fifth of the members fail to pull an image, which uses up `maxUnavailable`. Returns their number.
-    pub fn break_image(&self, image: &str) -> usize {
+    pub(crate) fn break_image(&self, image: &str) -> usize {
         let broken = self
             .members
             .iter()

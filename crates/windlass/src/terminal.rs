@@ -1,7 +1,7 @@
 //! Writes to the terminal, or to a pipe.
 
-pub mod follow;
-pub mod list;
-pub mod list_watch;
-pub mod output;
-pub mod screen;
+pub(crate) mod follow;
+pub(crate) mod list;
+pub(crate) mod list_watch;
+pub(crate) mod output;
+pub(crate) mod screen;

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use windlass_tests::{Fleet, eventually};
 
-pub const CLUSTERS: usize = 100;
+pub(crate) const CLUSTERS: usize = 100;
 
-pub fn join(fleet: &Fleet) {
+pub(crate) fn join(fleet: &Fleet) {
     let cluster = |at| {
         format!(
             "{{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {{name: c-{at:03}}}, \
@@ -27,7 +27,7 @@ pub fn join(fleet: &Fleet) {
 }
 
 /// Polls much faster than [`eventually`].
-pub fn time_until(begun: Instant, holds: impl Fn() -> bool) -> Duration {
+pub(crate) fn time_until(begun: Instant, holds: impl Fn() -> bool) -> Duration {
     while !holds() {
         assert!(begun.elapsed() < Duration::from_mins(1), "no rollback");
         std::thread::sleep(Duration::from_millis(2));

@@ -14,7 +14,7 @@ const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 
-pub fn tests() -> Vec<Group> {
+pub(crate) fn tests() -> Vec<Group> {
     let timers = scenarios! { || set_up(fleets::in_virtual_time::with_crds("stuck", MEMBERS.len()));
         clusters_with_the_same_problem_are_reported_together,
         stuck_update_run_reports_the_blocking_cause,

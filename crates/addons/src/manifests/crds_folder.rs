@@ -29,7 +29,7 @@ pub(crate) struct CrdsFolder {
 
 impl CrdsFolder {
     /// Takes note of one file of an archive. `depth` is the number of packed subcharts that it is in.
-    pub fn read_file(&mut self, path: &str, content: &[u8], depth: usize) {
+    pub(crate) fn read_file(&mut self, path: &str, content: &[u8], depth: usize) {
         let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
         let words = Vec::from_iter(path.split('/'));
         let (subchart, mut inner) = match (depth, words.as_slice()) {
@@ -60,7 +60,7 @@ impl CrdsFolder {
     }
 
     /// Marks the documents of a render that are from such a folder.
-    pub fn mark(&self, documents: &mut [Document]) {
+    pub(crate) fn mark(&self, documents: &mut [Document]) {
         if self.objects.is_empty() {
             return;
         }

@@ -8,7 +8,7 @@ use crate::http;
 
 /// An authentication scheme that a registry offers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Challenge {
+pub(crate) enum Challenge {
     /// User name and password.
     Basic,
     /// A token from the given endpoint.
@@ -17,7 +17,7 @@ pub enum Challenge {
 
 /// The parameters of a Bearer challenge.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct Bearer {
+pub(crate) struct Bearer {
     /// The URL of the token endpoint, as the registry sent it.
     pub realm: String,
     /// The registry's name, to pass to the token endpoint.
@@ -28,7 +28,7 @@ pub struct Bearer {
 
 /// Picks a challenge from all `WWW-Authenticate` values, or returns `None` if none is supported. Prefers Bearer to
 /// Basic, because a token has a narrower scope.
-pub fn choose<'a>(headers: impl Iterator<Item = &'a str>) -> Option<Challenge> {
+pub(crate) fn choose<'a>(headers: impl Iterator<Item = &'a str>) -> Option<Challenge> {
     let mut basic = false;
     for header in headers {
         for (scheme, params) in parse_schemes(header) {
@@ -118,7 +118,7 @@ fn split_param_value(text: &str) -> (String, &str) {
 /// The endpoint may be on any host, because registries commonly use a separate one. It must use https unless the
 /// registry uses plain HTTP. It must not be link-local (cloud metadata), and may be a loopback address only if the
 /// registry is one.
-pub fn realm(text: &str, registry: &Url) -> Result<Url, &'static str> {
+pub(crate) fn realm(text: &str, registry: &Url) -> Result<Url, &'static str> {
     let url = Url::parse(text).map_err(|_| "is not valid")?;
     if !url.username().is_empty() || url.password().is_some() {
         return Err("contains a user name");
@@ -133,7 +133,7 @@ pub fn realm(text: &str, registry: &Url) -> Result<Url, &'static str> {
 }
 
 /// Checks a URL that `server` has supplied. Rejects link-local hosts, and loopback hosts unless `server` is one too.
-pub fn reachable(url: &Url, server: &Url) -> Result<(), &'static str> {
+pub(crate) fn reachable(url: &Url, server: &Url) -> Result<(), &'static str> {
     if url.host().is_none() {
         return Err("has no host");
     }
@@ -156,7 +156,7 @@ fn host_ip(url: &Url) -> Option<IpAddr> {
 
 /// Whether a URL's host is a loopback address or `localhost`.
 #[must_use]
-pub fn is_loopback(url: &Url) -> bool {
+pub(crate) fn is_loopback(url: &Url) -> bool {
     match host_ip(url) {
         Some(address) => address.is_loopback(),
         None => matches!(url.host_str(), Some("localhost")),
@@ -166,7 +166,7 @@ pub fn is_loopback(url: &Url) -> bool {
 /// Builds the scope for a token request: `pull`, plus `metadata_read` if the registry requires it. Azure does so for
 /// listing tags. The scope never includes write access.
 #[must_use]
-pub fn scope(repository: &str, wanted: Option<&str>) -> String {
+pub(crate) fn scope(repository: &str, wanted: Option<&str>) -> String {
     let mut actions = vec!["pull"];
     for scope in wanted.unwrap_or_default().split(' ') {
         let parts = scope

@@ -19,7 +19,7 @@ use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer};
 
 #[derive(Default)]
-pub struct Found {
+pub(super) struct Found {
     pub entries: Vec<Entry>,
     pub skipped: Skipped,
     pub pending: usize,
@@ -37,7 +37,7 @@ enum TagLookup {
 }
 
 impl RegistryScan<'_> {
-    pub async fn read_chart(
+    pub(crate) async fn read_chart(
         &self,
         repository: Repository<'_>,
         name: &str,
@@ -412,7 +412,7 @@ async fn read_manifest(
 }
 
 /// Parses `body` as a chart manifest. If it is an image index, fetches the first chart manifest that it lists.
-pub async fn resolve_chart_manifest(
+pub(crate) async fn resolve_chart_manifest(
     repository: &Repository<'_>,
     body: &[u8],
     most: usize,

@@ -20,10 +20,10 @@ const TRANSIENT_CODES: [&str; 3] = ["TOOMANYREQUESTS", "UNAVAILABLE", "UNKNOWN"]
 
 /// Secrets to redact from messages, in case a server echoes them.
 #[derive(Clone, Default)]
-pub struct SecretRedactor(Vec<String>);
+pub(crate) struct SecretRedactor(Vec<String>);
 
 impl SecretRedactor {
-    pub fn add(&mut self, secret: &str) {
+    pub(super) fn add(&mut self, secret: &str) {
         if secret.len() >= SHORTEST_SECRET {
             self.0.push(secret.to_owned());
         }
@@ -59,7 +59,7 @@ fn parse_error(body: &[u8]) -> Option<RegistryErrorEntry> {
 
 /// Converts an error response into a failure. The message has the URL, the status, and the registry's error code and
 /// text.
-pub async fn failure(answer: Answer, now: Timestamp, secrets: &SecretRedactor) -> Failure {
+pub(crate) async fn failure(answer: Answer, now: Timestamp, secrets: &SecretRedactor) -> Failure {
     let base = answer.failure().unwrap_or_else(|| {
         let message = format!(
             "{} answered {}, which is unexpected",

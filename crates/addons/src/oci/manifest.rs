@@ -7,15 +7,15 @@ use serde::Deserialize;
 use windlass_api::addon::ChartVersion;
 
 /// Media type of a chart's Chart.yaml as JSON.
-pub const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
+pub(crate) const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
 /// Media types of a chart's archive, in order of preference.
-pub const CONTENT: [&str; 2] = [
+pub(crate) const CONTENT: [&str; 2] = [
     "application/vnd.cncf.helm.chart.content.v1.tar+gzip",
     "application/tar+gzip",
 ];
 /// The `Accept` header for manifests. It lists OCI and Docker manifests and indexes, because a registry may return 404
 /// for a type that is not listed.
-pub const ACCEPT: &str = "application/vnd.oci.image.manifest.v1+json, \
+pub(crate) const ACCEPT: &str = "application/vnd.oci.image.manifest.v1+json, \
      application/vnd.docker.distribution.manifest.v2+json, \
      application/vnd.oci.image.index.v1+json, \
      application/vnd.docker.distribution.manifest.list.v2+json";
@@ -23,7 +23,7 @@ pub const ACCEPT: &str = "application/vnd.oci.image.manifest.v1+json, \
 /// A manifest's reference to a blob.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Descriptor {
+pub(crate) struct Descriptor {
     /// The blob's media type.
     #[serde(default)]
     pub media_type: String,
@@ -36,7 +36,7 @@ pub struct Descriptor {
 
 /// The manifest of a chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Manifest {
+pub(crate) struct Manifest {
     /// The blob that holds Chart.yaml as JSON.
     pub config: Descriptor,
     /// The blob that holds the chart archive.
@@ -57,7 +57,7 @@ struct RawOciManifest {
 
 /// Parses a chart manifest. Returns `None` for an index, another artifact type, or malformed input.
 #[must_use]
-pub fn read(body: &[u8]) -> Option<Manifest> {
+pub(crate) fn read(body: &[u8]) -> Option<Manifest> {
     let raw: RawOciManifest = serde_json::from_slice(body).ok()?;
     if raw.config.media_type != CONFIG {
         return None;
@@ -85,7 +85,7 @@ const MAX_INDEX_ENTRIES: usize = 8;
 /// Returns the manifest digests of an image index, or nothing if `body` is not one. Charts can be in an index, like
 /// images.
 #[must_use]
-pub fn index(body: &[u8]) -> Vec<String> {
+pub(crate) fn index(body: &[u8]) -> Vec<String> {
     #[derive(Deserialize)]
     struct OciImageIndex {
         manifests: Vec<Descriptor>,
@@ -99,7 +99,7 @@ pub fn index(body: &[u8]) -> Vec<String> {
 /// The fields of Chart.yaml that the catalogue uses.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Metadata {
+pub(crate) struct Metadata {
     /// The version of the chart.
     pub version: Option<String>,
     /// A one-sentence description of the chart.
@@ -117,7 +117,7 @@ pub struct Metadata {
 
 impl Metadata {
     /// Copies the metadata into `version`. Drops strings of more than 256 characters.
-    pub fn fill(&self, version: &mut ChartVersion) {
+    pub(crate) fn fill(&self, version: &mut ChartVersion) {
         let short = |text: &String| text.chars().count() <= 256;
         version.app_version = self.app_version.clone().filter(short);
         version.kube_version = self.kube_version.clone().filter(short);

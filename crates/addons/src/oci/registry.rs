@@ -18,7 +18,7 @@ use crate::http::{self, Answer, Ask, Http};
 use crate::source::{Credentials, Hidden};
 
 /// Maximum number of concurrent requests.
-pub const AT_ONCE: usize = 8;
+pub(crate) const AT_ONCE: usize = 8;
 /// Maximum size of a token response, in bytes.
 const TOKEN_BYTES: usize = 1 << 20;
 /// The default and minimum lifetime of a token in seconds, from the distribution token specification.
@@ -28,7 +28,7 @@ const TOKEN_LIFE: u64 = 60;
 const SENDS: usize = 5;
 
 /// A client for one registry.
-pub struct Registry<'a> {
+pub(crate) struct Registry<'a> {
     http: &'a Http,
     root: Url,
     credentials: Option<&'a Credentials>,
@@ -59,7 +59,7 @@ struct RepositoryAuthState {
 }
 
 /// A client for one repository of a registry. A repository holds one chart.
-pub struct Repository<'a> {
+pub(crate) struct Repository<'a> {
     registry: &'a Registry<'a>,
     name: String,
     access: Mutex<RepositoryAuthState>,
@@ -79,7 +79,7 @@ impl<'a> Registry<'a> {
     ///
     /// Transient if the registry is unreachable or returns a transient error. Other error responses are ignored,
     /// because some registries serve repositories but not `/v2/`.
-    pub async fn open(
+    pub(crate) async fn open(
         http: &'a Http,
         url: &Url,
         credentials: Option<&'a Credentials>,
@@ -122,7 +122,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Converts an error response into a failure, with secrets redacted.
-    pub async fn failure(&self, answer: Answer) -> Failure {
+    pub(crate) async fn failure(&self, answer: Answer) -> Failure {
         let secrets = self.secrets().clone();
         errors::failure(answer, clock::now(), &secrets).await
     }
@@ -133,7 +133,7 @@ impl<'a> Registry<'a> {
 
     /// Returns a client for the repository `name`.
     #[must_use]
-    pub fn repository(&'a self, name: &str) -> Repository<'a> {
+    pub(crate) fn repository(&'a self, name: &str) -> Repository<'a> {
         let identity = match self.credentials {
             Some(_) => RegistryIdentity::Given,
             None => RegistryIdentity::Anonymous,
@@ -194,7 +194,7 @@ impl Repository<'_> {
     /// # Errors
     ///
     /// InvalidRepositoryURL if the result is not a valid URL.
-    pub fn url(&self, path: &str) -> Result<Url, Failure> {
+    pub(crate) fn url(&self, path: &str) -> Result<Url, Failure> {
         let path = format!("{}/{path}", self.name);
         self.registry.root.join(&path).map_err(|_| {
             let message = format!("{path} does not make a valid URL");
@@ -208,7 +208,7 @@ impl Repository<'_> {
     ///
     /// AuthenticationFailed if both attempts are rejected; the message has both errors. Other error responses are
     /// returned as `Ok`.
-    pub async fn send(
+    pub(crate) async fn send(
         &self,
         method: Method,
         url: Url,
@@ -242,7 +242,7 @@ impl Repository<'_> {
     }
 
     /// Converts an error response into a failure, with secrets redacted.
-    pub async fn failure(&self, answer: Answer) -> Failure {
+    pub(crate) async fn failure(&self, answer: Answer) -> Failure {
         self.registry.failure(answer).await
     }
 
@@ -251,7 +251,7 @@ impl Repository<'_> {
     /// # Errors
     ///
     /// Transient if the blob is too large or has another digest. An error response is classified by its status.
-    pub async fn blob(&self, digest: &str, most: usize) -> Result<Vec<u8>, Failure> {
+    pub(crate) async fn blob(&self, digest: &str, most: usize) -> Result<Vec<u8>, Failure> {
         let Some(wanted) = sha256(digest) else {
             let message = format!("{}: a blob has no SHA-256 digest", self.name);
             return Err(Failure::transient(message));
@@ -453,6 +453,6 @@ fn read_token(body: &[u8]) -> Option<(Hidden, Duration)> {
 
 /// Parses a digest of the form `sha256:HEX`.
 #[must_use]
-pub fn sha256(text: &str) -> Option<Digest> {
+pub(crate) fn sha256(text: &str) -> Option<Digest> {
     text.strip_prefix("sha256:")?.parse().ok()
 }

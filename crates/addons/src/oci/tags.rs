@@ -11,7 +11,7 @@ use crate::version::Loose;
 
 /// A tag that is a version of a chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Tag {
+pub(crate) struct Tag {
     /// The tag, as the registry spells it.
     pub tag: String,
     /// The version, with `+` in place of the tag's `_`.
@@ -20,7 +20,7 @@ pub struct Tag {
 
 /// The classification of a tag.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// A version of the chart.
     Version(Tag),
     /// A signature, attestation, SBOM or referrer list. These tags are expected, so they don't count as skipped.
@@ -34,7 +34,7 @@ pub enum Kind {
 /// Only a full version counts, with or without a leading `v`. Tags such as `1` and `20240115` are typical of images,
 /// and count as versions only if they are in `in_use`.
 #[must_use]
-pub fn kind(tag: &str, in_use: &[String]) -> Kind {
+pub(crate) fn kind(tag: &str, in_use: &[String]) -> Kind {
     let companion = [".sig", ".att", ".sbom"];
     if companion.iter().any(|suffix| tag.ends_with(suffix)) || tag.starts_with("sha256-") {
         return Kind::Companion;
@@ -55,21 +55,21 @@ pub fn kind(tag: &str, in_use: &[String]) -> Kind {
 
 /// Whether the version in Chart.yaml matches a tag, ignoring a leading `v`.
 #[must_use]
-pub fn is_of(version: &str, tag: &str) -> bool {
+pub(crate) fn is_of(version: &str, tag: &str) -> bool {
     let plain = |text: &str| text.strip_prefix('v').unwrap_or(text).to_owned();
     plain(&tag_of(version)) == plain(tag)
 }
 
 /// Returns the tag that Helm uses for a version.
 #[must_use]
-pub fn tag_of(version: &str) -> String {
+pub(crate) fn tag_of(version: &str) -> String {
     version.replace('+', "_")
 }
 
 /// Splits the versions into those to keep and the rest, both newest first. Like
 /// [`Collector`](crate::catalogue::Collector), it keeps those in use and the `newest` highest of the others.
 #[must_use]
-pub fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, Vec<Tag>) {
+pub(crate) fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, Vec<Tag>) {
     all.stable_sort_by(|a, b| b.version.cmp(&a.version));
     all.dedup_by(|a, b| a.tag == b.tag);
     let in_use: BTreeSet<_> = in_use.iter().map(String::as_str).collect();
@@ -83,7 +83,7 @@ pub fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, V
 
 /// One page of a tag list.
 #[derive(Debug, Deserialize)]
-pub struct Page {
+pub(crate) struct Page {
     /// The tags. Some registries return null for an empty repository.
     #[serde(default)]
     pub tags: Option<Vec<String>>,
@@ -95,7 +95,7 @@ pub struct Page {
 ///
 /// If the URL is invalid, contains credentials or has another origin. The origin must stay the same, because the
 /// request carries the repository's credentials.
-pub fn next_page<'a>(
+pub(crate) fn next_page<'a>(
     page: &Url,
     headers: impl Iterator<Item = &'a str>,
 ) -> Result<Option<Url>, String> {

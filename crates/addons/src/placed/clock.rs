@@ -48,7 +48,7 @@ impl Terms {
 
 /// Applies the timeout to an otherwise complete status. Returns the deadline, unless it has passed. `previous`
 /// holds the earlier conditions.
-pub fn apply_timeout(
+pub(crate) fn apply_timeout(
     status: &mut AddonStatus,
     previous: &[Condition],
     generation: i64,

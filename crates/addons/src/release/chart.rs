@@ -47,7 +47,10 @@ struct ArchiveScan {
 }
 
 impl PreparedChart {
-    pub async fn prepare(archive: &[u8], options: &RenderOptions) -> Result<Self, RenderError> {
+    pub(super) async fn prepare(
+        archive: &[u8],
+        options: &RenderOptions,
+    ) -> Result<Self, RenderError> {
         let (archive, policy) = (archive.to_vec(), options.values_schema.unwrap_or_default());
         let chart = clock::spawn_blocking("read a chart", move || Self::of(&archive, policy)).await;
         chart.map_err(|_| RenderError::new(RenderFault::HelmFailed, "reading the chart failed"))

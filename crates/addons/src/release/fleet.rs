@@ -219,11 +219,11 @@ impl VariantGroup {
     }
 
     /// Variables can't be checked without a sample.
-    pub fn can_render(&self) -> bool {
+    pub(crate) fn can_render(&self) -> bool {
         self.variables.is_empty() || !self.samples.is_empty()
     }
 
-    pub fn unrendered_variant(&self) -> Variant {
+    pub(crate) fn unrendered_variant(&self) -> Variant {
         Variant {
             rules: self.rules.clone(),
             variables: self.variables.clone(),

@@ -40,7 +40,7 @@ pub(super) struct Rotations {
 
 impl Rotations {
     /// `previous` has the objects of all variants. A cluster that changes its variant must not find a higher number.
-    pub fn of(options: &RenderOptions, previous: &[Value]) -> Self {
+    pub(super) fn of(options: &RenderOptions, previous: &[Value]) -> Self {
         let mut made = BTreeMap::new();
         for object in previous {
             if let Some(generated) = GeneratedFields::of(object) {
@@ -67,7 +67,7 @@ impl Rotations {
     }
 
     /// Whether an object of the last release gets new values.
-    pub fn is_due(&self, object: &Value) -> bool {
+    pub(super) fn is_due(&self, object: &Value) -> bool {
         let key = RenderedObjectKey::of(object);
         self.effective_count(&key) > self.completed_count(&key)
     }

@@ -39,7 +39,7 @@ pub(super) struct PlaceholderVerifier<'a> {
 impl<'a> PlaceholderVerifier<'a> {
     /// # Errors
     /// A placeholder is where it can't be filled in.
-    pub fn new(
+    pub(super) fn new(
         group: &'a VariantGroup,
         first: &'a [Value],
         result: &'a [Value],
@@ -71,7 +71,7 @@ impl<'a> PlaceholderVerifier<'a> {
     }
 
     /// Compares the result with Helm's objects for one cluster.
-    pub fn compare_sample(
+    pub(crate) fn compare_sample(
         &mut self,
         sample: &SampleCluster,
         real: &[Value],

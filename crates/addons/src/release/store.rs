@@ -24,7 +24,7 @@ struct DistinctObject {
 }
 
 impl VariantObjectStore {
-    pub fn add(&mut self, variant: &str, objects: Vec<Value>) {
+    pub(super) fn add(&mut self, variant: &str, objects: Vec<Value>) {
         self.variants += 1;
         for mut object in objects {
             // This also drops an empty map, as choosing a variant does. So a new variant changes no other's objects.
@@ -48,7 +48,7 @@ impl VariantObjectStore {
     }
 
     /// The objects for the envelopes.
-    pub fn finish(self) -> Result<Vec<Value>, RenderError> {
+    pub(super) fn finish(self) -> Result<Vec<Value>, RenderError> {
         let mut objects = Vec::new();
         for forms in self.forms.into_values() {
             let uses: usize = forms.iter().map(|it| it.variants.len()).sum();

@@ -17,7 +17,7 @@ pub(super) struct ChartCapabilities {
 }
 
 impl ChartCapabilities {
-    pub fn of(request: &RenderRequest) -> Result<Self, RenderError> {
+    pub(super) fn of(request: &RenderRequest) -> Result<Self, RenderError> {
         let invalid = |text: &str, what: &str| {
             let message = format!("{text:?} is not a valid {what}; correct spec.capabilities");
             RenderError::new(RenderFault::InvalidRequest, message)
@@ -40,7 +40,7 @@ impl ChartCapabilities {
     }
 
     /// The answer to `/version`.
-    pub fn version_document(&self) -> Value {
+    pub(crate) fn version_document(&self) -> Value {
         let version = &self.version;
         json!({
             "major": version.major.to_string(), "minor": version.minor.to_string(), "gitVersion": format!("v{version}"),
@@ -48,12 +48,12 @@ impl ChartCapabilities {
     }
 
     /// The answer to `/api`.
-    pub fn core_document(&self) -> Value {
+    pub(crate) fn core_document(&self) -> Value {
         self.aggregated_discovery(|api| api == CORE)
     }
 
     /// The answer to `/apis`.
-    pub fn groups_document(&self) -> Value {
+    pub(crate) fn groups_document(&self) -> Value {
         self.aggregated_discovery(|api| api != CORE)
     }
 

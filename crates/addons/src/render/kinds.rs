@@ -76,10 +76,10 @@ const KINDS: &[BuiltInKinds] = &[
 ];
 
 /// The newest Kubernetes version that the table covers. Charts are rendered for it unless the Addon sets another.
-pub const NEWEST: &str = "1.37";
+pub(crate) const NEWEST: &str = "1.37";
 
 /// Returns the built-in kinds of a minor version of Kubernetes, as `group/version/Kind`.
-pub fn built_in_kinds(minor: u64) -> Vec<String> {
+pub(crate) fn built_in_kinds(minor: u64) -> Vec<String> {
     let rows = KINDS
         .iter()
         .filter(|(_, from, until, _)| (*from..*until).contains(&minor));

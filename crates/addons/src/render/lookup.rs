@@ -40,7 +40,7 @@ pub(crate) struct LookupRecord {
 
 impl LookupRecord {
     /// Whether the chart would find more with [`HelmRunOptions::is_probe`].
-    pub fn misses_a_namespace(&self) -> bool {
+    pub(crate) fn misses_a_namespace(&self) -> bool {
         self.withheld.iter().any(|it| it.kind == "Namespace")
     }
 }
@@ -53,7 +53,7 @@ pub(super) struct LookupStore {
 }
 
 impl LookupStore {
-    pub fn of(run: HelmRunOptions<'_>, request: &RenderRequest) -> Self {
+    pub(super) fn of(run: HelmRunOptions<'_>, request: &RenderRequest) -> Self {
         let (found, withheld): (Vec<_>, Vec<_>) = run.existing.iter().partition(|it| {
             let id = ObjectId::of(it);
             ALWAYS_FOUND.contains(&(id.group, id.kind))
@@ -80,12 +80,12 @@ impl LookupStore {
         store
     }
 
-    pub fn record(&self) -> LookupRecord {
+    pub(super) fn record(&self) -> LookupRecord {
         self.record.lock().clone()
     }
 
     /// The answer to a request for this path.
-    pub fn read(&self, path: &str) -> Option<Value> {
+    pub(super) fn read(&self, path: &str) -> Option<Value> {
         let words = Vec::from_iter(path.split('/'));
         let (group, api, rest) = match words.as_slice() {
             // For a kind that is not served, Helm asks for `api/NAME`.
@@ -140,7 +140,7 @@ impl LookupStore {
     }
 
     /// Removes the data of Secrets from Helm's error, which becomes a condition.
-    pub fn redact(&self, mut error: String) -> String {
+    pub(crate) fn redact(&self, mut error: String) -> String {
         let secrets = self.objects.iter().filter(|it| fields::is_secret(it));
         let data = secrets
             .filter_map(|it| it["data"].as_object())

@@ -48,7 +48,10 @@ impl Drop for RenderServer {
 }
 
 impl RenderServer {
-    pub async fn start(capabilities: ChartCapabilities, lookups: LookupStore) -> io::Result<Self> {
+    pub(super) async fn start(
+        capabilities: ChartCapabilities,
+        lookups: LookupStore,
+    ) -> io::Result<Self> {
         let secret =
             clock::secret().ok_or_else(|| io::Error::other("the system has no random numbers"))?;
         let served = Arc::new(ServedDocuments {
@@ -65,7 +68,7 @@ impl RenderServer {
         Ok(Self { served, url, task })
     }
 
-    pub fn kubeconfig(&self) -> Value {
+    pub(super) fn kubeconfig(&self) -> Value {
         json!({
             "apiVersion": "v1", "kind": "Config", "current-context": "render",
             "clusters": [{"name": "render", "cluster": {"server": self.url}}],
@@ -73,7 +76,7 @@ impl RenderServer {
         })
     }
 
-    pub fn lookups(&self) -> &LookupStore {
+    pub(crate) fn lookups(&self) -> &LookupStore {
         &self.served.lookups
     }
 }

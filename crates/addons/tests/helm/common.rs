@@ -21,7 +21,7 @@ use windlass_addons::render::{Limits, RenderError, RenderRequest, Rendered, Rend
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Returns the Helm binary: `WINDLASS_TEST_HELM` if it is set, or else the one of the image.
-pub fn helm() -> PathBuf {
+pub(crate) fn helm() -> PathBuf {
     static HELM: OnceLock<PathBuf> = OnceLock::new();
     let find = || std::env::var_os("WINDLASS_TEST_HELM").map_or_else(|| built("helm"), Into::into);
     HELM.get_or_init(find).clone()
@@ -38,13 +38,13 @@ fn built(name: &str) -> PathBuf {
     String::from_utf8(out.stdout).unwrap().trim().into()
 }
 
-pub fn archive() -> Vec<u8> {
+pub(crate) fn archive() -> Vec<u8> {
     static ARCHIVE: OnceLock<Vec<u8>> = OnceLock::new();
     let charts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/charts");
     ARCHIVE.get_or_init(|| packed(&charts, "sample")).clone()
 }
 
-pub fn archive_of(files: &[(&str, &str)]) -> Vec<u8> {
+pub(crate) fn archive_of(files: &[(&str, &str)]) -> Vec<u8> {
     let dir = Dir::new();
     for (name, text) in files {
         let file = dir.0.join("c").join(name);
@@ -89,27 +89,27 @@ impl Drop for Dir {
     }
 }
 
-pub struct Bed {
+pub(crate) struct Bed {
     dir: Dir,
     pub renderer: Renderer,
 }
 
 impl Bed {
     /// Uses real Helm and the default limits.
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::with(Some(helm()), |_| {})
     }
 
-    pub fn of_both_majors() -> [Self; 2] {
+    pub(crate) fn of_both_majors() -> [Self; 2] {
         [built("helm3"), helm()].map(|it| Self::with(Some(it), |_| {}))
     }
 
-    pub fn with(helm: Option<PathBuf>, change: impl FnOnce(&mut Limits)) -> Self {
+    pub(crate) fn with(helm: Option<PathBuf>, change: impl FnOnce(&mut Limits)) -> Self {
         Self::within(Dir::new(), helm, change)
     }
 
     /// Uses a shell script instead of Helm. `helm version` prints v3.16.0, unless the script starts with `echo v`.
-    pub fn scripted(script: &str) -> Self {
+    pub(crate) fn scripted(script: &str) -> Self {
         let dir = Dir::new();
         let version = if script.starts_with("echo v") {
             script
@@ -133,15 +133,15 @@ impl Bed {
         Self { dir, renderer }
     }
 
-    pub fn script(&self) -> PathBuf {
+    pub(crate) fn script(&self) -> PathBuf {
         self.dir.0.join("helm")
     }
 
-    pub fn scratch(&self) -> PathBuf {
+    pub(crate) fn scratch(&self) -> PathBuf {
         self.dir.0.join("scratch")
     }
 
-    pub async fn render(
+    pub(crate) async fn render(
         &self,
         request: &RenderRequest,
         archive: &[u8],
@@ -149,7 +149,7 @@ impl Bed {
         self.renderer.render(request, archive, &|_, _| None).await
     }
 
-    pub fn assert_empty(&self) {
+    pub(crate) fn assert_empty(&self) {
         let left: Vec<_> = fs::read_dir(self.scratch())
             .unwrap()
             .map(|e| e.unwrap().path())
@@ -158,7 +158,7 @@ impl Bed {
     }
 
     /// Waits for the script to write `scratch/pids`, and returns the process IDs in it.
-    pub async fn pids(&self) -> Vec<u32> {
+    pub(crate) async fn pids(&self) -> Vec<u32> {
         let file = self.scratch().join("pids");
         until("the script writes its process ids", || file.exists()).await;
         let text = fs::read_to_string(&file).unwrap();
@@ -168,7 +168,7 @@ impl Bed {
     }
 }
 
-pub async fn wait_until_gone(pids: &[u32]) {
+pub(crate) async fn wait_until_gone(pids: &[u32]) {
     until("the processes end", || {
         pids.iter().all(|pid| has_ended(*pid))
     })
@@ -186,13 +186,13 @@ fn has_ended(pid: u32) -> bool {
 }
 
 /// Advances tokio's clock by `time`. This also fires any other timer that becomes due.
-pub async fn skip(time: Duration) {
+pub(crate) async fn skip(time: Duration) {
     tokio::time::pause();
     tokio::time::advance(time).await;
     tokio::time::resume();
 }
 
-pub async fn until(what: &str, holds: impl Fn() -> bool) {
+pub(crate) async fn until(what: &str, holds: impl Fn() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !holds() {
         assert!(Instant::now() < deadline, "{what}: not within {PATIENCE:?}");

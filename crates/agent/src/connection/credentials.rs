@@ -77,7 +77,7 @@ pub(crate) struct HubCredentialManager {
 
 impl HubCredentialManager {
     /// Reads the credentials for the first time. `changed` is notified when [`Self::validity`] changes.
-    pub async fn load(
+    pub(crate) async fn load(
         path: PathBuf,
         link: HubLink,
         setup: &Setup,
@@ -107,12 +107,12 @@ impl HubCredentialManager {
         Ok(this)
     }
 
-    pub fn validity(&self) -> Arc<Mutex<CredentialValidity>> {
+    pub(crate) fn validity(&self) -> Arc<Mutex<CredentialValidity>> {
         Arc::clone(&self.validity)
     }
 
     /// Runs for the life of the process. `member` writes only while the process leads.
-    pub async fn run(mut self, member: Writer) {
+    pub(crate) async fn run(mut self, member: Writer) {
         let mut has_led = false;
         loop {
             self.reload_if_files_changed().await;

@@ -40,7 +40,7 @@ struct HubLinkState {
 }
 
 impl HubLink {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let state = HubLinkState {
             client: Err("the agent has not read the hub's kubeconfig yet".to_owned()),
             generation: 0,
@@ -54,7 +54,7 @@ impl HubLink {
     }
 
     /// The client. While the link has no credentials, its requests fail as in an outage.
-    pub fn client(&self) -> Client {
+    pub(crate) fn client(&self) -> Client {
         let link = self.clone();
         let service = tower::service_fn(move |request| {
             let link = link.clone();

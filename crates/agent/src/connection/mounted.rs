@@ -20,7 +20,7 @@ pub(super) struct MountedKubeconfig {
 
 impl MountedKubeconfig {
     /// Reads the files, or says why that is impossible.
-    pub fn read(path: &Path) -> Result<Self, String> {
+    pub(super) fn read(path: &Path) -> Result<Self, String> {
         // The digest comes first, so that a change during this call is noticed later.
         let bytes = std::fs::read(path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => "it does not exist".to_owned(),
@@ -50,7 +50,7 @@ impl MountedKubeconfig {
     }
 
     /// Whether the files still have this content.
-    pub fn is_current(&self, path: &Path) -> bool {
+    pub(crate) fn is_current(&self, path: &Path) -> bool {
         digest(path) == Some(self.digest)
             && self
                 .named
@@ -59,12 +59,12 @@ impl MountedKubeconfig {
     }
 
     /// Identifies the kubeconfig's token, from which all renewed ones derive.
-    pub fn token_fingerprint(&self) -> Option<String> {
+    pub(crate) fn token_fingerprint(&self) -> Option<String> {
         Some(Digest::of_bytes(self.token.as_ref()?.as_bytes()).to_string())
     }
 
     /// The kubeconfig, with another token if one is given.
-    pub fn with_token(&self, token: Option<&str>) -> Kubeconfig {
+    pub(crate) fn with_token(&self, token: Option<&str>) -> Kubeconfig {
         let mut config = self.config.clone();
         if let (Some(token), Some(user)) = (token, current_user(&mut config)) {
             user.token = Some(token.to_owned().into());

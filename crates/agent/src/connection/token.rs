@@ -21,7 +21,7 @@ pub(super) struct RenewableToken {
 
 impl RenewableToken {
     /// Reads a token. One that is bound to an object is not renewed, because the new one would outlive that object.
-    pub fn of(token: &str) -> Option<Self> {
+    pub(super) fn of(token: &str) -> Option<Self> {
         let claims = claims(token)?;
         let subject = claims["sub"].as_str()?;
         let (namespace, account) = subject
@@ -41,7 +41,7 @@ impl RenewableToken {
     }
 
     /// The lifetime that the hub has granted.
-    pub fn granted_lifetime(&self) -> Duration {
+    pub(crate) fn granted_lifetime(&self) -> Duration {
         self.expires.duration_since(self.issued).unsigned_abs()
     }
 
@@ -50,7 +50,7 @@ impl RenewableToken {
     ///
     /// Only the hub's time shows the age of a token after a restart or a suspension. If a proxy reports a wrong time,
     /// `held` keeps the renewal from coming too late, or again and again.
-    pub fn is_due(&self, hub_time: Timestamp, held: Duration, is_own: bool) -> bool {
+    pub(crate) fn is_due(&self, hub_time: Timestamp, held: Duration, is_own: bool) -> bool {
         let due = renewal_age(self.granted_lifetime());
         let age = Duration::try_from(hub_time.duration_since(self.issued)).unwrap_or_default();
         held >= due || age >= due && (!is_own || held >= self.granted_lifetime() / 10)
@@ -81,7 +81,7 @@ pub(crate) struct CredentialValidity {
 
 impl CredentialValidity {
     /// The reason and message of the condition `CredentialsValid`.
-    pub fn reason_and_message(&self, cluster: &str) -> (&'static str, String) {
+    pub(crate) fn reason_and_message(&self, cluster: &str) -> (&'static str, String) {
         let accepted = "The hub accepts the agent's credentials";
         let Some(token) = &self.token else {
             return (

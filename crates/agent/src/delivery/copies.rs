@@ -57,7 +57,7 @@ pub(super) struct LocalCopyStore {
 
 impl LocalCopyStore {
     /// Starts the watch. A Work whose copy somebody else has changed is added to `queue`.
-    pub fn new(
+    pub(super) fn new(
         writer: Writer,
         cluster: &str,
         queue: Queue<String>,
@@ -106,12 +106,12 @@ impl LocalCopyStore {
     }
 
     /// The Works that have a copy.
-    pub fn names(&self) -> Vec<String> {
+    pub(super) fn names(&self) -> Vec<String> {
         self.parts.lock().keys().cloned().collect()
     }
 
     /// Whether somebody else has changed or deleted the copy of a Work.
-    pub fn is_changed(&self, work: &str) -> bool {
+    pub(crate) fn is_changed(&self, work: &str) -> bool {
         let differs = |name: String| {
             let known = self.versions.lock().get(&name).cloned();
             let live = self.live.get(&ObjectKey::namespaced(HUB_NAMESPACE, name));
@@ -122,7 +122,7 @@ impl LocalCopyStore {
     }
 
     /// Ends the watch.
-    pub fn stop(&self) {
+    pub(super) fn stop(&self) {
         self.live.stop();
     }
 
@@ -136,7 +136,7 @@ impl LocalCopyStore {
     }
 
     /// Reads the complete copies. This waits for a member that does not answer.
-    pub async fn load(&self) -> Vec<(String, StoredDesiredState)> {
+    pub(super) async fn load(&self) -> Vec<(String, StoredDesiredState)> {
         let secrets = loop {
             match self.list(&format!("{WORK_COPY}={}", self.cluster)).await {
                 Ok(secrets) => break secrets,
@@ -171,7 +171,11 @@ impl LocalCopyStore {
     }
 
     /// Stores a copy. If the member refuses that, the delivery continues without a copy.
-    pub async fn store(&self, work: &str, stored: &StoredDesiredState) -> Result<(), ApiError> {
+    pub(super) async fn store(
+        &self,
+        work: &str,
+        stored: &StoredDesiredState,
+    ) -> Result<(), ApiError> {
         let bytes = encode(stored).map_err(|error| ApiError::transient(error.to_string()))?;
         let count = bytes.len().div_ceil(PART_BYTES);
         let most = self.part_count(work).max(count);
@@ -192,12 +196,12 @@ impl LocalCopyStore {
     }
 
     /// Deletes the copy of a Work, if it has one.
-    pub async fn delete(&self, work: &str) -> Result<(), ApiError> {
+    pub(super) async fn delete(&self, work: &str) -> Result<(), ApiError> {
         self.truncate(work, 0).await
     }
 
     /// Deletes all copies, including those from when the cluster had another name.
-    pub async fn delete_all(&self) -> Result<(), ApiError> {
+    pub(crate) async fn delete_all(&self) -> Result<(), ApiError> {
         let secrets = none_if_refused(self.list(WORK_COPY).await)?.unwrap_or_default();
         for secret in secrets {
             self.delete_secret(&secret.name_any()).await?;

@@ -71,13 +71,13 @@ pub(super) struct InquiryLog {
 }
 
 impl RemovalInquiry {
-    pub fn question(&self) -> Option<&Question> {
+    pub(crate) fn question(&self) -> Option<&Question> {
         self.asked.as_ref().map(|(question, _)| question)
     }
 
     /// The shortest delay before a retry. The engine retries some removals several times a second, and each attempt
     /// would cost writes on the hub.
-    pub fn min_retry_delay(&self) -> Duration {
+    pub(crate) fn min_retry_delay(&self) -> Duration {
         match self.repeats.checked_sub(1) {
             None => Duration::ZERO,
             Some(earlier) => backoff::delay(PAUSE.0, earlier, PAUSE.1),
@@ -85,7 +85,7 @@ impl RemovalInquiry {
     }
 
     /// Reads the hub's answer at the start of a sync.
-    pub fn begin_sync(&mut self, answer: Option<Answer>) -> AnsweredHubFacts {
+    pub(crate) fn begin_sync(&mut self, answer: Option<Answer>) -> AnsweredHubFacts {
         self.expiry = None;
         let (Some((question, at)), Some(answer)) = (&mut self.asked, answer) else {
             return AnsweredHubFacts::default();
@@ -110,7 +110,7 @@ impl RemovalInquiry {
     }
 
     /// Updates the question at the end of a sync. `is_settled`: no object waits for anything.
-    pub fn finish_sync(&mut self, needs: &InquiryLog, is_settled: bool, now: Instant) {
+    pub(crate) fn finish_sync(&mut self, needs: &InquiryLog, is_settled: bool, now: Instant) {
         if !needs.is_incomplete && !needs.is_outdated {
             if is_settled {
                 *self = Self::default();
@@ -144,7 +144,7 @@ impl RemovalInquiry {
 
 impl AnsweredHubFacts {
     /// The objects that a new answer allows to recreate.
-    pub fn newly_recreatable(&self) -> impl Iterator<Item = &ManifestId> {
+    pub(crate) fn newly_recreatable(&self) -> impl Iterator<Item = &ManifestId> {
         let replaced = self.replaced.iter();
         let new = replaced.filter(|(_, is_replaced)| **is_replaced && self.current.is_some());
         new.map(|((id, _), _)| id)
@@ -174,7 +174,7 @@ pub(super) struct AnsweredWants {
 }
 
 impl AnsweredWants {
-    pub fn new(
+    pub(super) fn new(
         desired_state: &AgentOrder,
         knowledge: AnsweredHubFacts,
         removals: LastRemovalTimes,
@@ -188,7 +188,7 @@ impl AnsweredWants {
         }
     }
 
-    pub fn take_inquiry_log(&self) -> InquiryLog {
+    pub(crate) fn take_inquiry_log(&self) -> InquiryLog {
         std::mem::take(&mut self.needs.lock())
     }
 }

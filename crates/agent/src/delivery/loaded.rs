@@ -27,7 +27,10 @@ pub(super) struct LoadedDesiredState {
 
 impl LoadedDesiredState {
     /// Prepares a desired state; none if it does not fit its manifests.
-    pub fn of(stored: &StoredDesiredState, compiled: &CompiledRulesCache) -> Option<Arc<Self>> {
+    pub(super) fn of(
+        stored: &StoredDesiredState,
+        compiled: &CompiledRulesCache,
+    ) -> Option<Arc<Self>> {
         let (id, desired_state) = (
             OrderId::of(&stored.order)?,
             AgentOrder::parse(&stored.order).ok()?,
@@ -55,7 +58,7 @@ impl LoadedDesiredState {
     }
 
     /// The version to deliver; none for a removal.
-    pub fn version(&self) -> Option<&Version> {
+    pub(super) fn version(&self) -> Option<&Version> {
         match &self.desired_state.task {
             Task::Deliver(version) => Some(version),
             _ => None,
@@ -63,14 +66,14 @@ impl LoadedDesiredState {
     }
 
     /// Whether the desired state writes objects. Only then is there drift to repair.
-    pub fn writes_objects(&self) -> bool {
+    pub(crate) fn writes_objects(&self) -> bool {
         self.version().is_some_and(|version| {
             !EffectiveApply::of(Some(&version.terms.strategy)).reports_diff()
         })
     }
 
     /// Whether a Work has this desired state.
-    pub fn matches_work(&self, head: &HubWork) -> bool {
+    pub(crate) fn matches_work(&self, head: &HubWork) -> bool {
         let text = head.desired_state_json().unwrap_or_default();
         Digest::of_bytes(text.as_bytes()) == self.id.text
     }

@@ -27,7 +27,7 @@ pub(super) struct Reporter {
 }
 
 impl Reporter {
-    pub fn new(writer: Writer, namespace: String) -> Self {
+    pub(super) fn new(writer: Writer, namespace: String) -> Self {
         Self {
             writer,
             namespace,
@@ -38,29 +38,29 @@ impl Reporter {
     }
 
     /// Replaces the result that waits to be sent.
-    pub fn enqueue_result(&self, name: &str, synced: AgentSyncResult) {
+    pub(crate) fn enqueue_result(&self, name: &str, synced: AgentSyncResult) {
         self.pending
             .lock()
             .insert(name.to_owned(), Arc::new(synced));
         self.queue.add(name.to_owned());
     }
 
-    pub fn forget(&self, name: &str) {
+    pub(super) fn forget(&self, name: &str) {
         self.pending.lock().remove(name);
         self.sent.lock().remove(name);
     }
 
     /// Whether a Work has the status that this process sent last.
-    pub fn has_sent(&self, work: &HubWork) -> bool {
+    pub(crate) fn has_sent(&self, work: &HubWork) -> bool {
         let sent = self.sent.lock().get(work.name()).copied();
         sent.is_some_and(|sent| work.status.as_ref().map(digest) == Some(sent))
     }
 
-    pub fn close(&self) {
+    pub(super) fn close(&self) {
         self.queue.shutdown();
     }
 
-    pub async fn run_worker(self: Arc<Self>, works: Cache<HubWork>) {
+    pub(super) async fn run_worker(self: Arc<Self>, works: Cache<HubWork>) {
         let span = |name: &String| tracing::error_span!("report", work = name);
         let (this, works) = (&self, &works);
         let process = |name: String| async move { this.send_pending_result(&name, works).await };

@@ -37,7 +37,7 @@ pub(super) struct PlacementSyncState {
 }
 
 impl PlacementSyncState {
-    pub fn new(loaded: Arc<LoadedDesiredState>) -> Self {
+    pub(super) fn new(loaded: Arc<LoadedDesiredState>) -> Self {
         Self {
             loaded,
             work: String::new(),
@@ -48,7 +48,7 @@ impl PlacementSyncState {
     }
 
     /// The state for a desired state from the hub.
-    pub fn for_new_desired_state(
+    pub(crate) fn for_new_desired_state(
         previous: Option<Self>,
         loaded: Arc<LoadedDesiredState>,
         now: Instant,
@@ -86,7 +86,7 @@ pub(super) struct AgentSyncEngine {
 }
 
 impl AgentSyncEngine {
-    pub fn new(member: Arc<Member>, namespace: String) -> Self {
+    pub(super) fn new(member: Arc<Member>, namespace: String) -> Self {
         Self {
             member,
             namespace,
@@ -94,13 +94,17 @@ impl AgentSyncEngine {
         }
     }
 
-    pub fn member(&self) -> &Member {
+    pub(super) fn member(&self) -> &Member {
         &self.member
     }
 
     /// The name of a placement's AppliedWork. That is the name of its first Work, unless two placements compete for a
     /// name and the cluster has decided otherwise. A hub that has lost its Works doesn't know that decision.
-    pub async fn applied_work_name(&self, head: &str, parent: &Parent) -> Result<String, ApiError> {
+    pub(crate) async fn applied_work_name(
+        &self,
+        head: &str,
+        parent: &Parent,
+    ) -> Result<String, ApiError> {
         if parent.rival.is_none() {
             return Ok(head.to_owned());
         }
@@ -117,7 +121,7 @@ impl AgentSyncEngine {
 
     /// Takes the next step for a placement. `head` is its first Work, if that still has the desired state. `others` are
     /// the names of its other Works.
-    pub async fn sync(
+    pub(super) async fn sync(
         &self,
         progress: &mut PlacementSyncState,
         head: Option<&HubWork>,

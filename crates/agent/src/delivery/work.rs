@@ -73,18 +73,18 @@ pub(super) struct StoredDesiredState {
 }
 
 impl HubWork {
-    pub fn placement_index() -> Index<Self> {
+    pub(crate) fn placement_index() -> Index<Self> {
         Index {
             name: BY_PLACEMENT,
             values: |work| vec![work.placement().to_string()],
         }
     }
 
-    pub fn name(&self) -> &str {
+    pub(super) fn name(&self) -> &str {
         self.metadata.name.as_deref().unwrap_or_default()
     }
 
-    pub fn placement(&self) -> ObjectKey {
+    pub(super) fn placement(&self) -> ObjectKey {
         let label = |key: &str| self.labels().get(key).map_or("", String::as_str);
         ObjectKey::namespaced(
             label(labels::PARENT_NAMESPACE),
@@ -92,11 +92,11 @@ impl HubWork {
         )
     }
 
-    pub fn desired_state_json(&self) -> Option<&str> {
+    pub(crate) fn desired_state_json(&self) -> Option<&str> {
         self.annotations().get(labels::ORDER).map(String::as_str)
     }
 
-    pub fn is_paused(&self) -> bool {
+    pub(super) fn is_paused(&self) -> bool {
         let both = self
             .desired_state_json()
             .zip(self.annotations().get(labels::PAUSED));
@@ -106,19 +106,19 @@ impl HubWork {
     }
 
     /// The report in which the agent has declined the current desired state, because of a copy that runs.
-    pub fn declining_report(&self) -> Option<AgentReport> {
+    pub(crate) fn declining_report(&self) -> Option<AgentReport> {
         let report: AgentReport =
             serde_json::from_str(self.status.as_ref()?.report.as_ref()?).ok()?;
         let desired_state = Digest::of_bytes(self.desired_state_json()?.as_bytes());
         (report.findings.found.is_some() && report.order == desired_state).then_some(report)
     }
 
-    pub fn answer(&self) -> Option<Answer> {
+    pub(super) fn answer(&self) -> Option<Answer> {
         serde_json::from_str(self.annotations().get(labels::ANSWER)?).ok()
     }
 
     /// Whether the status must contain the statuses of the objects.
-    pub fn reports_back(&self) -> bool {
+    pub(crate) fn reports_back(&self) -> bool {
         let strategy = self.spec.report_back_strategy.as_ref();
         strategy.is_some_and(|it| it.type_ == ReportBackStrategyType::Mirror)
     }
@@ -128,26 +128,26 @@ impl HubWork {
     }
 
     /// About how many bytes the Work has without its status.
-    pub fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         let annotations = self.annotations().values().map(String::len);
         self.manifests().len() + annotations.sum::<usize>()
     }
 
     /// Whether the Work has the content that a desired state lists, and nobody has edited it since the hub wrote it.
-    pub fn matches_part(&self, part: &Part) -> bool {
+    pub(crate) fn matches_part(&self, part: &Part) -> bool {
         let generation = self.metadata.generation.unwrap_or_default();
         self.annotations().get(labels::WRITTEN) == Some(&written(generation, part.digest))
     }
 
     /// Whether two versions of a Work differ only in their status.
-    pub fn equals_ignoring_status(&self, other: &Self) -> bool {
+    pub(crate) fn equals_ignoring_status(&self, other: &Self) -> bool {
         let (own, other) = (&self.metadata, &other.metadata);
         (own.generation, &own.uid, &own.annotations)
             == (other.generation, &other.uid, &other.annotations)
     }
 
     /// The request that replaces the status of this version of the Work.
-    pub fn with_status(&self, status: HubWorkStatus) -> Self {
+    pub(crate) fn with_status(&self, status: HubWorkStatus) -> Self {
         let metadata = ObjectMeta {
             name: self.metadata.name.clone(),
             namespace: self.metadata.namespace.clone(),

@@ -9,7 +9,7 @@ const TEXT: u64 = 1024;
 const ENTRIES: u64 = 32;
 
 /// Adds a limit to each string, list and map at or below `node` that has none.
-pub fn add(node: &mut Value) {
+pub(crate) fn add(node: &mut Value) {
     let Value::Object(map) = node else { return };
     match map.get("type").and_then(Value::as_str) {
         Some("string") if !map.contains_key("enum") => set_default_limit(map, "maxLength", TEXT),

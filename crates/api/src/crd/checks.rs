@@ -134,7 +134,7 @@ const MEMBER_CLUSTER: [CheckRule; 3] = [
 ];
 
 /// Adds the rules of a kind to its schema.
-pub fn add(kind: &str, schema: &mut Value) {
+pub(crate) fn add(kind: &str, schema: &mut Value) {
     let rows: &[CheckRule] = match kind {
         "ClusterResourcePlacement" | "ResourcePlacement" => {
             add_placement_limits(schema);

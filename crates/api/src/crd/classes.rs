@@ -9,7 +9,7 @@ use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
 use crate::log::ClusterPlacementLog;
 
 /// The CRDs of these kinds.
-pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
+pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
     let check = to_value(ClusterMetricCheck::crd())?;
     let twin = NamespacedTwin {
         kind: "MetricCheck",

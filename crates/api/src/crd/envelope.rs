@@ -7,7 +7,7 @@ use super::rules::add_rule;
 use crate::{PLACEMENT_GROUP, STORAGE_VERSION};
 
 /// The CRDs of both envelopes. KubeFleet serves them in the storage version only.
-pub fn crds() -> impl Iterator<Item = Value> {
+pub(crate) fn crds() -> impl Iterator<Item = Value> {
     [
         crd(
             "ClusterResourceEnvelope",

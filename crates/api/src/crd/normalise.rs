@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 const QUANTITY: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
 
 /// Normalises a schema and everything below it.
-pub fn schema(node: &mut Value) {
+pub(crate) fn schema(node: &mut Value) {
     if let Value::Object(map) = node {
         map.remove("nullable");
         map.remove("title");
@@ -35,7 +35,7 @@ pub fn schema(node: &mut Value) {
 
 /// Adds apiVersion, kind and metadata to a root schema, and moves the spec's description to the root. Only the spec's
 /// type has a doc comment, because the root type is generated.
-pub fn complete_root_schema(node: &mut Value) {
+pub(crate) fn complete_root_schema(node: &mut Value) {
     let spec = json!("Desired state.");
     if let Some(about) = node.pointer_mut("/properties/spec/description") {
         node["description"] = std::mem::replace(about, spec);

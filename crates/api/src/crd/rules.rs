@@ -302,7 +302,7 @@ fn add_update_run_rules(kind: &str, schema: &mut Value) {
 }
 
 /// Adds the rules of a kind to its schema.
-pub fn add(kind: &str, schema: &mut Value) {
+pub(crate) fn add(kind: &str, schema: &mut Value) {
     let like = if kind == "ResourcePlacement" {
         "ClusterResourcePlacement"
     } else {

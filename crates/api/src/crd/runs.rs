@@ -10,7 +10,7 @@ use crate::run::{ClusterApprovalRequest, ClusterStagedUpdateRun, ClusterStagedUp
 use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_RUNS};
 
 /// The CRDs of these kinds. Each cluster-scoped one is followed by its namespaced twin.
-pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
+pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
     let kinds: [(CustomResourceDefinition, NamespacedTwin); 3] = [
         (
             ClusterStagedUpdateRun::crd(),

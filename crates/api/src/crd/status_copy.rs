@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::PLACEMENT_GROUP;
 
 /// Builds the CRD from that of the placement.
-pub fn from_placement_crd(mut placement: Value) -> Value {
+pub(crate) fn from_placement_crd(mut placement: Value) -> Value {
     let schema = "/spec/versions/0/schema/openAPIV3Schema/properties/status";
     let mut status = placement
         .pointer_mut(schema)

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 /// The names and the description of a namespaced kind.
-pub struct NamespacedTwin {
+pub(super) struct NamespacedTwin {
     pub kind: &'static str,
     pub plural: &'static str,
     pub short: &'static str,
@@ -13,7 +13,7 @@ pub struct NamespacedTwin {
 
 impl NamespacedTwin {
     /// Converts a cluster-scoped CRD to its namespaced twin.
-    pub fn convert_crd(&self, mut crd: Value) -> Value {
+    pub(crate) fn convert_crd(&self, mut crd: Value) -> Value {
         let spec = &mut crd["spec"];
         let original = spec["names"]["kind"]
             .as_str()

@@ -62,12 +62,12 @@ impl ObjectChangeView {
         }
     }
 
-    pub fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         line(&id_of(&self.id).to_string())
     }
 
     /// The first lines of the diff, without control characters.
-    pub fn diff(&self, most: usize) -> String {
+    pub(super) fn diff(&self, most: usize) -> String {
         let mut shown = String::new();
         for one in self.diff.lines().take(most) {
             shown.extend(

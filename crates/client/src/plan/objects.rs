@@ -56,7 +56,10 @@ enum ObjectPrediction {
 
 impl DryRunApplier<'_> {
     /// The last of two manifests for one object counts.
-    pub async fn predict_all(&self, manifests: Vec<Value>) -> Result<PredictedObjects, ApiError> {
+    pub(crate) async fn predict_all(
+        &self,
+        manifests: Vec<Value>,
+    ) -> Result<PredictedObjects, ApiError> {
         let crds = crd::hub_crds().map_err(|it| ApiError::Rejected(it.to_string()))?;
         let reads = manifests
             .into_iter()

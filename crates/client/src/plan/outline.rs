@@ -8,14 +8,14 @@ use super::text::{names, resources_line, warning_lines};
 use crate::Failure;
 
 /// The warning that the preview is limited to one namespace.
-pub fn warning(refusal: &str) -> String {
+pub(crate) fn warning(refusal: &str) -> String {
     format!(
         "this preview can't show which clusters the policy picks, what overrides change, or how the rollout goes. It \
          lists deletions only if they don't depend on these. The reason: {refusal}"
     )
 }
 
-pub fn text(outline: &Outline) -> Result<String, Failure> {
+pub(crate) fn text(outline: &Outline) -> Result<String, Failure> {
     let mut text = resources_line(outline.resources.len(), &outline.snapshot);
     text += &warning_lines(&outline.problems);
     text += &match outline.current_clusters.as_slice() {
@@ -25,7 +25,7 @@ pub fn text(outline: &Outline) -> Result<String, Failure> {
     Ok(text + &manifests_section(outline)?)
 }
 
-pub fn manifests_section(outline: &Outline) -> Result<String, Failure> {
+pub(crate) fn manifests_section(outline: &Outline) -> Result<String, Failure> {
     let mut text = "\nMANIFESTS BEFORE OVERRIDES\n".to_owned();
     for id in &outline.resources {
         text += &format!("  {}\n", line(&id_of(id).to_string()));

@@ -50,7 +50,7 @@ pub(super) fn read_files<T: Default>(
 }
 
 /// Picks the placements among the objects. Fails if there is none.
-pub fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
+pub(crate) fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
     let found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
     match found.len() {
         0 => Err("it contains no ClusterResourcePlacement or ResourcePlacement".to_owned()),

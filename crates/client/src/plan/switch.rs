@@ -26,7 +26,7 @@ use crate::member_credentials::{Credentials, flag_for};
 /// The effect of switching from ReportDiff to an apply on one cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct ClusterSwitchEffect {
+pub(crate) struct ClusterSwitchEffect {
     cluster: String,
     /// The objects come from the last report of the cluster's agent, because there are no credentials for the cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -65,7 +65,7 @@ enum SwitchAction {
 }
 
 /// Queries the selected clusters. Sends no request unless the placement switches from ReportDiff to an apply.
-pub async fn read(
+pub(crate) async fn read(
     hub: &Client,
     state: &HubState,
     own: Credentials,
@@ -250,7 +250,7 @@ impl SwitchRow {
 }
 
 /// Formats the plan's section on a switch from ReportDiff; empty if there is no switch.
-pub fn text(switches: &[ClusterSwitchEffect]) -> String {
+pub(crate) fn text(switches: &[ClusterSwitchEffect]) -> String {
     let mut rows = vec![cells(["CLUSTER", "OBJECT", "ACTION", "DETAILS"])];
     for switch in switches {
         let only = std::slice::from_ref(&switch.cluster);

@@ -16,7 +16,7 @@ pub(super) struct Departures {
 
 impl Departures {
     /// With `only_back`, a cluster keeps an earlier version than the target.
-    pub fn of(placement: &str, bindings: &[Binding], target: u64, only_back: bool) -> Self {
+    pub(super) fn of(placement: &str, bindings: &[Binding], target: u64, only_back: bool) -> Self {
         let (mut versions, mut clusters) = (BTreeSet::new(), Vec::new());
         for binding in bindings.iter().filter(|it| is_selected(it)) {
             let has = master_snapshot_index(placement, &binding.spec.resource_snapshot_name);

@@ -15,7 +15,7 @@ use crate::checks;
 
 /// The indexes that runs began to roll out, although none of these runs succeeded. A rollback has no gates, so by
 /// default it must not spread a version that has failed a check on the canary, or never passed it.
-pub fn never_succeeded_indexes(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
+pub(crate) fn never_succeeded_indexes(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
     if class_of(placement).is_none() {
         return BTreeSet::new();
     }
@@ -36,7 +36,7 @@ pub fn never_succeeded_indexes(placement: &Placement, all: &[UpdateRun]) -> BTre
 
 /// The indexes that a rollback or a revert has taken off the clusters, and that have not succeeded again since. `all` has
 /// the newest run last.
-pub fn rolled_back_indexes(all: &[UpdateRun]) -> BTreeSet<u64> {
+pub(crate) fn rolled_back_indexes(all: &[UpdateRun]) -> BTreeSet<u64> {
     let mut rejected = BTreeSet::new();
     for run in all.iter().filter(|run| runs::has_succeeded(run)) {
         if is_rollback(run, &[]) {
@@ -62,7 +62,7 @@ fn introduces_new_version(run: &UpdateRun) -> bool {
 }
 
 /// The strategy of the automatic runs of a placement, if the user can read its class.
-pub async fn read_class_strategy(client: &Client, placement: &Placement) -> Option<String> {
+pub(crate) async fn read_class_strategy(client: &Client, placement: &Placement) -> Option<String> {
     strategy_of(checks::class(client, placement).await?)
 }
 
@@ -72,7 +72,11 @@ fn strategy_of(class: PlacementClass) -> Option<String> {
 
 /// Whether the hub may use the ClusterStagedUpdateStrategy of this name for a run of a ResourcePlacement. It does so
 /// for the strategy of the class. If the user can't read the class, the hub decides later.
-pub async fn can_use_cluster_strategy(client: &Client, placement: &Placement, name: &str) -> bool {
+pub(crate) async fn can_use_cluster_strategy(
+    client: &Client,
+    placement: &Placement,
+    name: &str,
+) -> bool {
     if Scope::of(placement) != Scope::Namespaced || class_of(placement).is_none() {
         return false;
     }

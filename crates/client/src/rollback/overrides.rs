@@ -22,7 +22,7 @@ const NAMED: usize = 5;
 
 /// Checks that the overrides that ran with `index` can be restored. `before` is the run that replaced them, if there is
 /// one. Returns a warning if some clusters get the current overrides.
-pub async fn check_restorable(
+pub(crate) async fn check_restorable(
     hub: &Writer,
     history: &History<'_>,
     bindings: &[Binding],
@@ -49,7 +49,7 @@ pub async fn check_restorable(
 }
 
 /// Fails if one of these override snapshots is gone.
-pub async fn require_snapshots(
+pub(crate) async fn require_snapshots(
     hub: &Writer,
     needed: BTreeSet<ObjectKey>,
     index: u64,
@@ -92,14 +92,14 @@ fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<Stri
 }
 
 /// When an override snapshot was created.
-pub enum SnapshotCreationTime {
+pub(crate) enum SnapshotCreationTime {
     At(Timestamp),
     Gone,
     /// The user can't read it. The hub checks it before it changes a cluster.
     Unknown,
 }
 
-pub async fn read_creation_time(
+pub(crate) async fn read_creation_time(
     hub: &Writer,
     key: &ObjectKey,
 ) -> Result<SnapshotCreationTime, Failure> {

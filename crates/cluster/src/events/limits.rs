@@ -14,7 +14,7 @@ use super::{NewEvent, Severity};
 use crate::clock::Instant;
 
 /// The same event within this time of the last one is a repetition.
-pub const SERIES: Duration = Duration::from_secs(6 * 60);
+pub(crate) const SERIES: Duration = Duration::from_secs(6 * 60);
 
 /// Burst size for events about one object.
 const OBJECT_BURST: f64 = 20.0;

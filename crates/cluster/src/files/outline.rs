@@ -43,21 +43,21 @@ pub(super) struct FieldLines {
 
 impl FieldLines {
     /// The outline of each YAML document in a text that starts on `first_line`.
-    pub fn of_yaml(text: &str, first_line: usize) -> Vec<Self> {
+    pub(crate) fn of_yaml(text: &str, first_line: usize) -> Vec<Self> {
         let index = LineIndex::of(text, first_line);
         let documents = yaml_serde::Deserializer::from_str(text);
         let outlines = documents.map_while(|it| OutlineReader(&index).deserialize(it).ok());
         outlines.map(|it| it.outline).collect()
     }
 
-    pub fn of_json(text: &str, first_line: usize) -> Vec<Self> {
+    pub(super) fn of_json(text: &str, first_line: usize) -> Vec<Self> {
         let index = LineIndex::of(text, first_line);
         let read = OutlineReader(&index).deserialize(&mut serde_json::Deserializer::from_str(text));
         Vec::from_iter(read.map(|it| it.outline))
     }
 
     /// The line of a field, or else that of the nearest one around it.
-    pub fn line_of(&self, path: &[FieldStep]) -> Option<usize> {
+    pub(crate) fn line_of(&self, path: &[FieldStep]) -> Option<usize> {
         let inner = path.split_first().and_then(|(step, rest)| {
             let (_, part) = self.parts.iter().rfind(|it| it.0 == *step)?;
             part.line_of(rest)
@@ -66,7 +66,7 @@ impl FieldLines {
     }
 
     /// The outlines of the items of a list such as `kind: List`.
-    pub fn into_items(self) -> Vec<Self> {
+    pub(crate) fn into_items(self) -> Vec<Self> {
         let items = FieldStep::Key("items".to_owned());
         let list = self.parts.into_iter().rfind(|it| it.0 == items);
         list.into_iter()
@@ -76,7 +76,7 @@ impl FieldLines {
     }
 
     /// The keys that a map has more than once.
-    pub fn repeated_keys(&self) -> Vec<FieldPath> {
+    pub(super) fn repeated_keys(&self) -> Vec<FieldPath> {
         let (mut seen, mut repeated) = (BTreeSet::new(), Vec::new());
         // Only the last of equal keys counts, so the others' parts don't matter.
         for (step, part) in self.parts.iter().rev() {

@@ -38,7 +38,7 @@ pub(super) struct RejectedDocument<'a> {
 
 impl RejectedDocument<'_> {
     /// `largest` is the limit for aliases.
-    pub fn explain(&self, error: &yaml_serde::Error, largest: usize) -> SyntaxError {
+    pub(super) fn explain(&self, error: &yaml_serde::Error, largest: usize) -> SyntaxError {
         let reported = error
             .location()
             .map(|it| self.line_in_editor(self.first_line + it.line() - 1));

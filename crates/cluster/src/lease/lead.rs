@@ -174,7 +174,7 @@ impl Lead {
     }
 
     /// Waits until this process was the leader and no longer is. Returns the reason.
-    pub fn lost(&self) -> impl Future<Output = String> + Send + use<> {
+    pub(crate) fn lost(&self) -> impl Future<Output = String> + Send + use<> {
         let mut leadership = self.leadership.clone();
         async move {
             let lost = leadership.wait_for(|state| matches!(state, Leadership::Lost(_)));

@@ -69,7 +69,7 @@ struct UnchangedLease {
 
 /// What a contender knows about the lease.
 #[derive(Clone, Debug)]
-pub struct LeaseState {
+pub(crate) struct LeaseState {
     contender: Contender,
     /// The last read lease; none if there was none.
     lease: Option<Lease>,
@@ -89,7 +89,7 @@ pub struct LeaseState {
 
 /// How an attempt failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Failed {
+pub(crate) enum Failed {
     /// Another process was faster. The lease must be read again.
     Raced,
     /// The server did not respond, or rejected the request.
@@ -98,7 +98,7 @@ pub enum Failed {
 
 /// Why a process has lost leadership.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Loss {
+pub(crate) enum Loss {
     /// Another process holds the lease, or none does.
     #[error("{0:?} has taken the lease")]
     Taken(String),
@@ -116,7 +116,7 @@ pub enum Loss {
 
 /// What to do next.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Step {
+pub(crate) enum Step {
     /// Wait until this time, or until the lease changes.
     Wait(Instant),
     /// Read the lease, then call [`LeaseState::observe`] or [`LeaseState::failed`].
@@ -131,7 +131,7 @@ pub enum Step {
 impl LeaseState {
     /// The initial state.
     #[must_use]
-    pub fn new(contender: Contender) -> Self {
+    pub(crate) fn new(contender: Contender) -> Self {
         Self {
             contender,
             lease: None,
@@ -145,7 +145,7 @@ impl LeaseState {
     }
 
     /// Records the lease that was read. `at` is when the answer arrived, not when the request was sent.
-    pub fn observe(&mut self, lease: Option<Lease>, at: Instant) {
+    pub(crate) fn observe(&mut self, lease: Option<Lease>, at: Instant) {
         if let Some(lease) = &lease {
             self.observe_record(lease, at);
         }
@@ -155,7 +155,7 @@ impl LeaseState {
     }
 
     /// Records a successful write of ours, which returned `lease`. `sent` is a time before the request was sent.
-    pub fn wrote(&mut self, lease: Lease, sent: Instant) {
+    pub(crate) fn wrote(&mut self, lease: Lease, sent: Instant) {
         self.observe_record(&lease, sent);
         self.renewed = self.seen.as_ref().and_then(|seen| seen.record.renewed);
         self.lease = Some(lease);
@@ -166,7 +166,7 @@ impl LeaseState {
     }
 
     /// An attempt that started at `began` has failed, or its result is unknown.
-    pub fn failed(&mut self, failed: Failed, began: Instant) {
+    pub(crate) fn failed(&mut self, failed: Failed, began: Instant) {
         let retry = self.contender.timing.retry();
         self.observed_at = None;
         // A leader writes nothing until it has an answer, so it retries soon after the first failure.
@@ -179,27 +179,27 @@ impl LeaseState {
     }
 
     /// The lease has changed, so the last read may be outdated.
-    pub fn invalidate(&mut self) {
+    pub(crate) fn invalidate(&mut self) {
         self.observed_at = None;
     }
 
     /// Until when this process can act as the leader, unless the lease is renewed; none if it never was the leader.
     /// If the time has passed, it can act again after a successful renewal.
     #[must_use]
-    pub fn leads_until(&self) -> Option<Instant> {
+    pub(crate) fn leads_until(&self) -> Option<Instant> {
         self.led
             .map(|led| led + self.contender.timing.renew_deadline())
     }
 
     /// As [`Self::leads_until`], but only if that time has not passed; none if this process can't act now.
     #[must_use]
-    pub fn acts_until(&self, now: Instant) -> Option<Instant> {
+    pub(crate) fn acts_until(&self, now: Instant) -> Option<Instant> {
         self.leads_until().filter(|until| now < *until)
     }
 
     /// The last known holder of the lease; none if there was none.
     #[must_use]
-    pub fn holder(&self) -> Option<&str> {
+    pub(crate) fn holder(&self) -> Option<&str> {
         let seen = self.seen.as_ref()?;
         Some(seen.record.holder.as_str()).filter(|holder| !holder.is_empty())
     }
@@ -207,7 +207,7 @@ impl LeaseState {
     /// The lease to write so that another process can take it at once; none if this process does not hold it. Use
     /// this only after all work that depends on the lease has ended.
     #[must_use]
-    pub fn released(&self, wall: Timestamp) -> Option<Lease> {
+    pub(crate) fn released(&self, wall: Timestamp) -> Option<Lease> {
         if self.holder() != Some(&self.contender.identity) {
             return None;
         }
@@ -328,7 +328,7 @@ fn next_renew_time(wall: Timestamp, spec: &LeaseSpec, is_ours: bool) -> Timestam
 /// If a leader could not renew before the renew deadline, it does nothing ([`LeaseState::leads_until`]) except trying
 /// to renew. If the lease still names it, no other process was the leader in between, because names are unique.
 #[must_use]
-pub fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
+pub(crate) fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
     let timing = &state.contender.timing;
     if let Some(loss) = state.loss_reason(now) {
         return Step::StepDown(loss);

@@ -32,7 +32,7 @@ pub(super) struct Invocation {
 }
 
 impl Invocation {
-    pub fn new(provider: &Provider, target: TokenTarget<'_>) -> Result<Self, String> {
+    pub(super) fn new(provider: &Provider, target: TokenTarget<'_>) -> Result<Self, String> {
         let cluster = target.cluster;
         check_hosts_allowed(provider, cluster)?;
         let value = |variable: ProviderVariable<'_>| resolve_variable(&variable, target);

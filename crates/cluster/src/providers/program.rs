@@ -40,7 +40,7 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    pub fn new(provider: &Provider, runs: &IntCounterVec) -> Self {
+    pub(super) fn new(provider: &Provider, runs: &IntCounterVec) -> Self {
         let count = |result| runs.with_label_values(&[provider.name.as_str(), result]);
         Self {
             turns: Semaphore::new(provider.max_concurrent),
@@ -50,7 +50,7 @@ impl Runner {
         }
     }
 
-    pub async fn run(&self, invocation: &Invocation) -> Result<IssuedCredential, String> {
+    pub(super) async fn run(&self, invocation: &Invocation) -> Result<IssuedCredential, String> {
         let name = &invocation.provider;
         let Ok(_turn) = timeout(LONGEST_WAIT, self.turns.acquire()).await else {
             return Err(format!(

@@ -91,7 +91,7 @@ impl Engine {
     ///
     /// # Errors
     /// Returns the first error of the first stage that fails. The rest of that stage is still applied.
-    pub async fn apply(
+    pub(crate) async fn apply(
         &self,
         work: &mut EngineContext<'_>,
         wanted: &[Dependent],

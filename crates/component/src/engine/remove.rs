@@ -52,7 +52,7 @@ impl Engine {
     ///
     /// # Errors
     /// The cluster is unreachable or rejects a request.
-    pub async fn remove(
+    pub(crate) async fn remove(
         &self,
         work: &mut EngineContext<'_>,
         leaving: impl Fn(&InventoryItem) -> bool,
@@ -237,7 +237,7 @@ impl Engine {
     ///
     /// # Errors
     /// A request fails. The caller must not conclude that the kinds are unused.
-    pub async fn describe_foreign_usage(
+    pub(crate) async fn describe_foreign_usage(
         &self,
         types: &[ProvidedType],
         owner: &Owner,
@@ -289,7 +289,10 @@ impl Engine {
     ///
     /// # Errors
     /// See [`Self::remove`].
-    pub async fn remove_all(&self, work: &mut EngineContext<'_>) -> Result<Option<String>, Error> {
+    pub(crate) async fn remove_all(
+        &self,
+        work: &mut EngineContext<'_>,
+    ) -> Result<Option<String>, Error> {
         let progress = self
             .remove(work, |_| true, DeletePolicy::deletes_in_the_end)
             .await?;

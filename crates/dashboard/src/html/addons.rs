@@ -12,7 +12,7 @@ use super::parts::{
 use crate::model::addons::{AddonChartRow, AddonRow, Addons, RepositoryRow};
 use crate::route::PageRoute;
 
-pub fn page(route: &PageRoute, all: &Addons<'_>) -> PageContent {
+pub(crate) fn page(route: &PageRoute, all: &Addons<'_>) -> PageContent {
     let lengths = [
         all.installed.as_ref().map(Vec::len),
         all.repositories.as_ref().map(Vec::len),

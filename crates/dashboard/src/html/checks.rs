@@ -34,7 +34,7 @@ fn element_id(stage: &str, check: &Check) -> String {
 }
 
 /// A check in the card of its stage.
-pub fn chip(stage: &str, check: &Check) -> Markup {
+pub(crate) fn chip(stage: &str, check: &Check) -> Markup {
     html! {
         p.task {
             (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) }
@@ -43,7 +43,7 @@ pub fn chip(stage: &str, check: &Check) -> Markup {
 }
 
 /// A line for each check, the worst first.
-pub fn results(view: &View) -> Markup {
+pub(crate) fn results(view: &View) -> Markup {
     let mut all = Vec::from_iter(view.checks());
     all.stable_sort_by_key(|(_, check)| run::check_badge(check.state).0);
     html! {
@@ -64,7 +64,7 @@ pub fn results(view: &View) -> Markup {
 }
 
 /// A card for each check. `hidden` is why the checks are unknown.
-pub fn section(view: &View, hidden: Option<&Problem>) -> Markup {
+pub(crate) fn section(view: &View, hidden: Option<&Problem>) -> Markup {
     html! {
         @if view.checks().next().is_some() {
             section #Checks {

@@ -18,7 +18,7 @@ const MAX_PER_ROW: usize = 3;
 /// How many images of a placement the cluster's own page shows.
 const MAX_IMAGES: usize = 20;
 
-pub fn fleet_page(
+pub(crate) fn fleet_page(
     route: &PageRoute,
     headlines: &[Headline],
     apps: &Markup,
@@ -131,7 +131,7 @@ fn labels(all: &[String], most: usize) -> Markup {
     }
 }
 
-pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
+pub(crate) fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
     let body = html! {
         h1 { (cluster.name) " " span role="status" { (cluster.health) } }
         @if let Some(problem) = &cluster.problem {

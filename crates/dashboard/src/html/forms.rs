@@ -7,7 +7,7 @@ use super::PageContent;
 use crate::model::run::Confirmation;
 use crate::route::PageRoute;
 
-pub fn sign_in_form(next: &PageRoute, error: Option<&str>, form_token: &str) -> PageContent {
+pub(crate) fn sign_in_form(next: &PageRoute, error: Option<&str>, form_token: &str) -> PageContent {
     let body = html! {
         form.card.narrow method="post" action="/sign-in" {
             h1 { "Sign in" }
@@ -26,7 +26,7 @@ pub fn sign_in_form(next: &PageRoute, error: Option<&str>, form_token: &str) -> 
     }
 }
 
-pub fn confirmation_form(
+pub(crate) fn confirmation_form(
     route: &PageRoute,
     question: &Confirmation,
     form_token: &str,

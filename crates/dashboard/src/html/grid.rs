@@ -19,7 +19,7 @@ use crate::route::{DashboardPage, PageRoute};
 /// How many versions a cell names. It counts the clusters of the others.
 const VERSIONS: usize = 3;
 
-pub fn page(route: &PageRoute, headlines: &[Headline], grid: &Grid<'_>) -> PageContent {
+pub(crate) fn page(route: &PageRoute, headlines: &[Headline], grid: &Grid<'_>) -> PageContent {
     let body = html! {
         h1 { "Grid" }
         (news::line(route, headlines))
@@ -31,7 +31,7 @@ pub fn page(route: &PageRoute, headlines: &[Headline], grid: &Grid<'_>) -> PageC
 }
 
 /// The first rows, for the fleet's page. `route` is that of the whole grid.
-pub fn excerpt(route: &PageRoute, grid: &Grid<'_>) -> Markup {
+pub(crate) fn excerpt(route: &PageRoute, grid: &Grid<'_>) -> Markup {
     html! {
         section #apps {
             div.heading {

@@ -10,14 +10,14 @@ use crate::delta::hash;
 use crate::route::{DashboardPage, PageRoute};
 
 /// A static file that is embedded in the binary.
-pub struct Asset {
+pub(crate) struct Asset {
     /// The path contains a hash of the text, so browsers can cache the file forever.
     pub path: String,
     pub media_type: &'static str,
     pub text: &'static str,
 }
 
-pub static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
+pub(crate) static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     [
         (
             "style.css",
@@ -43,14 +43,14 @@ pub static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
 });
 
 #[derive(Default)]
-pub struct PageLayout<'a> {
+pub(crate) struct PageLayout<'a> {
     pub route: Option<&'a PageRoute>,
     pub user: Option<User<'a>>,
     /// The version of a live page.
     pub version: Option<u64>,
 }
 
-pub struct User<'a> {
+pub(crate) struct User<'a> {
     pub name: Option<&'a str>,
     /// The form token, if the user can sign out.
     pub sign_out: Option<&'a str>,
@@ -58,7 +58,7 @@ pub struct User<'a> {
 
 impl PageLayout<'_> {
     /// Wraps the content in the layout. Relative times count from `now`, because the browser's clock may be wrong.
-    pub fn wrap(&self, content: &PageContent, now: Timestamp) -> Markup {
+    pub(crate) fn wrap(&self, content: &PageContent, now: Timestamp) -> Markup {
         let [style, script, icon] = &*ASSETS;
         html! {
             (DOCTYPE)

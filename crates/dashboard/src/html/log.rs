@@ -10,7 +10,7 @@ use crate::route::{PageRoute, Tab};
 /// How many entries a placement's first tab shows.
 const LATEST: usize = 3;
 
-pub fn tab(route: &PageRoute, log: &Log) -> Markup {
+pub(crate) fn tab(route: &PageRoute, log: &Log) -> Markup {
     let is_cut = log.entries.len() > route.rows;
     html! {
         (entries(log, route.rows))
@@ -20,7 +20,7 @@ pub fn tab(route: &PageRoute, log: &Log) -> Markup {
 }
 
 /// The latest entries. Only the log's own tab says why there are none.
-pub fn latest(key: &ObjectKey, log: &Log) -> Markup {
+pub(crate) fn latest(key: &ObjectKey, log: &Log) -> Markup {
     html! {
         @if !log.entries.is_empty() {
             section #latest {

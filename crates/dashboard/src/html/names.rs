@@ -14,12 +14,12 @@ use super::parts::{
 };
 
 /// How many images a row of a table shows.
-pub const IMAGES_PER_ROW: usize = 4;
+pub(crate) const IMAGES_PER_ROW: usize = 4;
 /// How many versions the summary of a placement describes, and how many earlier ones a cluster lists.
 const VERSIONS: usize = 4;
 
 /// A version's label, and its number, which commands take. Two versions can have the same label.
-pub fn labelled(index: u64, name: &VersionName) -> Markup {
+pub(crate) fn labelled(index: u64, name: &VersionName) -> Markup {
     html! {
         @match name.label() {
             Some(label) => span class={ "v " (colour_class(Some(index))) } title=[name.describe()] {
@@ -31,7 +31,7 @@ pub fn labelled(index: u64, name: &VersionName) -> Markup {
 }
 
 /// A version of a placement, with the name that its status has.
-pub fn named(index: Option<u64>, names: &[VersionStatus]) -> Markup {
+pub(crate) fn named(index: Option<u64>, names: &[VersionStatus]) -> Markup {
     match index.and_then(|it| VersionStatus::find(names, it)) {
         Some(found) => labelled(found.index, &found.name),
         None => version(index),
@@ -39,7 +39,7 @@ pub fn named(index: Option<u64>, names: &[VersionStatus]) -> Markup {
 }
 
 /// `compared` says how many of the clusters of each version are only compared with it.
-pub fn version_bar(
+pub(crate) fn version_bar(
     versions: &BTreeMap<Option<u64>, usize>,
     compared: &BTreeMap<Option<u64>, usize>,
     names: &[VersionStatus],
@@ -64,7 +64,7 @@ pub fn version_bar(
 }
 
 /// The message, the author and the link.
-pub fn authorship(name: &VersionName) -> Markup {
+pub(crate) fn authorship(name: &VersionName) -> Markup {
     html! {
         @if let Some(message) = &name.message { (truncate_brief(message)) " " }
         @if let Some(author) = &name.author { span.muted { "by " (truncate_brief(author)) } " " }
@@ -74,7 +74,7 @@ pub fn authorship(name: &VersionName) -> Markup {
     }
 }
 
-pub fn images(all: &[impl AsRef<str>], most: usize) -> Markup {
+pub(crate) fn images(all: &[impl AsRef<str>], most: usize) -> Markup {
     html! {
         @for image in all.iter().take(most) { code.image { (image.as_ref()) } " " }
         @if all.len() > most { small { "and " (text::count(all.len() - most, "more image")) } }
@@ -82,7 +82,7 @@ pub fn images(all: &[impl AsRef<str>], most: usize) -> Markup {
 }
 
 /// The images that a version has on any cluster, after overrides.
-pub fn images_in_use(version: &VersionStatus) -> Vec<&str> {
+pub(crate) fn images_in_use(version: &VersionStatus) -> Vec<&str> {
     let mut all = BTreeSet::new();
     all.extend(
         version
@@ -95,7 +95,7 @@ pub fn images_in_use(version: &VersionStatus) -> Vec<&str> {
 }
 
 /// The versions that clusters run or are about to get, newest first.
-pub fn versions_in_use(names: &[VersionStatus]) -> Markup {
+pub(crate) fn versions_in_use(names: &[VersionStatus]) -> Markup {
     let all = names;
     html! {
         @if !all.is_empty() {
@@ -130,7 +130,7 @@ fn spread(version: &VersionStatus) -> String {
 }
 
 /// The version that a cluster runs. `given` is the one in the placement's status, which the cluster may not have applied.
-pub fn version_on_cluster(
+pub(crate) fn version_on_cluster(
     running: Option<&ClusterRunning>,
     given: Option<u64>,
     names: &[VersionStatus],
@@ -145,7 +145,7 @@ pub fn version_on_cluster(
 }
 
 /// A cluster's images after overrides, and those of earlier versions whose Pods may still run.
-pub fn images_on_cluster(running: Option<&ClusterRunning>, most: usize) -> Markup {
+pub(crate) fn images_on_cluster(running: Option<&ClusterRunning>, most: usize) -> Markup {
     let of = |version: &VersionOnCluster| {
         html! {
             @match version.images.as_deref() {
@@ -169,7 +169,7 @@ pub fn images_on_cluster(running: Option<&ClusterRunning>, most: usize) -> Marku
 }
 
 /// Whether a cluster's version has started, and since when the cluster has it.
-pub fn started(running: Option<&ClusterRunning>) -> Markup {
+pub(crate) fn started(running: Option<&ClusterRunning>) -> Markup {
     html! {
         @if let Some(running) = running {
             @if running.started { (status_text(Tone::Good, "Started")) } @else { (status_text(Tone::Waiting, "Not started")) }

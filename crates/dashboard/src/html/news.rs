@@ -9,7 +9,7 @@ use crate::route::PageRoute;
 /// How many subjects a headline names.
 const NAMED: usize = 3;
 
-pub fn line(route: &PageRoute, headlines: &[Headline]) -> Markup {
+pub(crate) fn line(route: &PageRoute, headlines: &[Headline]) -> Markup {
     html! {
         ul #news aria-label="News" {
             @for headline in headlines {

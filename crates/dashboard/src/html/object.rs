@@ -14,7 +14,7 @@ use crate::model::object::{
 use crate::model::versions::VersionObjectDiff;
 use crate::route::{PageRoute, Tab};
 
-pub fn list_page(
+pub(crate) fn list_page(
     route: &PageRoute,
     place: &DeployedVersion,
     objects: &[ObjectStatusRow],
@@ -47,7 +47,7 @@ pub fn list_page(
     PageContent::new(title, body)
 }
 
-pub fn object_page(place: &DeployedVersion, object: &ObjectDetailView) -> PageContent {
+pub(crate) fn object_page(place: &DeployedVersion, object: &ObjectDetailView) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
         h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
@@ -99,7 +99,7 @@ fn difference_section(actual: &LiveObjectView) -> Markup {
     }
 }
 
-pub fn version_diff_page(
+pub(crate) fn version_diff_page(
     key: &ObjectKey,
     [from, to]: [u64; 2],
     changes: &[VersionObjectDiff],

@@ -31,45 +31,45 @@ impl Render for Badge {
 }
 
 /// Text with the colour and icon of a tone.
-pub fn status_text(tone: Tone, text: impl Render) -> Markup {
+pub(crate) fn status_text(tone: Tone, text: impl Render) -> Markup {
     html! { span class={ "s " (tone.as_str()) } { (text) } }
 }
 
-pub fn truncate_brief(message: &str) -> String {
+pub(crate) fn truncate_brief(message: &str) -> String {
     text::shortened(message, BRIEF)
 }
 
-pub fn truncate_long(message: &str) -> String {
+pub(crate) fn truncate_long(message: &str) -> String {
     text::shortened(message, LONG)
 }
 
 /// A timestamp that the script shows as a relative time, so that the HTML does not change as time passes.
-pub fn relative_time(at: Option<Timestamp>) -> Markup {
+pub(crate) fn relative_time(at: Option<Timestamp>) -> Markup {
     html! {
         @if let Some(at) = at.map(|at| format!("{at:.0}")) { time datetime=(at) { (at) } }
     }
 }
 
-pub fn or_dash(value: Option<impl Render>) -> Markup {
+pub(crate) fn or_dash(value: Option<impl Render>) -> Markup {
     html! { @match value { Some(value) => (value), None => "–" } }
 }
 
-pub fn version(index: Option<u64>) -> Markup {
+pub(crate) fn version(index: Option<u64>) -> Markup {
     or_dash(
         index.map(|index| html! { span class={ "v v" (index % COLOURS) } { "version " (index) } }),
     )
 }
 
-pub fn placement_link(key: &ObjectKey) -> Markup {
+pub(crate) fn placement_link(key: &ObjectKey) -> Markup {
     html! { a href=(PageRoute::placement(key, Tab::Clusters)) { (key) } }
 }
 
-pub fn cluster_link(name: &str) -> Markup {
+pub(crate) fn cluster_link(name: &str) -> Markup {
     html! { a href=(PageRoute::to(DashboardPage::Cluster(name.to_owned()))) { (name) } }
 }
 
 /// A table that scrolls sideways on a narrow screen, also by keyboard.
-pub fn table(label: &str, headings: &[&str], rows: &Markup) -> Markup {
+pub(crate) fn table(label: &str, headings: &[&str], rows: &Markup) -> Markup {
     table_with_heading_markup(
         label,
         &html! { @for heading in headings { th scope="col" { (heading) } } },
@@ -77,7 +77,7 @@ pub fn table(label: &str, headings: &[&str], rows: &Markup) -> Markup {
     )
 }
 
-pub fn table_with_heading_markup(label: &str, headings: &Markup, rows: &Markup) -> Markup {
+pub(crate) fn table_with_heading_markup(label: &str, headings: &Markup, rows: &Markup) -> Markup {
     html! {
         div.table id={ "table-" (label.replace(' ', "-")) } role="region" aria-label=(label) tabindex="0" {
             table { thead { tr { (headings) } } tbody { (rows) } }
@@ -86,21 +86,21 @@ pub fn table_with_heading_markup(label: &str, headings: &Markup, rows: &Markup) 
 }
 
 /// The footer of a table with `total` rows. The script follows its link when it scrolls into view.
-pub fn table_footer(route: &PageRoute, total: usize, empty: &str) -> Markup {
+pub(crate) fn table_footer(route: &PageRoute, total: usize, empty: &str) -> Markup {
     html! {
         @if total == 0 { p.empty { (empty) } }
         @if total > route.rows { (more_link(route, &format!("{} of {total} shown.", route.rows))) }
     }
 }
 
-pub fn more_link(route: &PageRoute, text: &str) -> Markup {
+pub(crate) fn more_link(route: &PageRoute, text: &str) -> Markup {
     html! {
         p.empty #rest { (text) @if let Some(next) = route.with_more_rows() { " " a #more href=(next) { "Show more" } } }
     }
 }
 
 /// A form that filters a list, with a search by name and the given extra fields.
-pub fn filter_form(route: &PageRoute, fields: &Markup) -> Markup {
+pub(crate) fn filter_form(route: &PageRoute, fields: &Markup) -> Markup {
     html! {
         form.filter #filter role="search" action=(route.page.path()) {
             label { "Name" input type="search" name="search" value=(route.search); }
@@ -110,19 +110,19 @@ pub fn filter_form(route: &PageRoute, fields: &Markup) -> Markup {
     }
 }
 
-pub fn namespace_field(route: &PageRoute) -> Markup {
+pub(crate) fn namespace_field(route: &PageRoute) -> Markup {
     html! {
         label { "Namespace" input name="namespace" value=(route.namespace) placeholder="all" maxlength="63" pattern=r"[a-z0-9]([a-z0-9\-]*[a-z0-9])?"; }
     }
 }
 
 /// Keeps the namespace of the page when a form is sent.
-pub fn hidden_namespace_field(route: &PageRoute) -> Markup {
+pub(crate) fn hidden_namespace_field(route: &PageRoute) -> Markup {
     html! { @if !route.namespace.is_empty() { input type="hidden" name="namespace" value=(route.namespace); } }
 }
 
 /// A stacked bar. Each segment has a CSS class and a size. The legend next to the bar repeats it as text.
-pub fn stacked_bar(parts: &[(String, usize)]) -> Markup {
+pub(crate) fn stacked_bar(parts: &[(String, usize)]) -> Markup {
     let starts = parts
         .iter()
         .scan(0, |at, (_, size)| Some(std::mem::replace(at, *at + size)));
@@ -136,7 +136,7 @@ pub fn stacked_bar(parts: &[(String, usize)]) -> Markup {
     }
 }
 
-pub fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
+pub(crate) fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
     let parts = states
         .iter()
         .rev()
@@ -150,7 +150,7 @@ pub fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
     }
 }
 
-pub fn state_counts(states: &BTreeMap<CopyState, usize>) -> Markup {
+pub(crate) fn state_counts(states: &BTreeMap<CopyState, usize>) -> Markup {
     html! {
         @for (state, count) in states.iter().rev() {
             (status_text(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
@@ -159,7 +159,7 @@ pub fn state_counts(states: &BTreeMap<CopyState, usize>) -> Markup {
 }
 
 /// The CSS class with a version's colour.
-pub fn colour_class(index: Option<u64>) -> String {
+pub(crate) fn colour_class(index: Option<u64>) -> String {
     index.map_or_else(
         || "none".to_owned(),
         |index| format!("v{}", index % COLOURS),
@@ -167,11 +167,11 @@ pub fn colour_class(index: Option<u64>) -> String {
 }
 
 /// A block of preformatted text. It scrolls sideways, also by keyboard.
-pub fn code_block(text: impl Render) -> Markup {
+pub(crate) fn code_block(text: impl Render) -> Markup {
     html! { pre tabindex="0" { (text) } }
 }
 
-pub fn diff(text: &str) -> Markup {
+pub(crate) fn diff(text: &str) -> Markup {
     code_block(html! {
         @for line in text.split_inclusive('\n') {
             @match line.as_bytes().first() {

@@ -32,7 +32,7 @@ const RETAINED: usize = 20;
 /// How many update runs are listed.
 const RUNS: usize = 3;
 
-pub fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
+pub(crate) fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
     let overview = &app.overview;
     let key = &overview.key;
     let tabs = [
@@ -175,7 +175,7 @@ fn retained_objects_section(overview: &Overview<'_>) -> Markup {
     }
 }
 
-pub fn clusters_tab(route: &PageRoute, overview: &Overview<'_>, log: &Markup) -> Markup {
+pub(crate) fn clusters_tab(route: &PageRoute, overview: &Overview<'_>, log: &Markup) -> Markup {
     let replicas = overview.replicas.heading("Replicas");
     let headings: Vec<&str> = ["Cluster", "State", "Version"]
         .into_iter()
@@ -285,7 +285,7 @@ fn failures_section(key: &ObjectKey, clusters: &[&ClusterCopyView<'_>]) -> Marku
     }
 }
 
-pub fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) -> Markup {
+pub(crate) fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) -> Markup {
     let rows = html! {
         @for decision in scheduling.decisions.iter().take(route.rows) {
             tr id={ "c-" (decision.cluster_name) } {
@@ -305,7 +305,11 @@ pub fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) -> Mark
     }
 }
 
-pub fn versions_tab(route: &PageRoute, overview: &Overview<'_>, history: &[VersionRow]) -> Markup {
+pub(crate) fn versions_tab(
+    route: &PageRoute,
+    overview: &Overview<'_>,
+    history: &[VersionRow],
+) -> Markup {
     let key = &overview.key;
     let choice = |name: &str, chosen: usize| {
         html! {
@@ -359,7 +363,7 @@ fn version_images(row: &VersionRow, overview: &Overview<'_>) -> Markup {
     }
 }
 
-pub fn events_tab(route: &PageRoute, lines: &[events::EventRow]) -> Markup {
+pub(crate) fn events_tab(route: &PageRoute, lines: &[events::EventRow]) -> Markup {
     let rows = html! {
         @for line in lines.iter().take(route.rows) {
             tr id={ "e-" (line.name) } {

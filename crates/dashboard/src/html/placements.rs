@@ -12,7 +12,7 @@ use crate::model::fleet::PlacementRow;
 use crate::model::news::Headline;
 use crate::route::PageRoute;
 
-pub fn list_page(
+pub(crate) fn list_page(
     route: &PageRoute,
     headlines: &[Headline],
     lines: &[PlacementRow<'_>],

@@ -16,7 +16,7 @@ use crate::model::Badge;
 use crate::model::notice::Problem;
 use crate::route::PageRoute;
 
-pub fn page(
+pub(crate) fn page(
     route: &PageRoute,
     manifest: &str,
     form_token: &str,

@@ -8,12 +8,12 @@ use super::{PageContent, PageLifetime};
 use crate::model::notice::{Notice, Problem};
 use crate::route::{DashboardPage, PageRoute};
 
-pub fn page_without_advice(problem: &Problem) -> PageContent {
+pub(crate) fn page_without_advice(problem: &Problem) -> PageContent {
     page_with_advice(problem, &html! {})
 }
 
 /// The error page for a route, with advice on what to do next.
-pub fn page(route: &PageRoute, problem: &Problem) -> PageContent {
+pub(crate) fn page(route: &PageRoute, problem: &Problem) -> PageContent {
     let list = match route.page {
         DashboardPage::Runs | DashboardPage::Grid => route.page.clone(),
         _ => DashboardPage::Placements,
@@ -41,7 +41,7 @@ fn page_with_advice(problem: &Problem, advice: &Markup) -> PageContent {
     }
 }
 
-pub const fn status(problem: &Problem) -> StatusCode {
+pub(crate) const fn status(problem: &Problem) -> StatusCode {
     match problem {
         Problem::Forbidden { .. } | Problem::ForeignForm => StatusCode::FORBIDDEN,
         Problem::Loading(_) => StatusCode::ACCEPTED,
@@ -52,7 +52,7 @@ pub const fn status(problem: &Problem) -> StatusCode {
     }
 }
 
-pub fn with_notices(notices: &[Notice], content: PageContent) -> PageContent {
+pub(crate) fn with_notices(notices: &[Notice], content: PageContent) -> PageContent {
     let body = html! {
         // Screen readers announce these warnings, but not the details, which change with each retry.
         div #warnings role="status" {

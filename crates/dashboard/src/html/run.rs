@@ -48,7 +48,7 @@ fn version_cell(view: &View, names: &[VersionStatus]) -> Markup {
     }
 }
 
-pub fn list_page(
+pub(crate) fn list_page(
     route: &PageRoute,
     runs: &[View],
     names_of: &dyn Fn(&ObjectKey) -> Vec<VersionStatus>,
@@ -82,7 +82,7 @@ pub fn list_page(
 }
 
 /// `hidden_checks` is why the metric checks are unknown.
-pub fn page(
+pub(crate) fn page(
     route: &PageRoute,
     shown: &RunPageView,
     names: &[VersionStatus],

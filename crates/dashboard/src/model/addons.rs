@@ -16,13 +16,13 @@ use windlass_views::tone::Tone;
 use super::Badge;
 
 /// The lists on the add-ons page. A list is `None` if the viewer can't read it.
-pub struct Addons<'a> {
+pub(crate) struct Addons<'a> {
     pub installed: Option<Vec<AddonRow<'a>>>,
     pub repositories: Option<Vec<RepositoryRow<'a>>>,
     pub charts: Option<Vec<AddonChartRow<'a>>>,
 }
 
-pub struct AddonRow<'a> {
+pub(crate) struct AddonRow<'a> {
     pub addon: &'a Addon,
     /// The chart versions that clusters run.
     pub running: Option<&'a str>,
@@ -31,13 +31,13 @@ pub struct AddonRow<'a> {
     pub clock: Option<Running>,
 }
 
-pub struct RepositoryRow<'a> {
+pub(crate) struct RepositoryRow<'a> {
     pub repository: &'a AddonRepository,
     pub state: Badge,
     pub message: &'a str,
 }
 
-pub struct AddonChartRow<'a> {
+pub(crate) struct AddonChartRow<'a> {
     pub chart: &'a AddonChart,
     /// The state of the chart's latest version.
     pub state: Badge,
@@ -45,7 +45,7 @@ pub struct AddonChartRow<'a> {
 }
 
 /// The rows of the objects whose name contains `search`, sorted by name.
-pub fn matching_rows<'a, K: ResourceExt, T>(
+pub(crate) fn matching_rows<'a, K: ResourceExt, T>(
     all: Option<&'a [Arc<K>]>,
     search: &str,
     row: fn(&'a K) -> T,
@@ -75,7 +75,7 @@ fn readiness_badge<'a>(
     }
 }
 
-pub fn addon_row(addon: &Addon) -> AddonRow<'_> {
+pub(crate) fn addon_row(addon: &Addon) -> AddonRow<'_> {
     let status = addon.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
     let (_, message) = readiness_badge(addon, conditions);
@@ -88,7 +88,7 @@ pub fn addon_row(addon: &Addon) -> AddonRow<'_> {
     }
 }
 
-pub fn repository_row(repository: &AddonRepository) -> RepositoryRow<'_> {
+pub(crate) fn repository_row(repository: &AddonRepository) -> RepositoryRow<'_> {
     let conditions = repository
         .status
         .as_ref()
@@ -111,7 +111,7 @@ pub fn repository_row(repository: &AddonRepository) -> RepositoryRow<'_> {
     }
 }
 
-pub fn chart_row(chart: &AddonChart) -> AddonChartRow<'_> {
+pub(crate) fn chart_row(chart: &AddonChart) -> AddonChartRow<'_> {
     let spec = &chart.spec;
     let latest = spec
         .versions

@@ -16,7 +16,7 @@ use windlass_views::tone::Tone;
 use super::Badge;
 use super::run::grantable_approvals;
 
-pub struct App<'a> {
+pub(crate) struct App<'a> {
     pub overview: Overview<'a>,
     /// The word that `windlass status` has for it.
     pub state: Badge,
@@ -30,13 +30,13 @@ pub struct App<'a> {
 }
 
 /// An approval that a run waits for.
-pub struct Approval {
+pub(crate) struct Approval {
     pub run: ObjectKey,
     pub stage: String,
 }
 
 impl<'a> App<'a> {
-    pub fn of(overview: Overview<'a>) -> Self {
+    pub(crate) fn of(overview: Overview<'a>) -> Self {
         let mut runs = newest_first(overview.runs);
         runs.retain(|run| !has_ended(run) || is_run_of(overview.placement, run));
         let (mut approvals, mut stopped, mut failed_run) = (Vec::new(), Vec::new(), None);
@@ -70,7 +70,10 @@ impl<'a> App<'a> {
     }
 
     /// The apps, those with the worst news first.
-    pub fn all(placed: &'a [PlacementWithEntries], context: &'a ClusterContext) -> Vec<Self> {
+    pub(crate) fn all(
+        placed: &'a [PlacementWithEntries],
+        context: &'a ClusterContext,
+    ) -> Vec<Self> {
         let mut all = Vec::from_iter(placed.iter().map(|it| Self::of(it.overview(context))));
         // Ignore updates in progress, because rows would jump during each rollout.
         all.stable_sort_by_key(|app| {
@@ -84,20 +87,20 @@ impl<'a> App<'a> {
         all
     }
 
-    pub fn failed_clusters(&self) -> usize {
+    pub(crate) fn failed_clusters(&self) -> usize {
         let failed = self.overview.states.get(&CopyState::Failed);
         failed.copied().unwrap_or_default()
     }
 
     /// An app that is stalled still needs a person after its rollback.
-    pub fn is_failing(&self) -> bool {
+    pub(crate) fn is_failing(&self) -> bool {
         [self.state.0, self.overview.readiness.0].contains(&Tone::Bad)
             || self.failed_clusters() > 0
             || self.failed_run.is_some()
     }
 
     /// A pause counts from when a user asks for it until the hub has ended it.
-    pub fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         let placement = self.overview.placement;
         is_paused(placement) || paused_condition(placement).is_some()
     }

@@ -15,7 +15,7 @@ const MAX_DIFFS: usize = 3;
 
 /// The versions that a run replaces, the most common first. A run records a cluster's version only when it gets
 /// there, so the placement's status has those of the others.
-pub fn replaced_versions(run: &UpdateRun, placement: Option<&Placement>) -> Vec<u64> {
+pub(crate) fn replaced_versions(run: &UpdateRun, placement: Option<&Placement>) -> Vec<u64> {
     let listed = placement.filter(|_| !has_ended(run)).map(entries);
     let mut now = BTreeMap::new();
     now.extend(listed.unwrap_or_default().iter().filter_map(|entry| {

@@ -3,14 +3,14 @@
 use windlass_api::class::{Measurement, Outcome};
 use windlass_views::run::check::{Check, number};
 
-pub const WIDTH: f64 = 400.0;
-pub const HEIGHT: f64 = 150.0;
+pub(crate) const WIDTH: f64 = 400.0;
+pub(crate) const HEIGHT: f64 = 150.0;
 /// The edges of the plot. Labels are to its left.
-pub const LEFT: f64 = 64.0;
-pub const TOP: f64 = 2.0;
-pub const BOTTOM: f64 = 124.0;
+pub(crate) const LEFT: f64 = 64.0;
+pub(crate) const TOP: f64 = 2.0;
+pub(crate) const BOTTOM: f64 = 124.0;
 /// The middle of the strip.
-pub const STRIP: f64 = 139.0;
+pub(crate) const STRIP: f64 = 139.0;
 /// The space between finite values and the top or bottom of the plot. Infinities are in it.
 const MARGIN: f64 = 22.0;
 /// The space between points and the sides of the plot.
@@ -18,7 +18,7 @@ const INSET: f64 = 12.0;
 /// The height of a label.
 const LABEL: f64 = 12.0;
 
-pub struct MetricChart<'a> {
+pub(crate) struct MetricChart<'a> {
     pub points: Vec<Point<'a>>,
     /// The path that connects consecutive finite values.
     pub path: String,
@@ -27,7 +27,7 @@ pub struct MetricChart<'a> {
     pub ticks: Vec<(f64, String)>,
 }
 
-pub struct Point<'a> {
+pub(crate) struct Point<'a> {
     pub x: f64,
     pub y: f64,
     pub place: PointKind,
@@ -35,7 +35,7 @@ pub struct Point<'a> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PointKind {
+pub(crate) enum PointKind {
     Value,
     /// The value is infinite, so the point is at an edge of the plot.
     Infinite,
@@ -43,7 +43,7 @@ pub enum PointKind {
     Gap,
 }
 
-pub struct Limit {
+pub(crate) struct Limit {
     pub name: &'static str,
     pub y: f64,
     /// The top and the height of the area in which values fail.
@@ -76,7 +76,7 @@ fn value(measurement: &Measurement) -> Option<f64> {
     value.filter(|value: &f64| !value.is_nan() && measurement.outcome != Outcome::Error)
 }
 
-pub fn build_chart(check: &Check) -> MetricChart<'_> {
+pub(crate) fn build_chart(check: &Check) -> MetricChart<'_> {
     let bounds = check.bounds().into_iter();
     let bounds = bounds.filter_map(|(name, text)| Some((name, text.trim().parse::<f64>().ok()?)));
     let bounds = Vec::from_iter(bounds.filter(|(_, bound)| bound.is_finite()));

@@ -14,7 +14,7 @@ use super::run::{Confirmation, pause_message};
 use crate::route::PlacementAction;
 
 /// The actions that a placement's page offers.
-pub fn offered(app: &App<'_>) -> Vec<PlacementAction> {
+pub(crate) fn offered(app: &App<'_>) -> Vec<PlacementAction> {
     if app.overview.placement.metadata.deletion_timestamp.is_some() {
         return Vec::new();
     }
@@ -28,7 +28,7 @@ pub fn offered(app: &App<'_>) -> Vec<PlacementAction> {
     back.into_iter().chain([pause]).collect()
 }
 
-pub fn pause(placement: &Placement) -> Confirmation {
+pub(crate) fn pause(placement: &Placement) -> Confirmation {
     let effect = "No cluster gets a new version until somebody resumes the placement.";
     let what = ObjectKey::of(placement).to_string();
     let mut question = Confirmation::new(placement, "Pause", &what, vec![effect.to_owned()]);
@@ -58,7 +58,7 @@ fn latest_version_note(placement: &Placement) -> Option<String> {
 }
 
 /// The prompt ends only the pause that it names, and releases only the version that it names.
-pub fn resume(placement: &Placement) -> Confirmation {
+pub(crate) fn resume(placement: &Placement) -> Confirmation {
     let latest = latest_version_note(placement);
     let mut effects = Vec::from_iter(pause_message(placement).map(str::to_owned));
     effects.extend(latest.clone());
@@ -81,7 +81,7 @@ pub fn resume(placement: &Placement) -> Confirmation {
     question
 }
 
-pub fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirmation {
+pub(crate) fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirmation {
     let to = plan.target.index;
     let way = match plan.from == [to] {
         true => format!("back to the overrides that version {to} had before"),

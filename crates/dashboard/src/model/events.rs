@@ -10,7 +10,7 @@ use windlass_views::tone::Tone;
 
 use super::Badge;
 
-pub struct EventRow {
+pub(crate) struct EventRow {
     pub name: String,
     pub severity: Badge,
     pub reason: String,
@@ -20,7 +20,7 @@ pub struct EventRow {
 }
 
 /// Lists a placement's events, newest first. Omits the events of an earlier placement with the same name.
-pub fn event_rows(events: &[Arc<Event>], uid: &str) -> Vec<EventRow> {
+pub(crate) fn event_rows(events: &[Arc<Event>], uid: &str) -> Vec<EventRow> {
     let own = events.iter().filter(|event| {
         event
             .involved_object

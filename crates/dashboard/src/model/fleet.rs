@@ -27,7 +27,7 @@ use super::Badge;
 use super::app::App;
 use crate::route::{PageRoute, Sort};
 
-pub struct Fleet {
+pub(crate) struct Fleet {
     /// The number of clusters in each health state, before filtering.
     pub health: BTreeMap<Badge, usize>,
     /// The clusters that match the filters, sorted.
@@ -36,7 +36,7 @@ pub struct Fleet {
     pub error: Option<String>,
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub name: String,
     pub health: Badge,
     /// Why the cluster is not healthy.
@@ -58,13 +58,13 @@ pub struct Cluster {
 
 /// The available and allocatable amounts of a resource, in tenths of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Capacity {
+pub(crate) struct Capacity {
     pub available: i128,
     pub allocatable: i128,
 }
 
 #[derive(Clone, Default)]
-pub struct ClusterPlacementSummary {
+pub(crate) struct ClusterPlacementSummary {
     pub total: usize,
     pub ready: usize,
     /// The placements to show, sorted by state. The fleet page omits ready placements.
@@ -73,7 +73,7 @@ pub struct ClusterPlacementSummary {
 
 /// A placement on a cluster.
 #[derive(Clone)]
-pub struct PlacementOnCluster {
+pub(crate) struct PlacementOnCluster {
     pub placement: ObjectKey,
     pub state: CopyState,
     pub version: Option<u64>,
@@ -82,7 +82,7 @@ pub struct PlacementOnCluster {
     pub details: Option<(Vec<VersionStatus>, Option<ClusterRunning>)>,
 }
 
-pub fn fleet_view(
+pub(crate) fn fleet_view(
     clusters: &[Arc<MemberCluster>],
     placed: Option<&[PlacementWithEntries]>,
     route: &PageRoute,
@@ -120,7 +120,7 @@ pub fn fleet_view(
 }
 
 /// One cluster, with all its placements.
-pub fn cluster_view(
+pub(crate) fn cluster_view(
     cluster: &Arc<MemberCluster>,
     placed: Option<&[PlacementWithEntries]>,
 ) -> Cluster {
@@ -261,7 +261,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
 }
 
 /// A line in the list of placements.
-pub struct PlacementRow<'a> {
+pub(crate) struct PlacementRow<'a> {
     pub names: &'a [VersionStatus],
     pub key: ObjectKey,
     pub state: Badge,
@@ -273,7 +273,7 @@ pub struct PlacementRow<'a> {
 }
 
 /// Builds the list of placements. Placements with failures come first.
-pub fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementRow<'a>> {
+pub(crate) fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementRow<'a>> {
     let matching = apps
         .iter()
         .filter(|app| app.overview.key.to_string().contains(&route.search));

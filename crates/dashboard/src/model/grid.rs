@@ -17,13 +17,13 @@ use super::app::{App, Approval};
 use crate::route::PageRoute;
 
 /// How many stages or values get a column of their own. More don't fit on a laptop's screen.
-pub const MAX_COLUMNS: usize = 6;
+pub(crate) const MAX_COLUMNS: usize = 6;
 /// How many label keys a page offers. The URL can name any other.
 const MAX_KEYS: usize = 50;
 
 type Labels = BTreeMap<String, String>;
 
-pub struct Grid<'a> {
+pub(crate) struct Grid<'a> {
     pub columns: Vec<Column<'a>>,
     pub rows: Vec<Row<'a>>,
     /// The number of apps that match the search.
@@ -35,7 +35,7 @@ pub struct Grid<'a> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Column<'a> {
+pub(crate) enum Column<'a> {
     /// A stage, or a value of the label.
     Value(&'a str),
     /// The values without a column of their own.
@@ -46,19 +46,19 @@ pub enum Column<'a> {
     Unlisted,
 }
 
-pub struct Row<'a> {
+pub(crate) struct Row<'a> {
     pub app: &'a App<'a>,
     pub cells: Cells<'a>,
 }
 
-pub enum Cells<'a> {
+pub(crate) enum Cells<'a> {
     /// The app has no stages, or the viewer can't read labels.
     Whole(Cell<'a>),
     Split(BTreeMap<Column<'a>, Cell<'a>>),
 }
 
 #[derive(Default)]
-pub struct Cell<'a> {
+pub(crate) struct Cell<'a> {
     /// The number of clusters, by version and state.
     counts: BTreeMap<Option<u64>, BTreeMap<CopyState, usize>>,
     pub approvals: Vec<&'a Approval>,
@@ -88,7 +88,7 @@ impl Cell<'_> {
     }
 
     /// The versions with their clusters by state. Those that fail come first, and then the newest.
-    pub fn versions(&self) -> Vec<(Option<u64>, &BTreeMap<CopyState, usize>)> {
+    pub(crate) fn versions(&self) -> Vec<(Option<u64>, &BTreeMap<CopyState, usize>)> {
         let mut all = Vec::from_iter(self.counts.iter().rev().map(|(index, it)| (*index, it)));
         all.stable_sort_by_key(|(_, states)| !states.contains_key(&CopyState::Failed));
         all
@@ -96,7 +96,7 @@ impl Cell<'_> {
 }
 
 /// Builds the first `route.rows` rows. `clusters` is None if the viewer can't read them.
-pub fn grid<'a>(
+pub(crate) fn grid<'a>(
     apps: &'a [App<'a>],
     clusters: Option<&'a [Arc<MemberCluster>]>,
     route: &PageRoute,

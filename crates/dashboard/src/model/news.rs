@@ -19,7 +19,7 @@ use super::app::App;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// One kind of news, such as the apps that fail.
-pub struct Headline {
+pub(crate) struct Headline {
     pub tone: Tone,
     pub text: String,
     pub subjects: Vec<Subject>,
@@ -27,20 +27,20 @@ pub struct Headline {
     pub list: DashboardPage,
 }
 
-pub struct Subject {
+pub(crate) struct Subject {
     pub text: String,
     pub page: PageRoute,
 }
 
 /// Whether the viewer has current data about everything that can be bad news.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Knowledge {
+pub(crate) enum Knowledge {
     Complete,
     Partial,
 }
 
 /// What the first line is about.
-pub struct Sources<'a> {
+pub(crate) struct Sources<'a> {
     pub apps: &'a [App<'a>],
     pub addons: &'a [Arc<Addon>],
     pub clusters: &'a ClusterContext,
@@ -48,7 +48,7 @@ pub struct Sources<'a> {
 }
 
 /// The headlines, in the order of their urgency. There is at least one, and a good one is the only one.
-pub fn headlines(from: &Sources<'_>) -> Vec<Headline> {
+pub(crate) fn headlines(from: &Sources<'_>) -> Vec<Headline> {
     let headline = |tone, noun, [one, many]: [&str; 2], subjects: Vec<Subject>, list| {
         let count = subjects.len();
         let text = format!(

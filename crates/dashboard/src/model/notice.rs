@@ -9,7 +9,7 @@ use windlass_views::naming;
 
 /// Why a page, or a part of it, can't be shown.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Problem {
+pub(crate) enum Problem {
     /// The viewer lacks these verbs on the resource. The message is the API server's.
     Forbidden {
         resource: String,
@@ -31,7 +31,7 @@ pub enum Problem {
 
 impl Problem {
     /// Converts the error of a list or a watch.
-    pub fn of(resource: String, error: &ApiError) -> Self {
+    pub(crate) fn of(resource: String, error: &ApiError) -> Self {
         let message = root_cause_message(error);
         match error {
             ApiError::Rejected(_) => Self::Forbidden {
@@ -49,23 +49,23 @@ impl Problem {
         }
     }
 
-    pub fn failed(error: impl fmt::Display) -> Self {
+    pub(crate) fn failed(error: impl fmt::Display) -> Self {
         Self::Failed(error.to_string())
     }
 
-    pub fn page_not_found() -> Self {
+    pub(crate) fn page_not_found() -> Self {
         Self::Absent("There is no such page.".to_owned())
     }
 
-    pub fn placement_not_found(key: &ObjectKey) -> Self {
+    pub(crate) fn placement_not_found(key: &ObjectKey) -> Self {
         Self::Absent(format!("There is no {}.", naming::placement_text(key)))
     }
 
-    pub fn internal_error() -> Self {
+    pub(crate) fn internal_error() -> Self {
         Self::Failed("The dashboard has a bug. Its log has the details.".to_owned())
     }
 
-    pub const fn title(&self) -> &'static str {
+    pub(crate) const fn title(&self) -> &'static str {
         match self {
             Self::Forbidden { .. } => "Missing permission",
             Self::Loading(_) => "Loading",
@@ -102,13 +102,13 @@ impl fmt::Display for Problem {
 }
 
 /// An error's message, without the prefix that each nested client adds.
-pub fn root_cause_message(error: &ApiError) -> String {
+pub(crate) fn root_cause_message(error: &ApiError) -> String {
     error.message().replace("ServiceError: ", "")
 }
 
 /// A warning above a page.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Notice {
+pub(crate) enum Notice {
     /// The named part of the page is not shown.
     Missing(&'static str, Problem),
     /// A watch is failing for this reason, so the page may be outdated.

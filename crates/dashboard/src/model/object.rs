@@ -26,7 +26,7 @@ use super::Badge;
 use super::versions::{LONGEST_TEXT, format_unified_diff};
 
 /// A version of a placement on a cluster.
-pub struct DeployedVersion {
+pub(crate) struct DeployedVersion {
     pub placement: ObjectKey,
     pub cluster: String,
     pub version: u64,
@@ -35,7 +35,7 @@ pub struct DeployedVersion {
 }
 
 impl DeployedVersion {
-    pub fn of(
+    pub(crate) fn of(
         placement: &Placement,
         binding: &Binding,
         cluster: Option<&MemberCluster>,
@@ -63,21 +63,21 @@ impl DeployedVersion {
 }
 
 /// The binding's status, unless it is about an earlier version.
-pub fn current_status(binding: &Binding) -> Option<&BindingStatus> {
+pub(crate) fn current_status(binding: &Binding) -> Option<&BindingStatus> {
     binding.status.as_ref().filter(|_| lag(binding) == 0)
 }
 
 /// What a cluster reports about an object.
 #[derive(Clone)]
-pub struct ObjectStatusRow {
+pub(crate) struct ObjectStatusRow {
     pub id: ManifestId,
     pub state: Badge,
     pub message: String,
 }
 
-pub const LEFT_OVER: Badge = Badge(Tone::Waiting, "Not deleted yet");
+pub(crate) const LEFT_OVER: Badge = Badge(Tone::Waiting, "Not deleted yet");
 
-pub fn failure_badge(object: &FailedResourcePlacement) -> Badge {
+pub(crate) fn failure_badge(object: &FailedResourcePlacement) -> Badge {
     match ManifestReason::parse(&object.condition.reason) {
         Some(ManifestReason::ManifestNotAvailableYet) => Badge(Tone::Busy, "Not available yet"),
         Some(ManifestReason::PreparingToProcess) => Badge(Tone::Busy, "Not applied yet"),
@@ -104,7 +104,7 @@ fn reported_objects(status: &BindingStatus) -> HashMap<ManifestId, ObjectStatusR
 }
 
 /// Lists a placement's objects on a cluster. Objects with problems come first.
-pub fn object_rows(
+pub(crate) fn object_rows(
     manifests: &[Arc<Manifest>],
     binding: &Binding,
     search: &str,
@@ -146,7 +146,7 @@ pub fn object_rows(
     all
 }
 
-pub struct ObjectDetailView {
+pub(crate) struct ObjectDetailView {
     pub report: Option<ObjectStatusRow>,
     pub id: ManifestId,
     /// The desired object, as YAML.
@@ -157,7 +157,7 @@ pub struct ObjectDetailView {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum LiveObjectView {
+pub(crate) enum LiveObjectView {
     /// The cluster's version as YAML, and the diff from it to the desired one. The diff is empty if they are equal.
     Read {
         yaml: String,
@@ -168,7 +168,7 @@ pub enum LiveObjectView {
     Reported(Vec<PatchDetail>),
 }
 
-pub fn object_view(
+pub(crate) fn object_view(
     manifest: &Arc<Manifest>,
     binding: &Binding,
     compared: Compared,

@@ -21,14 +21,14 @@ use super::Badge;
 use crate::route::RunControlAction;
 
 /// Lists update runs: unfinished runs first, then the newest.
-pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
+pub(crate) fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     let mut all: Vec<View> = newest_first(runs).into_iter().map(view::of).collect();
     all.retain(|view| view.run.contains(search) || view.placement.contains(search));
     all.stable_sort_by_key(|view| view.ended);
     all
 }
 
-pub struct RunPageView {
+pub(crate) struct RunPageView {
     /// The run's view model. The cluster lists of its stages may be truncated, but the counts are complete.
     pub view: View,
     /// The actions that a user can take now, with their button labels.
@@ -49,7 +49,7 @@ fn pause_note(placement: Option<&Placement>) -> Option<String> {
 }
 
 /// Shows about `3 * rows` clusters, divided among the stages. Clusters that need attention are kept.
-pub fn run_page_view(
+pub(crate) fn run_page_view(
     run: &UpdateRun,
     placement: Option<&Placement>,
     checks: &[Arc<MetricCheck>],
@@ -100,7 +100,7 @@ pub fn run_page_view(
 }
 
 /// The stage and the request of each approval that a user can give.
-pub fn grantable_approvals(view: &View) -> Vec<(&str, &str)> {
+pub(crate) fn grantable_approvals(view: &View) -> Vec<(&str, &str)> {
     match view.is_over() {
         true => Vec::new(),
         false => view::pending_approvals(view),
@@ -111,24 +111,24 @@ const fn resume_button_label(view: &View) -> &'static str {
     if view.stage == 0 { "Start" } else { "Resume" }
 }
 
-pub const fn phase_badge(phase: Phase) -> Badge {
+pub(crate) const fn phase_badge(phase: Phase) -> Badge {
     Badge(phase.tone(), phase.text())
 }
 
-pub const fn stage_badge(state: StageState) -> Badge {
+pub(crate) const fn stage_badge(state: StageState) -> Badge {
     Badge(state.tone(), state.text())
 }
 
-pub const fn cluster_badge(state: ClusterState) -> Badge {
+pub(crate) const fn cluster_badge(state: ClusterState) -> Badge {
     Badge(state.tone(), state.text())
 }
 
-pub const fn task_badge(type_: TaskType, state: TaskState) -> Badge {
+pub(crate) const fn task_badge(type_: TaskType, state: TaskState) -> Badge {
     let (tone, text) = state.label(type_);
     Badge(tone, text)
 }
 
-pub const fn check_badge(state: CheckState) -> Badge {
+pub(crate) const fn check_badge(state: CheckState) -> Badge {
     let (tone, text) = state.label();
     Badge(tone, text)
 }
@@ -141,7 +141,7 @@ pub(super) fn pause_message(placement: &Placement) -> Option<&str> {
 
 /// A confirmation prompt.
 #[derive(Debug)]
-pub struct Confirmation {
+pub(crate) struct Confirmation {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
@@ -168,7 +168,7 @@ impl Confirmation {
     }
 
     /// The prompt for approving a request. `None` if the run does not wait for that request.
-    pub fn approve(
+    pub(crate) fn approve(
         run: &UpdateRun,
         view: &View,
         placement: Option<&Placement>,
@@ -221,14 +221,14 @@ impl Confirmation {
         Some(Self::new(run, "Approve", &what, effects))
     }
 
-    pub fn stop(run: &UpdateRun) -> Self {
+    pub(crate) fn stop(run: &UpdateRun) -> Self {
         let effect = "The run starts no more clusters, and waits for those in progress. You can resume it later.";
         let what = ObjectKey::of(run).to_string();
         Self::new(run, "Stop", &what, vec![effect.to_owned()])
     }
 
     /// The prompt for resuming a run. `others` are the runs that it would supersede.
-    pub fn resume(run: &UpdateRun, others: &[String]) -> Self {
+    pub(crate) fn resume(run: &UpdateRun, others: &[String]) -> Self {
         let effect = format!(
             "The run updates the remaining clusters of {}.",
             run.spec.placement_name
@@ -238,7 +238,7 @@ impl Confirmation {
             .with_superseded_runs(others)
     }
 
-    pub fn rollback(about: &impl ResourceExt, plan: &Rollback) -> Self {
+    pub(crate) fn rollback(about: &impl ResourceExt, plan: &Rollback) -> Self {
         let spec = &plan.run.spec;
         let way = match &plan.undoes {
             Some(undone) => format!(
@@ -277,7 +277,7 @@ impl Confirmation {
     }
 
     /// Identifies the action and its terms. Other effects may change while the run progresses.
-    pub fn digest(&self) -> String {
+    pub(crate) fn digest(&self) -> String {
         Digest::of_bytes(format!("{:?} {}", self.terms, self.title).as_bytes()).to_string()
     }
 }

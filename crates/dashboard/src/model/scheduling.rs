@@ -16,7 +16,7 @@ use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling;
 use windlass_plan::snapshots::policy_index;
 
-pub struct SchedulingTabView {
+pub(crate) struct SchedulingTabView {
     /// The scheduler's message about how many clusters match the policy.
     pub message: Option<String>,
     /// The decision for each cluster, sorted with chosen clusters first, then by score and name.
@@ -24,7 +24,7 @@ pub struct SchedulingTabView {
 }
 
 /// Explains the scheduling. `observed` must contain the clusters, the bindings and the policy snapshots.
-pub fn explain_scheduling(mut observed: ObservedState, search: &str) -> SchedulingTabView {
+pub(crate) fn explain_scheduling(mut observed: ObservedState, search: &str) -> SchedulingTabView {
     let latest = observed.policies.iter().max_by_key(|it| policy_index(it));
     let (name, status) = latest
         .map(|policy| (policy.name_any(), policy.status.clone()))

@@ -9,12 +9,12 @@ use windlass_api::scoped::{Placement, UpdateRun};
 
 use windlass_views::overview::PlacementWithEntries;
 
-pub fn object<K: DeserializeOwned>(value: Value) -> Arc<K> {
+pub(crate) fn object<K: DeserializeOwned>(value: Value) -> Arc<K> {
     Arc::new(serde_json::from_value(value).unwrap())
 }
 
 /// Conditions from words such as `Applied Available=False/Timeout`. Each message names its type.
-pub fn conditions(words: &str) -> Value {
+pub(crate) fn conditions(words: &str) -> Value {
     let condition = |word: &str| {
         let (type_, rest) = word.split_once('=').unwrap_or((word, "True"));
         let (status, reason) = rest.split_once('/').unwrap_or((rest, "Reason"));
@@ -24,18 +24,18 @@ pub fn conditions(words: &str) -> Value {
     words.split_whitespace().map(condition).collect()
 }
 
-pub fn entry(cluster: &str, index: &str, words: &str) -> Value {
+pub(crate) fn entry(cluster: &str, index: &str, words: &str) -> Value {
     json!({ "clusterName": cluster, "observedResourceIndex": index, "conditions": conditions(words) })
 }
 
-pub fn placement(name: &str, index: &str, words: &str, entries: &[Value]) -> Arc<Placement> {
+pub(crate) fn placement(name: &str, index: &str, words: &str, entries: &[Value]) -> Arc<Placement> {
     object(json!({
         "metadata": { "name": name, "generation": 1, "uid": "u" }, "spec": { "resourceSelectors": [] },
         "status": { "observedResourceIndex": index, "conditions": conditions(words), "placementStatuses": entries },
     }))
 }
 
-pub fn cluster(name: &str, labels: &Value, words: &str) -> Arc<MemberCluster> {
+pub(crate) fn cluster(name: &str, labels: &Value, words: &str) -> Arc<MemberCluster> {
     object(json!({
         "metadata": { "name": name, "labels": labels }, "spec": { "identity": { "kind": "User", "name": name } },
         "status": { "conditions": conditions(words), "agentStatus": [{
@@ -44,7 +44,7 @@ pub fn cluster(name: &str, labels: &Value, words: &str) -> Arc<MemberCluster> {
 }
 
 /// A placement whose latest version is 2.
-pub fn app(
+pub(crate) fn app(
     name: &str,
     words: &str,
     entries: &[Value],
@@ -55,7 +55,12 @@ pub fn app(
 
 /// A run to version 2. Each stage selects the clusters with its name as their label `env`, and lists its members.
 /// The stage `waiting` waits for an approval.
-pub fn run(second: u32, words: &str, stages: &[(&str, &str)], waiting: &str) -> Arc<UpdateRun> {
+pub(crate) fn run(
+    second: u32,
+    words: &str,
+    stages: &[(&str, &str)],
+    waiting: &str,
+) -> Arc<UpdateRun> {
     let config = |(name, _): &(&str, &str)| json!({ "name": name, "labelSelector": { "matchLabels": { "env": name } } });
     let status = |(name, members): &(&str, &str)| {
         let asked = conditions(if *name == waiting {

@@ -14,12 +14,12 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_views::overview::Overview;
 
 /// The maximum size of one manifest or diff on a page, in bytes.
-pub const LONGEST_TEXT: usize = 256 * 1024;
+pub(crate) const LONGEST_TEXT: usize = 256 * 1024;
 /// The maximum size of all diffs on a page, in bytes. Further objects are only named.
 const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
 
 #[derive(Debug, PartialEq, Eq)]
-pub struct VersionRow {
+pub(crate) struct VersionRow {
     pub index: u64,
     pub name: VersionName,
     /// The images in the version's manifests, before overrides.
@@ -32,7 +32,7 @@ pub struct VersionRow {
 }
 
 /// Lists a placement's versions, newest first.
-pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
+pub(crate) fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
     let mut previous = None;
     let complete = groups.iter().filter(|(_, group)| group.is_complete());
     let mut all: Vec<VersionRow> = complete
@@ -56,7 +56,7 @@ pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
     all
 }
 
-pub fn name_of(group: &Group) -> VersionName {
+pub(crate) fn name_of(group: &Group) -> VersionName {
     let name = group
         .master
         .as_ref()
@@ -76,14 +76,14 @@ fn images_of(group: &Group) -> Vec<String> {
 }
 
 /// An object that differs between two versions.
-pub struct VersionObjectDiff {
+pub(crate) struct VersionObjectDiff {
     pub id: ManifestId,
     pub what: &'static str,
     /// The object's diff. `None` if the page has reached its size limit.
     pub diff: Option<String>,
 }
 
-pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<VersionObjectDiff> {
+pub(crate) fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<VersionObjectDiff> {
     let mut size = 0;
     let change = |object: DifferingObject<'_>| {
         let diff = (size < LONGEST_PAGE).then(|| cut(object.diff()));
@@ -99,7 +99,7 @@ pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Version
 }
 
 /// A unified diff without file names.
-pub fn format_unified_diff(before: &str, after: &str) -> String {
+pub(crate) fn format_unified_diff(before: &str, after: &str) -> String {
     cut(unified_diff(before, after))
 }
 

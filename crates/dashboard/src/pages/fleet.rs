@@ -153,7 +153,7 @@ impl NewsReads {
     }
 }
 
-pub async fn prepare_fleet_page(
+pub(crate) async fn prepare_fleet_page(
     route: PageRoute,
     reader: &mut FeedReader,
 ) -> Result<DrawJob, Problem> {
@@ -195,7 +195,7 @@ fn first_apps(route: &PageRoute, apps: &[App<'_>], clusters: &[Arc<MemberCluster
     html::grid::excerpt(&whole, &grid::grid(apps, Some(clusters), &first))
 }
 
-pub async fn prepare_grid_page(
+pub(crate) async fn prepare_grid_page(
     route: PageRoute,
     reader: &mut FeedReader,
 ) -> Result<DrawJob, Problem> {
@@ -216,7 +216,7 @@ pub async fn prepare_grid_page(
     })
 }
 
-pub async fn prepare_placements_page(
+pub(crate) async fn prepare_placements_page(
     route: PageRoute,
     reader: &mut FeedReader,
 ) -> Result<DrawJob, Problem> {
@@ -230,7 +230,7 @@ pub async fn prepare_placements_page(
     })
 }
 
-pub async fn prepare_cluster_page(
+pub(crate) async fn prepare_cluster_page(
     route: PageRoute,
     name: &str,
     reader: &mut FeedReader,

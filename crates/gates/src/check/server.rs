@@ -57,7 +57,7 @@ pub(super) struct MetricsEndpoint {
 
 impl MetricsEndpoint {
     /// An error continues the text `prometheus.`.
-    pub fn new(spec: &Prometheus) -> Result<Self, String> {
+    pub(super) fn new(spec: &Prometheus) -> Result<Self, String> {
         let url = Template::new(&spec.url).map_err(|why| format!("url {why}"))?;
         let places = variable_url_components(&url);
         let hosts = spec.allowed_hosts.as_deref().map(AllowedHosts::new);
@@ -86,12 +86,12 @@ impl MetricsEndpoint {
         })
     }
 
-    pub fn is_per_cluster(&self) -> bool {
+    pub(super) fn is_per_cluster(&self) -> bool {
         self.url.is_per_cluster() || self.headers.iter().any(|(_, it)| it.is_per_cluster())
     }
 
     /// An error quotes neither the URL nor a value: users who can't read the class can read it.
-    pub fn url(&self, values: &CheckVariableValues<'_>) -> Result<Url, String> {
+    pub(super) fn url(&self, values: &CheckVariableValues<'_>) -> Result<Url, String> {
         let text = self
             .url
             .expand(|at, variable| self.places[at].encode_value(values.value_of(variable)?))?;
@@ -109,7 +109,7 @@ impl MetricsEndpoint {
         }
     }
 
-    pub fn headers(
+    pub(super) fn headers(
         &self,
         values: &CheckVariableValues<'_>,
     ) -> Result<Vec<(String, String)>, String> {

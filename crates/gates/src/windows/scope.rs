@@ -28,7 +28,7 @@ pub(super) struct WindowScope {
 }
 
 impl WindowScope {
-    pub fn new(window: &Window) -> Result<Self, String> {
+    pub(super) fn new(window: &Window) -> Result<Self, String> {
         if let Some(selector) = &window.cluster_selector {
             Selector::new(selector).map_err(|why| format!("clusterSelector: {why}"))?;
         }
@@ -45,15 +45,15 @@ impl WindowScope {
         })
     }
 
-    pub const fn has_zone_label(&self) -> bool {
+    pub(crate) const fn has_zone_label(&self) -> bool {
         self.zone_label.is_some()
     }
 
-    pub const fn is_same_for_all_clusters(&self) -> bool {
+    pub(crate) const fn is_same_for_all_clusters(&self) -> bool {
         self.stages.is_none() && self.selector.is_none() && self.zone_label.is_none()
     }
 
-    pub fn includes(&self, subject: ClusterStageAndLabels<'_>) -> bool {
+    pub(super) fn includes(&self, subject: ClusterStageAndLabels<'_>) -> bool {
         let stages = self.stages.as_ref().zip(subject.stage);
         let matches = |selector| Selector::new(selector).is_ok_and(|it| it.matches(subject.labels));
         stages.is_none_or(|(named, stage)| named.iter().any(|it| it == stage))
@@ -61,7 +61,7 @@ impl WindowScope {
     }
 
     /// The name of the time zone in the cluster's label; none if the window has a fixed one.
-    pub fn time_zone_of(
+    pub(crate) fn time_zone_of(
         &self,
         subject: ClusterStageAndLabels<'_>,
     ) -> Result<Option<&'static str>, String> {

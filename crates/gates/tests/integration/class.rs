@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_gates::{Class, Problem};
 
-pub fn class(spec: &Value) -> Result<Class, Problem> {
+pub(crate) fn class(spec: &Value) -> Result<Class, Problem> {
     let object = json!({"metadata": {"name": "c"}, "spec": spec});
     Class::new(Arc::new(serde_json::from_value(object).unwrap()))
 }

@@ -21,26 +21,26 @@ pub(super) struct PatternReader<'a> {
 }
 
 impl<'a> PatternReader<'a> {
-    pub fn take_prefix(&mut self, start: &str) -> bool {
+    pub(crate) fn take_prefix(&mut self, start: &str) -> bool {
         let rest = self.rest.strip_prefix(start);
         rest.map(|rest| self.rest = rest).is_some()
     }
 
-    pub fn take_char(&mut self) -> Option<char> {
+    pub(crate) fn take_char(&mut self) -> Option<char> {
         let letter = self.rest.chars().next()?;
         self.rest = &self.rest[letter.len_utf8()..];
         Some(letter)
     }
 
     /// Takes the text up to an end mark, and the mark.
-    pub fn take_until(&mut self, end: &str) -> Option<&'a str> {
+    pub(super) fn take_until(&mut self, end: &str) -> Option<&'a str> {
         let (text, rest) = self.rest.split_once(end)?;
         self.rest = rest;
         Some(text)
     }
 
     /// Takes a letter, an escape or a class in brackets.
-    pub fn parse_class(&mut self) -> PatternResult<ClassUnicode> {
+    pub(crate) fn parse_class(&mut self) -> PatternResult<ClassUnicode> {
         if self.take_prefix("[") {
             return self.parse_bracketed_class();
         }
@@ -52,7 +52,7 @@ impl<'a> PatternReader<'a> {
         }
     }
 
-    pub fn range_class(&self, first: char, last: char) -> ClassUnicode {
+    pub(crate) fn range_class(&self, first: char, last: char) -> ClassUnicode {
         let class = ClassUnicode::new([ClassUnicodeRange::new(first, last)]);
         self.fold_case_and_negate(class, false)
     }

@@ -53,7 +53,7 @@ pub(crate) struct Pattern {
 
 impl Pattern {
     /// Whether a part of the text matches.
-    pub fn is_match(&self, text: &str, budget: &mut CostBudget) -> Result<bool, EvalError> {
+    pub(crate) fn is_match(&self, text: &str, budget: &mut CostBudget) -> Result<bool, EvalError> {
         budget.spend(self.states.len() / VISITS_PER_STEP)?;
         let mut visited_at = vec![usize::MAX; self.states.len()];
         let (mut pending, mut later) = (Vec::new(), Vec::new());

@@ -17,7 +17,7 @@ use crate::world::World;
 
 /// Reconciles Addons. Clones share their state.
 #[derive(Clone)]
-pub struct AddonActor {
+pub(crate) struct AddonActor {
     pub(super) world: World,
     pub(super) writer: Writer,
     pub(super) resources: Resources,
@@ -38,7 +38,7 @@ pub struct AddonActor {
 impl AddonActor {
     /// Creates the actor without starting it.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         world: World,
         writer: Writer,
         resources: Resources,

@@ -5,13 +5,13 @@
 //! writes and their order. The hub watches only the metadata of Secrets, and reads them when it reads a repository.
 //! It uses only Secrets in its own namespace, whatever a repository refers to.
 
-pub mod addon;
+pub(crate) mod addon;
 mod catalogue;
 mod choice;
-pub mod deletion;
+pub(crate) mod deletion;
 mod download_limiter;
 pub mod draft;
-pub mod envelope_digests;
+pub(crate) mod envelope_digests;
 mod envelopes;
 pub(crate) mod gates;
 mod last_render;
@@ -20,8 +20,8 @@ mod placement;
 mod previous;
 mod progress;
 mod reconcile;
-pub mod rendering;
-pub mod repository;
+pub(crate) mod rendering;
+pub(crate) mod repository;
 mod source;
 mod status;
 mod wording;

@@ -44,7 +44,7 @@ const LATER: Duration = Duration::from_mins(5);
 
 impl AddonActor {
     /// Reconciles Addons until the queue is closed.
-    pub async fn work(self) {
+    pub(crate) async fn work(self) {
         let queue = self.world.queues.addons.clone();
         run_worker(queue, "addon", |name| {
             let this = self.clone();

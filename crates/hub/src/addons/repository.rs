@@ -28,7 +28,7 @@ use crate::world::World;
 
 /// Reconciles repositories. Clones share their state.
 #[derive(Clone)]
-pub struct RepositoryActor {
+pub(crate) struct RepositoryActor {
     world: World,
     writer: Writer,
     /// The last read of each repository, so that the next one can ask only for changes.
@@ -47,7 +47,7 @@ struct LastRepositoryRead {
 impl RepositoryActor {
     /// Creates the actor without starting it.
     #[must_use]
-    pub fn new(world: World, writer: Writer) -> Self {
+    pub(crate) fn new(world: World, writer: Writer) -> Self {
         Self {
             world,
             writer,
@@ -56,7 +56,7 @@ impl RepositoryActor {
     }
 
     /// Reconciles repositories until the queue is closed.
-    pub async fn work(self) {
+    pub(crate) async fn work(self) {
         let queue = self.world.queues.repositories.clone();
         run_worker(queue, "repository", |name| {
             let this = self.clone();

@@ -5,9 +5,8 @@ use std::sync::Arc;
 use jiff::SignedDuration;
 use windlass_addons::placed::{Inputs, Outcome, Placed, Terms, evaluate};
 use windlass_addons::release::notes;
-use windlass_api::addon::AddonStatus;
+use windlass_api::addon::{Addon, AddonStatus};
 
-use windlass_api::addon::Addon;
 use windlass_cluster::{ApiError, clock};
 
 use super::addon::AddonActor;

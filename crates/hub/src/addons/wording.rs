@@ -16,7 +16,7 @@ pub(super) struct PlacementSubject {
 }
 
 impl PlacementSubject {
-    pub fn of(placement: &Placement) -> Self {
+    pub(super) fn of(placement: &Placement) -> Self {
         let owner = placement
             .owner_references()
             .iter()
@@ -27,7 +27,7 @@ impl PlacementSubject {
         }
     }
 
-    pub fn of_addon(addon: &Addon) -> Self {
+    pub(super) fn of_addon(addon: &Addon) -> Self {
         let is_own = addon.spec.placement.reference.is_none();
         Self {
             name: addon_placement_name(addon),
@@ -36,7 +36,7 @@ impl PlacementSubject {
     }
 
     /// A sentence that starts with the placement.
-    pub fn sentence(&self, rest: &str) -> Message {
+    pub(super) fn sentence(&self, rest: &str) -> Message {
         let mut message = Message::from(format!("ClusterResourcePlacement {} {rest}", self.name));
         if self.owner.is_some() {
             message.plain = format!("Its placement {rest}");
@@ -45,7 +45,7 @@ impl PlacementSubject {
     }
 
     /// What the placement reports.
-    pub fn quote(&self, text: &str) -> Message {
+    pub(crate) fn quote(&self, text: &str) -> Message {
         Message {
             full: format!("ClusterResourcePlacement {}: {text}", self.name),
             plain: text.to_owned(),
@@ -53,7 +53,7 @@ impl PlacementSubject {
     }
 
     /// Adds the command that shows the details.
-    pub fn with_hint(&self, message: &Message) -> Message {
+    pub(crate) fn with_hint(&self, message: &Message) -> Message {
         let app = self.owner.as_ref().unwrap_or(&self.name);
         Message {
             full: format!("{}; see windlass status {}", message.full, self.name),

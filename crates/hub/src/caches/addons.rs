@@ -20,8 +20,7 @@ use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
-use windlass_api::values;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names, values};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
@@ -52,12 +51,6 @@ pub(crate) const COPIED: [&str; 5] = [
 
 /// Metadata of an object.
 pub(crate) type DynamicObjectMeta = PartialObjectMeta<DynamicObject>;
-
-/// Whether an Addon uses a placement.
-#[must_use]
-pub fn is_for(addon: &Addon, placement: &ObjectKey) -> bool {
-    placement.namespace.is_empty() && placement.name == addon_placement_name(addon)
-}
 
 /// Provides the change handlers for the caches of add-ons.
 pub trait Triggers {
@@ -202,7 +195,7 @@ impl AddonCaches {
 
     /// The versions of a repository's charts that Addons run or specify. They are kept even beyond the limit.
     #[must_use]
-    pub fn in_use(&self, repository: &str) -> InUse {
+    pub(crate) fn in_use(&self, repository: &str) -> InUse {
         let mut in_use = InUse::new();
         for addon in self.addons.by_index(BY_REPOSITORY, repository) {
             let chart = &addon.spec.chart;
@@ -245,7 +238,7 @@ impl AddonCaches {
 
     /// Whether an owner is an existing Addon.
     #[must_use]
-    pub fn is_there(&self, owner: &OwnerReference) -> bool {
+    pub(crate) fn is_there(&self, owner: &OwnerReference) -> bool {
         let addon = self.addons.get(&ObjectKey::cluster(&owner.name));
         addon.is_some_and(|addon| addon.uid().as_ref() == Some(&owner.uid))
     }

@@ -72,7 +72,7 @@ pub(crate) struct ClassCaches {
 
 impl ClassCaches {
     /// Creates the caches without starting a watch.
-    pub fn new(client: &Client, handlers: ClassChangeHandlers) -> Self {
+    pub(crate) fn new(client: &Client, handlers: ClassChangeHandlers) -> Self {
         Self {
             client: client.clone(),
             handlers: Arc::new(handlers),
@@ -83,7 +83,7 @@ impl ClassCaches {
     }
 
     /// Starts the watches if this is the first call, and waits until they have their lists or fail.
-    pub async fn start(&self) {
+    pub(crate) async fn start(&self) {
         let watches = self.watches.get_or_init(|| self.start_watches());
         tokio::select! {
             biased;
@@ -125,7 +125,7 @@ impl ClassCaches {
     }
 
     /// Ends the watches.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         if let Some(watches) = self.watches.get() {
             watches.set.stop();
             watches.syncing.abort();
@@ -133,7 +133,7 @@ impl ClassCaches {
     }
 
     /// The class with this name. Call [`Self::start`] first.
-    pub fn get(&self, name: &str) -> Result<Arc<Class>, Problem> {
+    pub(crate) fn get(&self, name: &str) -> Result<Arc<Class>, Problem> {
         let unreadable = |why: &str| Err(Problem::class_unreadable(name, why));
         let Some(watches) = self.watches.get() else {
             return unreadable("the hub has not listed the classes yet");
@@ -147,7 +147,11 @@ impl ClassCaches {
     }
 
     /// The health rules of the last valid version of a class, for a placement. Starts the watches.
-    pub async fn last_health_rules(&self, name: &str, placement: &ObjectKey) -> LastHealthRules {
+    pub(crate) async fn last_health_rules(
+        &self,
+        name: &str,
+        placement: &ObjectKey,
+    ) -> LastHealthRules {
         let watches = self.watches.get_or_init(|| self.start_watches());
         if !watches.classes.is_synced() {
             self.start().await;
@@ -194,12 +198,12 @@ impl ClassCaches {
     }
 
     /// The metric check with this key.
-    pub fn metric_check(&self, key: &ObjectKey) -> Option<Arc<MetricCheck>> {
+    pub(crate) fn metric_check(&self, key: &ObjectKey) -> Option<Arc<MetricCheck>> {
         self.watches.get()?.checks.get(key)
     }
 
     /// The class with this name, or its last valid form while it has a mistake.
-    pub fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
+    pub(crate) fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
         match self.get(name) {
             Err(problem) if problem.reason == GateReason::ClassInvalid => {
                 self.last_valid.get(name).map(|last| Arc::clone(&last.0))
@@ -209,13 +213,13 @@ impl ClassCaches {
     }
 
     /// A class as it is stored, and the result of its validation.
-    pub fn get_with_validation(&self, name: &str) -> Option<ClassValidation> {
+    pub(crate) fn get_with_validation(&self, name: &str) -> Option<ClassValidation> {
         drop(self.get_from_cache(self.watches.get()?, name));
         self.validated.get(name).map(|known| known.clone())
     }
 
     /// Puts a class whose status the hub has written into the cache, without waiting for the watch.
-    pub fn observe(&self, class: PlacementClass) {
+    pub(crate) fn observe(&self, class: PlacementClass) {
         if let Some(watches) = self.watches.get() {
             watches.classes.observe(class);
         }
@@ -243,20 +247,20 @@ impl ClassCaches {
     }
 
     /// The metric checks that name a run.
-    pub fn checks_of(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
+    pub(crate) fn checks_of(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
         let watches = self.watches.get();
         watches.map_or_else(Vec::new, |it| it.checks.under(BY_RUN, &ObjectKey::of(run)))
     }
 
     /// Puts a metric check that the hub has written into the cache, without waiting for the watch.
-    pub fn observe_check(&self, check: MetricCheck) {
+    pub(crate) fn observe_check(&self, check: MetricCheck) {
         if let Some(watches) = self.watches.get() {
             watches.checks.observe(check);
         }
     }
 
     /// The update strategy with this key.
-    pub fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
+    pub(crate) fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
         self.watches.get()?.strategies.get(key)
     }
 }

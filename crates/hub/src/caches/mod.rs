@@ -2,32 +2,32 @@
 
 pub mod addons;
 pub(crate) mod classes;
-pub mod evictions;
+pub(crate) mod evictions;
 pub(crate) mod metadata;
 pub mod overrides;
-pub mod runs;
+pub(crate) mod runs;
 pub mod scoped;
-pub mod works;
+pub(crate) mod works;
 
 use windlass_api::ObjectKey;
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{CacheOptions, Index};
 
 /// Index of bindings, snapshots and policies: the placement that they belong to.
-pub const BY_PLACEMENT: &str = "placement";
+pub(crate) const BY_PLACEMENT: &str = "placement";
 
 /// Index of status copies: their name, which is that of the placement.
-pub const BY_NAME: &str = "name";
+pub(crate) const BY_NAME: &str = "name";
 
 /// Index of bindings: their cluster.
-pub const BY_CLUSTER: &str = "cluster";
+pub(crate) const BY_CLUSTER: &str = "cluster";
 
 /// Index of bindings: their placement and cluster, as formatted by `target_index_key`. Each value has only a few
 /// bindings.
 pub(crate) const BY_TARGET: &str = "target";
 
 /// Index of bindings: the override snapshots that they refer to.
-pub const BY_OVERRIDE: &str = "override";
+pub(crate) const BY_OVERRIDE: &str = "override";
 
 /// Index of bindings: the last snapshot that has worked on their cluster.
 pub(crate) const BY_WORKING_SNAPSHOT: &str = "working-snapshot";

@@ -99,14 +99,14 @@ impl Runs {
 
     /// The approval requests that refer to a run.
     #[must_use]
-    pub fn requests_of(&self, run: &ObjectKey) -> Vec<Arc<ApprovalRequest>> {
+    pub(crate) fn requests_of(&self, run: &ObjectKey) -> Vec<Arc<ApprovalRequest>> {
         self.requests.under(BY_RUN, run)
     }
 
     /// The approval requests that matter for a run: those that refer to it, and those with the names that it uses,
     /// whichever run they belong to.
     #[must_use]
-    pub fn requests_for(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
+    pub(crate) fn requests_for(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
         let mut requests = self.requests_of(&ObjectKey::of(run));
         let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
         for name in approval_request_names(run) {
@@ -120,7 +120,7 @@ impl Runs {
 
     /// Whether any update run refers to this override snapshot.
     #[must_use]
-    pub fn name_override(&self, snapshot: &ObjectKey) -> bool {
+    pub(crate) fn name_override(&self, snapshot: &ObjectKey) -> bool {
         !self
             .runs
             .by_index(BY_OVERRIDE, &snapshot.to_string())
@@ -138,12 +138,12 @@ impl Runs {
     }
 
     /// Like [`Self::observe`], for an approval request.
-    pub fn observe_request(&self, request: ApprovalRequest) {
+    pub(crate) fn observe_request(&self, request: ApprovalRequest) {
         self.requests.observe(request);
     }
 
     /// Removes a deleted approval request from the cache, without waiting for the watch.
-    pub fn observe_request_deleted(&self, request: &ApprovalRequest) {
+    pub(crate) fn observe_request_deleted(&self, request: &ApprovalRequest) {
         self.requests.observe_deleted(request);
     }
 }

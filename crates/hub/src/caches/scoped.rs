@@ -107,7 +107,7 @@ impl<K: Scoped> ScopedCache<K> {
 
     /// Caches that only a test fills.
     #[cfg(test)]
-    pub fn detached(options: impl Fn() -> CacheOptions<K>) -> Self {
+    pub(crate) fn detached(options: impl Fn() -> CacheOptions<K>) -> Self {
         Self {
             cluster: Cache::detached("a test's", options()),
             namespaced: Cache::detached("a test's", options()),
@@ -190,7 +190,7 @@ impl<K: Scoped> ScopedCache<K> {
 
     /// The objects in the scope of `key` that have `key` as their value in `index`.
     #[must_use]
-    pub fn under(&self, index: &'static str, key: &ObjectKey) -> Vec<Arc<K>> {
+    pub(crate) fn under(&self, index: &'static str, key: &ObjectKey) -> Vec<Arc<K>> {
         self.cache_for_scope(key).by_index(index, &key.to_string())
     }
 

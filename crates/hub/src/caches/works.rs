@@ -21,15 +21,13 @@ use crate::heartbeat::{Heartbeat, Moment};
 /// Index of Works: their placement and cluster.
 const BY_OWNER: &str = "owner";
 /// The ClusterRole that exempts its subjects from the guard rails, if these are installed.
-pub const BYPASS_ROLE: &str = "windlass-guard-rails-bypass";
+pub(crate) const BYPASS_ROLE: &str = "windlass-guard-rails-bypass";
 
 /// Heartbeats of an agent, by the hub's clock.
-pub type Heartbeats = Heartbeat<Option<Time>>;
+pub(crate) type Heartbeats = Heartbeat<Option<Time>>;
 
 /// Provides the change handlers for the caches of clusters in pull mode.
-pub trait Triggers {
-    /// Handles changes of Works.
-    fn work(&self) -> OnChange<WorkMeta>;
+pub(crate) trait Triggers {
     /// Handles changes of InternalMemberClusters, which contain the agents' reports.
     fn agent(&self) -> OnChange<InternalMemberCluster>;
     /// Handles changes of a member's namespace, and of the objects that the hub created in it.
@@ -134,7 +132,7 @@ impl PullCaches {
 
     /// Works of a placement for a cluster, by name.
     #[must_use]
-    pub fn works_of(&self, cluster: &str, placement: &ObjectKey) -> Vec<Arc<WorkMeta>> {
+    pub(crate) fn works_of(&self, cluster: &str, placement: &ObjectKey) -> Vec<Arc<WorkMeta>> {
         let member = names::member_namespace(cluster);
         self.works
             .by_index(BY_OWNER, &owner_index_key(&member, placement))
@@ -165,7 +163,7 @@ impl PullCaches {
 
     /// Whether guard rails are installed.
     #[must_use]
-    pub fn has_guard_rails(&self) -> bool {
+    pub(crate) fn has_guard_rails(&self) -> bool {
         !self.guard_rails.is_empty()
     }
 }

@@ -42,7 +42,7 @@ pub(super) struct Credential {
 
 impl CheckAuth {
     /// `anonymous` has the connections of checks without a Secret.
-    pub async fn of(
+    pub(super) async fn of(
         spec: &Prometheus,
         secrets: &EndpointSecrets,
         anonymous: &Arc<EndpointClient>,
@@ -90,7 +90,7 @@ impl CheckAuth {
     }
 
     /// The credential for a server. `member` is the cluster that the question is about.
-    pub async fn credential(
+    pub(crate) async fn credential(
         &self,
         url: &Url,
         member: Option<&str>,
@@ -115,7 +115,7 @@ impl CheckAuth {
     }
 
     /// Reports that a server has answered 401, so that the token is replaced.
-    pub async fn on_unauthorized(&self, credential: &Credential) {
+    pub(crate) async fn on_unauthorized(&self, credential: &Credential) {
         match &credential.tokens {
             Some(tokens) => tokens.record_rejection(&credential.header),
             None => self.access.on_oauth_unauthorized(&credential.header).await,

@@ -127,7 +127,7 @@ impl MeasurementResult {
 }
 
 impl CheckActor {
-    pub fn new(
+    pub(crate) fn new(
         world: World,
         members: Members,
         writer: Writer,
@@ -147,7 +147,7 @@ impl CheckActor {
     }
 
     /// Processes the queue until it is closed.
-    pub async fn run_worker(self) {
+    pub(crate) async fn run_worker(self) {
         self.leads_since();
         let queue = self.world.queues.checks.clone();
         worker::run_worker(queue, "check", |key| self.process(key)).await;

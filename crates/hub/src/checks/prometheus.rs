@@ -73,7 +73,7 @@ struct Measurement<'a> {
 }
 
 impl PrometheusClients {
-    pub fn new(secrets: EndpointSecrets, providers: Providers) -> Self {
+    pub(super) fn new(secrets: EndpointSecrets, providers: Providers) -> Self {
         Self {
             secrets,
             providers,
@@ -83,7 +83,7 @@ impl PrometheusClients {
     }
 
     /// Asks the questions. The replies have their order. Some are missing only if others are errors.
-    pub async fn run_queries(
+    pub(crate) async fn run_queries(
         &self,
         check: &Check,
         questions: Vec<ClusterQuery>,

@@ -72,7 +72,7 @@ pub(super) fn class_for(world: &World, run: &UpdateRun) -> Option<Arc<Class>> {
 }
 
 impl<'a> CheckTarget<'a> {
-    pub fn find(
+    pub(super) fn find(
         world: &World,
         members: &Members,
         object: &MetricCheck,
@@ -123,7 +123,7 @@ impl<'a> CheckTarget<'a> {
     }
 
     /// The bindings to measure. While the stage goes on, the metrics of its last clusters still show the old version.
-    pub fn bindings_to_measure(&self, now: Timestamp) -> impl Iterator<Item = &Binding> {
+    pub(crate) fn bindings_to_measure(&self, now: Timestamp) -> impl Iterator<Item = &Binding> {
         // The times in a status are rounded down.
         let delay = self.check.initial_delay();
         let delay = delay + delay.min(SignedDuration::from_secs(1));
@@ -138,7 +138,7 @@ impl<'a> CheckTarget<'a> {
     }
 
     /// The labels of the placement, and of the Addons that use it.
-    pub fn placement_labels(&self, world: &World) -> BTreeMap<String, String> {
+    pub(crate) fn placement_labels(&self, world: &World) -> BTreeMap<String, String> {
         let mut labels = BTreeMap::new();
         if self.placement.namespace.is_empty() {
             let addons = world.addons.of_placement(&self.placement.name);
@@ -150,7 +150,7 @@ impl<'a> CheckTarget<'a> {
     }
 
     /// Why the metrics of a cluster may be those of another version.
-    pub fn version_uncertainty(
+    pub(crate) fn version_uncertainty(
         &self,
         world: &World,
         binding: &Binding,
@@ -178,7 +178,7 @@ impl<'a> CheckTarget<'a> {
     }
 
     /// Whether all clusters have told this process which version they run.
-    pub fn are_versions_confirmed(&self, world: &World, leads_since: Timestamp) -> bool {
+    pub(crate) fn are_versions_confirmed(&self, world: &World, leads_since: Timestamp) -> bool {
         self.clusters.iter().all(|(binding, _)| {
             self.confirmation(world, binding, leads_since) == VersionConfirmation::Settled
         })

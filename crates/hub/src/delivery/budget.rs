@@ -53,7 +53,7 @@ pub(super) struct ByteReservation {
 }
 
 impl DeliveryByteBudget {
-    pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Arc<Self> {
+    pub(super) fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Arc<Self> {
         Arc::new(Self {
             state: Mutex::default(),
             resume: Box::new(resume),
@@ -61,7 +61,7 @@ impl DeliveryByteBudget {
     }
 
     /// What is reserved for a binding, which is usually nothing. Call it first in every reconcile.
-    pub fn take_reservation(self: &Arc<Self>, key: &ObjectKey) -> ByteReservation {
+    pub(crate) fn take_reservation(self: &Arc<Self>, key: &ObjectKey) -> ByteReservation {
         ByteReservation {
             budget: Arc::clone(self),
             bytes: self.state.lock().reserved.remove(key).unwrap_or_default(),
@@ -71,7 +71,7 @@ impl DeliveryByteBudget {
 
 impl ByteReservation {
     /// Runs a delivery of this size. If it does not fit, returns `None` and resumes the binding later.
-    pub async fn run_within_budget<T>(
+    pub(crate) async fn run_within_budget<T>(
         mut self,
         key: &ObjectKey,
         bytes: usize,

@@ -33,7 +33,7 @@ pub(super) enum BindingHealthRules<'a> {
 
 impl<'a> BindingHealthRules<'a> {
     /// The rules for a binding of this placement; none if the delivery must wait.
-    pub async fn of(
+    pub(super) async fn of(
         classes: &ClassCaches,
         placement: &'a Placement,
         binding: &Binding,
@@ -52,7 +52,7 @@ impl<'a> BindingHealthRules<'a> {
     }
 
     /// The rules that the apply engine evaluates.
-    pub fn engine_rules(&self) -> Option<Arc<dyn HealthRules>> {
+    pub(crate) fn engine_rules(&self) -> Option<Arc<dyn HealthRules>> {
         match self {
             Self::Known(_, rules) => Some(Arc::clone(rules) as _),
             Self::BuiltIn | Self::Unknown(_) => None,
@@ -60,7 +60,7 @@ impl<'a> BindingHealthRules<'a> {
     }
 
     /// The rules that the Windlass agent evaluates.
-    pub fn agent_rules(&self) -> Vec<HealthRule> {
+    pub(crate) fn agent_rules(&self) -> Vec<HealthRule> {
         match self {
             Self::Known(_, rules) => rules.source().to_vec(),
             Self::BuiltIn | Self::Unknown(_) => Vec::new(),
@@ -68,7 +68,7 @@ impl<'a> BindingHealthRules<'a> {
     }
 
     /// Keeps the built-in rules from deciding in place of unknown ones.
-    pub fn hold_if_rules_unknown(
+    pub(crate) fn hold_if_rules_unknown(
         &self,
         binding: &Binding,
         digest: Digest,
@@ -80,7 +80,11 @@ impl<'a> BindingHealthRules<'a> {
     }
 
     /// Adds the conditions for a cluster in push mode, or with the Windlass agent.
-    pub fn add_push_conditions(&self, report: &mut Report<'_>, manifests: &[ManifestOutcome]) {
+    pub(crate) fn add_push_conditions(
+        &self,
+        report: &mut Report<'_>,
+        manifests: &[ManifestOutcome],
+    ) {
         match self {
             Self::BuiltIn => {}
             Self::Known(class, rules) => report.rules_evaluated(class, &**rules, manifests),
@@ -89,7 +93,7 @@ impl<'a> BindingHealthRules<'a> {
     }
 
     /// Adds the condition for a cluster with KubeFleet's agent.
-    pub fn add_pull_condition(&self, report: &mut Report<'_>, manifests: &[Arc<Manifest>]) {
+    pub(crate) fn add_pull_condition(&self, report: &mut Report<'_>, manifests: &[Arc<Manifest>]) {
         if let Self::Known(class, rules) = self {
             report.rules_ignored(class, &**rules, manifests.iter().map(|it| &it.id));
         }

@@ -154,7 +154,7 @@ pub(super) const fn is_retention(hold: &Hold) -> bool {
 
 impl DeletionVerdicts {
     /// What is retained. `remains` is what is left of a removal.
-    pub fn data_report(&self, remains: Option<RemainingObjectsState>) -> DataReport {
+    pub(crate) fn data_report(&self, remains: Option<RemainingObjectsState>) -> DataReport {
         DataReport {
             holdings: None,
             dropped: Some(DroppedObjects::new(self.retained.clone(), remains)),
@@ -162,7 +162,11 @@ impl DeletionVerdicts {
     }
 
     /// What is retained, and what would be. Without that record, a preview can't know whether the hub retains at all.
-    pub fn report_with_holders(&self, works: &DesiredWorks, binding: &Binding) -> DataReport {
+    pub(crate) fn report_with_holders(
+        &self,
+        works: &DesiredWorks,
+        binding: &Binding,
+    ) -> DataReport {
         let holdings = VolumeInventory {
             holders: retain::holders(works),
             // Moves decide by this, and only a cluster can report it.

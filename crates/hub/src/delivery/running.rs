@@ -2,8 +2,7 @@
 //! or its Works, so this costs no request.
 
 use kube::ResourceExt;
-use windlass_api::binding::BindingStatus;
-use windlass_api::binding::RunningVersion;
+use windlass_api::binding::{BindingStatus, RunningVersion};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;

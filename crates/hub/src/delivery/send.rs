@@ -12,7 +12,7 @@ use windlass_plan::lists::bare;
 /// # Errors
 ///
 /// The second attempt failed, too.
-pub async fn send_status_with_fallback<T, F: Future<Output = Result<T, ApiError>>>(
+pub(crate) async fn send_status_with_fallback<T, F: Future<Output = Result<T, ApiError>>>(
     status: BindingStatus,
     is_stored: impl Fn(&BindingStatus) -> bool,
     write: impl Fn(BindingStatus) -> F,

@@ -16,7 +16,7 @@ pub(super) struct ManifestSizes(Arc<DashMap<Digest, usize>>);
 
 impl ManifestSizes {
     /// The bytes of a manifest's JSON.
-    pub fn json_size(&self, manifest: &Manifest) -> usize {
+    pub(crate) fn json_size(&self, manifest: &Manifest) -> usize {
         if let Some(known) = self.0.get(&manifest.digest) {
             return *known;
         }

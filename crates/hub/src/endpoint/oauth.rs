@@ -41,12 +41,12 @@ enum ClientAuthStyle {
 
 impl EndpointClient {
     /// Whether the Secret has any of OAuth's keys.
-    pub fn has_oauth(&self) -> bool {
+    pub(crate) fn has_oauth(&self) -> bool {
         KEYS.iter().any(|key| self.secret_value(key).is_some())
     }
 
     /// The header with a current token.
-    pub async fn oauth_header(&self) -> Result<HeaderValue, String> {
+    pub(crate) async fn oauth_header(&self) -> Result<HeaderValue, String> {
         let mut cached = self.oauth.0.lock().await;
         if let Some(cached) = cached.as_ref().filter(|it| clock::monotonic() < it.until) {
             return cached.header.clone();
@@ -64,7 +64,7 @@ impl EndpointClient {
     }
 
     /// Reports that a server has answered 401 to this header.
-    pub async fn on_oauth_unauthorized(&self, header: &HeaderValue) {
+    pub(crate) async fn on_oauth_unauthorized(&self, header: &HeaderValue) {
         let mut cached = self.oauth.0.lock().await;
         if let Some(cached) = cached
             .as_mut()

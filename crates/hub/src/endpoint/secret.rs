@@ -38,7 +38,7 @@ pub(crate) struct EndpointSecrets {
 
 impl EndpointSecrets {
     /// `metadata` is the cache of the Secrets in the hub's namespace.
-    pub fn new(metadata: Cache<DynamicObjectMeta>, writer: Writer) -> Self {
+    pub(crate) fn new(metadata: Cache<DynamicObjectMeta>, writer: Writer) -> Self {
         Self {
             metadata,
             writer,
@@ -47,7 +47,10 @@ impl EndpointSecrets {
     }
 
     /// The content of a Secret. This sends a request only if the Secret has changed.
-    pub async fn endpoint_client(&self, name: &str) -> Result<Arc<EndpointClient>, SecretError> {
+    pub(crate) async fn endpoint_client(
+        &self,
+        name: &str,
+    ) -> Result<Arc<EndpointClient>, SecretError> {
         let missing = || SecretError::Missing(name.to_owned());
         let version = self.metadata_of(name).ok_or_else(missing)?;
         let version = version.resource_version();

@@ -42,7 +42,7 @@ pub(crate) struct LogActor {
 
 impl LogActor {
     /// Starts the watches, and collects facts from now on. Call this when the process leads.
-    pub fn start(world: World, writer: Writer, caches: &CacheSet) -> Self {
+    pub(crate) fn start(world: World, writer: Writer, caches: &CacheSet) -> Self {
         world.queues.log.open();
         let [cluster, namespaced] = Scope::BOTH.map(|scope| {
             let queue = world.queues.log.queue.clone();
@@ -66,7 +66,7 @@ impl LogActor {
     }
 
     /// Runs until the queue is closed.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let queue = &self.world.queues.log.queue;
         self.cluster.wait_synced().await;
         self.namespaced.wait_synced().await;

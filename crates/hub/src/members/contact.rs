@@ -15,7 +15,7 @@ use crate::heartbeat::ends_silence;
 impl Members {
     /// The time of the last contact with a cluster. This is newer than its status, which is written rarely.
     #[must_use]
-    pub fn last_contact(&self, cluster: &str) -> Option<Timestamp> {
+    pub(crate) fn last_contact(&self, cluster: &str) -> Option<Timestamp> {
         let Some(connection) = self.connections.get(cluster) else {
             return self
                 .world
@@ -30,7 +30,10 @@ impl Members {
 
     /// The time of the last contact with each of these clusters.
     #[must_use]
-    pub fn heartbeats(&self, clusters: &[Arc<MemberCluster>]) -> BTreeMap<String, Timestamp> {
+    pub(crate) fn heartbeats(
+        &self,
+        clusters: &[Arc<MemberCluster>],
+    ) -> BTreeMap<String, Timestamp> {
         let names = clusters.iter().map(|cluster| cluster.name_any());
         names
             .filter_map(|name| Some((self.last_contact(&name)?, name)))

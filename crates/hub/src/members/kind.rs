@@ -17,7 +17,7 @@ impl Members {
     /// Whether a user has deleted a cluster's MemberCluster, as far as the hub knows. Until then, nothing on the
     /// cluster is released.
     #[must_use]
-    pub fn is_asked_to_leave(&self, cluster: &str) -> bool {
+    pub(crate) fn is_asked_to_leave(&self, cluster: &str) -> bool {
         self.asked_to_leave.contains(cluster)
     }
 

@@ -440,7 +440,7 @@ impl Members {
 
     /// Whether the hub has stopped waiting for a leaving cluster, and has reported that.
     #[must_use]
-    pub fn has_given_up(&self, name: &str) -> bool {
+    pub(crate) fn has_given_up(&self, name: &str) -> bool {
         let cluster = self.world.cluster(name);
         cluster.is_some_and(|cluster| {
             cluster.metadata.deletion_timestamp.is_some()

@@ -15,7 +15,7 @@ const LONGEST: usize = 16 << 10;
 
 /// The AppliedWorks and objects that one placement leaves on a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LeftBehind {
+pub(crate) struct LeftBehind {
     /// Names of the AppliedWorks on the cluster.
     pub applied_works: Vec<String>,
     /// The placement that the AppliedWorks belong to.
@@ -27,7 +27,11 @@ pub struct LeftBehind {
 impl LeftBehind {
     /// The objects of a placement on a cluster. For a deleted placement, only its name is known.
     #[must_use]
-    pub fn of(placement: &ObjectKey, applied_works: Vec<String>, live: Option<&Placement>) -> Self {
+    pub(crate) fn of(
+        placement: &ObjectKey,
+        applied_works: Vec<String>,
+        live: Option<&Placement>,
+    ) -> Self {
         let selected = live.and_then(|live| live.status.as_ref()?.selected_resources.as_deref());
         Self {
             applied_works,
@@ -76,7 +80,7 @@ impl fmt::Display for LeftBehind {
 
 /// The first entry of the [`list`], and the number of the others.
 #[must_use]
-pub fn first(left: &[LeftBehind]) -> String {
+pub(crate) fn first(left: &[LeftBehind]) -> String {
     let all = left.iter().map(ToString::to_string);
     let first = all.min_by(|a, b| text::natural_order(a, b));
     match left.len() {
@@ -87,7 +91,7 @@ pub fn first(left: &[LeftBehind]) -> String {
 
 /// The list in one line, sorted. Entries that do not fit are counted.
 #[must_use]
-pub fn list(left: &[LeftBehind]) -> String {
+pub(crate) fn list(left: &[LeftBehind]) -> String {
     let mut left: Vec<&LeftBehind> = left.iter().collect();
     left.stable_sort_by_key(|one| text::natural(&one.to_string()));
     let mut text = String::new();

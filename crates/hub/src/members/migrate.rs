@@ -50,7 +50,7 @@ use super::{DeliveryKind, Members};
 use crate::caches::BY_CLUSTER;
 
 /// Condition of a cluster that changes its mode. The message reports what the change waits for.
-pub const MIGRATING: &str = condition_types::MIGRATING;
+pub(crate) const MIGRATING: &str = condition_types::MIGRATING;
 /// How often a cluster that changes its mode is reconciled.
 const PERIOD: Duration = Duration::from_secs(1);
 /// Maximum number of placements in a message.
@@ -58,7 +58,7 @@ const NAMED: usize = 3;
 
 /// A delivery mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub(crate) enum Mode {
     /// The hub delivers.
     Push,
     /// An agent delivers.
@@ -78,7 +78,7 @@ impl Members {
     /// The mode that a cluster is migrating to. This includes a mode that was set by hand while the old owner (the hub
     /// or the agent) has not released everything.
     #[must_use]
-    pub fn changes_to(&self, cluster: &MemberCluster) -> Option<Mode> {
+    pub(crate) fn changes_to(&self, cluster: &MemberCluster) -> Option<Mode> {
         let name = cluster.name_any();
         migration_target(cluster).or_else(|| {
             if is_push(cluster) {
@@ -296,7 +296,7 @@ impl Members {
     }
 
     /// Records whether a binding is held back until the rollout reaches it.
-    pub fn note_held(&self, binding: &ObjectKey, is_held: bool) {
+    pub(crate) fn note_held(&self, binding: &ObjectKey, is_held: bool) {
         if is_held {
             self.held.insert(binding.clone());
         } else {
@@ -320,14 +320,14 @@ impl Members {
 
     /// Whether the hub has asked the cluster's agent to leave.
     #[must_use]
-    pub fn is_leave_requested(&self, name: &str) -> bool {
+    pub(crate) fn is_leave_requested(&self, name: &str) -> bool {
         let agent = self.world.pull.agent(name);
         agent.is_some_and(|agent| agent.spec.state == windlass_api::pull::MembershipState::Leave)
     }
 
     /// Whether the hub has credentials for a cluster.
     #[must_use]
-    pub fn has_credentials(&self, name: &str) -> bool {
+    pub(crate) fn has_credentials(&self, name: &str) -> bool {
         self.secret_of(name).is_some()
     }
 

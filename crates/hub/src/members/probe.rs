@@ -56,7 +56,7 @@ enum ProbeFailure {
 }
 
 impl Liveness {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             known_since: KnownSince::now(),
             answered: None,

@@ -36,20 +36,23 @@ const LONGEST_VALUE: usize = 1024;
 
 /// Whether a cluster should have a profile: it has joined, and is not leaving.
 #[must_use]
-pub fn is_wanted(cluster: &MemberCluster) -> bool {
+pub(crate) fn is_wanted(cluster: &MemberCluster) -> bool {
     cluster.metadata.deletion_timestamp.is_none()
         && is_true(conditions_of(cluster), condition_types::JOINED)
 }
 
 /// Whether a profile belongs to a fleet, and not to another manager.
 #[must_use]
-pub fn is_ours(profile: &ClusterProfile) -> bool {
+pub(crate) fn is_ours(profile: &ClusterProfile) -> bool {
     profile.spec.cluster_manager.name == CLUSTER_MANAGER
 }
 
 /// The profile to create, or to replace the existing one; none if that is up to date.
 #[must_use]
-pub fn desired(cluster: &MemberCluster, live: Option<&ClusterProfile>) -> Option<ClusterProfile> {
+pub(crate) fn desired(
+    cluster: &MemberCluster,
+    live: Option<&ClusterProfile>,
+) -> Option<ClusterProfile> {
     let name = cluster.name_any();
     let mut next = live.cloned().unwrap_or_else(|| {
         let mut profile = ClusterProfile::new(&name, ClusterProfileSpec::default());

@@ -31,7 +31,7 @@ type Crd = PartialObjectMeta<CustomResourceDefinition>;
 
 /// Keeps the ClusterProfile of each member up to date. Clones share their state.
 #[derive(Clone)]
-pub struct Profiles {
+pub(crate) struct Profiles {
     world: World,
     writer: Writer,
     /// The watch of ClusterProfiles, which exists while their CRD is installed.
@@ -51,7 +51,7 @@ struct ProfileWatch {
 impl Profiles {
     /// Starts to watch whether the CRD is installed, if profiles are turned on.
     #[must_use]
-    pub fn start(world: World, writer: Writer, wanted: bool) -> Self {
+    pub(crate) fn start(world: World, writer: Writer, wanted: bool) -> Self {
         let watch: Arc<Mutex<Option<ProfileWatch>>> = Arc::default();
         let crds = wanted.then(|| watch_crd(&world, &writer, &watch));
         Self {
@@ -65,7 +65,7 @@ impl Profiles {
 
     /// Updates the profile of a cluster. Returns when to retry after a failure. `silent`: the cluster sends no
     /// heartbeats. Errors are only logged, because a profile must not block its cluster.
-    pub async fn sync(&self, name: &str, silent: bool) -> Option<Duration> {
+    pub(crate) async fn sync(&self, name: &str, silent: bool) -> Option<Duration> {
         let cluster = self.world.cluster(name);
         let Some(profiles) = self
             .watch

@@ -35,7 +35,7 @@ pub(super) enum MemberCredentialSource<'a> {
 
 /// The state of a cluster's credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Credentials {
+pub(crate) enum Credentials {
     /// The credentials work. Holds their expiry time, if any.
     Valid(Option<Timestamp>),
     /// The credentials don't work. The text says why, and what to do.
@@ -69,7 +69,7 @@ impl Endpoint {
 
 /// Whether the properties and the usage could be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Collection {
+pub(crate) enum Collection {
     /// The first read is in progress.
     Pending,
     /// The read succeeded.
@@ -80,7 +80,7 @@ pub enum Collection {
 
 /// The known facts about a cluster.
 #[derive(Clone, Debug)]
-pub struct Facts {
+pub(crate) struct Facts {
     /// Whether the cluster answered within the threshold; none while that is unknown.
     pub healthy: Option<bool>,
     /// Why the cluster did not answer.
@@ -393,7 +393,7 @@ fn set_resource_usage(next: &mut MemberClusterStatus, facts: &Facts, now: Timest
 
 /// The status of a cluster that is leaving.
 #[must_use]
-pub fn leaving(
+pub(crate) fn leaving(
     cluster: &MemberCluster,
     how: Leaving,
     message: &str,
@@ -411,7 +411,7 @@ pub fn leaving(
 
 /// The status that reports what a leaving cluster waits for. It keeps an existing report about leftovers.
 #[must_use]
-pub fn leaving_waits(
+pub(crate) fn leaving_waits(
     cluster: &MemberCluster,
     message: &str,
     now: Timestamp,
@@ -430,7 +430,7 @@ pub fn leaving_waits(
 
 /// How a cluster leaves, according to its status.
 #[must_use]
-pub fn is_leaving(cluster: &MemberCluster) -> Option<Leaving> {
+pub(crate) fn is_leaving(cluster: &MemberCluster) -> Option<Leaving> {
     Leaving::of(&find(conditions_of(cluster), condition_types::JOINED)?.reason)
 }
 

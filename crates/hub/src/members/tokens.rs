@@ -18,7 +18,7 @@ pub(super) struct TokenSeries {
 }
 
 impl TokenSeries {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         let gauge = |name: &str, help: &str| {
             let gauge = IntGaugeVec::new(Opts::new(name, help), &["cluster"])?;
             registry.register(Box::new(gauge.clone())).map(|()| gauge)
@@ -39,7 +39,7 @@ impl TokenSeries {
         })
     }
 
-    pub fn set(&self, cluster: &str, lifetime: Option<TokenLifetime>) {
+    pub(super) fn set(&self, cluster: &str, lifetime: Option<TokenLifetime>) {
         let [expiry, renewal] = [TokenLifetime::expiry, TokenLifetime::renewal_time]
             .map(|time| lifetime.and_then(time).map(jiff::Timestamp::as_second));
         let unlimited = (lifetime == Some(TokenLifetime::Unlimited)).then_some(1);

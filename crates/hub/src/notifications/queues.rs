@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// What happened when an item was added.
 #[derive(Debug, PartialEq, Eq)]
-pub enum EnqueueOutcome<T> {
+pub(super) enum EnqueueOutcome<T> {
     /// The receiver has no task, so the caller must start one.
     First,
     /// The receiver's task will take the item.
@@ -14,20 +14,20 @@ pub enum EnqueueOutcome<T> {
 }
 
 /// A receiver has an entry for exactly as long as it has a task.
-pub struct Queues<T> {
+pub(super) struct Queues<T> {
     capacity: usize,
     waiting: BTreeMap<String, VecDeque<T>>,
 }
 
 impl<T> Queues<T> {
-    pub const fn new(capacity: usize) -> Self {
+    pub(super) const fn new(capacity: usize) -> Self {
         Self {
             capacity,
             waiting: BTreeMap::new(),
         }
     }
 
-    pub fn add(&mut self, receiver: &str, item: T) -> EnqueueOutcome<T> {
+    pub(super) fn add(&mut self, receiver: &str, item: T) -> EnqueueOutcome<T> {
         let Some(queue) = self.waiting.get_mut(receiver) else {
             self.waiting.insert(receiver.to_owned(), [item].into());
             return EnqueueOutcome::First;
@@ -40,7 +40,7 @@ impl<T> Queues<T> {
     }
 
     /// The next item for a receiver's task. If there is none, the task must end.
-    pub fn next(&mut self, receiver: &str) -> Option<T> {
+    pub(super) fn next(&mut self, receiver: &str) -> Option<T> {
         let item = self.waiting.get_mut(receiver)?.pop_front();
         if item.is_none() {
             self.waiting.remove(receiver);
@@ -49,7 +49,7 @@ impl<T> Queues<T> {
     }
 
     /// The receivers that have a task, and the number of their items, including the one that the task has taken.
-    pub fn pending_counts(&self) -> impl Iterator<Item = (&str, usize)> {
+    pub(crate) fn pending_counts(&self) -> impl Iterator<Item = (&str, usize)> {
         let all = self.waiting.iter();
         all.map(|(receiver, queue)| (receiver.as_str(), queue.len() + 1))
     }

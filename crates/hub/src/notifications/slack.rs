@@ -16,19 +16,19 @@ const TEMPORARY: [&str; 6] = [
 ];
 
 /// An answer with `ok: false`.
-pub struct Refusal {
+pub(super) struct Refusal {
     pub why: String,
     pub is_temporary: bool,
 }
 
-pub fn is_api(url: &Url) -> bool {
+pub(crate) fn is_api(url: &Url) -> bool {
     url.path()
         .trim_end_matches('/')
         .ends_with("/chat.postMessage")
 }
 
 /// Adds the Secret's `channel` and `username` to a message. The class's channel takes precedence.
-pub fn add_channel_and_username(
+pub(crate) fn add_channel_and_username(
     json: &str,
     access: &EndpointClient,
     url: &Url,
@@ -55,7 +55,7 @@ pub fn add_channel_and_username(
 }
 
 /// Reads an answer. It is an error if the answer has no field `ok`.
-pub fn parse_api_error(answer: &[u8]) -> Result<Option<Refusal>, &'static str> {
+pub(crate) fn parse_api_error(answer: &[u8]) -> Result<Option<Refusal>, &'static str> {
     let answer: Value = serde_json::from_slice(answer).unwrap_or_default();
     if answer["ok"]
         .as_bool()

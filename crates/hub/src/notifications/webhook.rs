@@ -23,7 +23,7 @@ const SIGNATURE: &str = "x-signature";
 
 /// Why an attempt has failed.
 #[derive(Debug)]
-pub struct WebhookFailure {
+pub(crate) struct WebhookFailure {
     /// Contains neither the URL nor text from the answer.
     pub why: String,
     pub is_temporary: bool,
@@ -67,7 +67,7 @@ impl From<EndpointError> for WebhookFailure {
 }
 
 /// Sends a body to the webhook in a Secret.
-pub async fn post(access: &EndpointClient, body: &Body) -> Result<(), WebhookFailure> {
+pub(crate) async fn post(access: &EndpointClient, body: &Body) -> Result<(), WebhookFailure> {
     let mut url = url_of(access)?;
     let receiver = if slack::is_api(&url) {
         ReceiverKind::SlackApi
@@ -123,7 +123,7 @@ enum ReceiverKind {
 }
 
 /// The keys `address` and `token` are those of Flux's providers.
-pub fn url_of(access: &EndpointClient) -> Result<Url, WebhookFailure> {
+pub(crate) fn url_of(access: &EndpointClient) -> Result<Url, WebhookFailure> {
     let value = access
         .secret_value("url")
         .or_else(|| access.secret_value("address"));

@@ -103,7 +103,7 @@ impl ActorMetrics {
 
 /// An unnecessary write that was skipped. The names match those of the counted requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Skipped {
+pub(crate) enum Skipped {
     /// Status of a placement.
     Placement(Scope),
     /// Status of a binding.
@@ -128,7 +128,7 @@ impl Skipped {
 ///
 /// # Errors
 /// The registry already has metrics of the same names.
-pub fn register(registry: &Registry) -> Result<(), prometheus::Error> {
+pub(crate) fn register(registry: &Registry) -> Result<(), prometheus::Error> {
     let actors = match &*ACTORS {
         Ok(actors) => actors,
         Err(error) => return Err(prometheus::Error::Msg(error.to_string())),
@@ -143,14 +143,14 @@ pub fn register(registry: &Registry) -> Result<(), prometheus::Error> {
 }
 
 /// Counts that resources were kept on a cluster for `reason`.
-pub fn kept(reason: &str) {
+pub(crate) fn kept(reason: &str) {
     if let Ok(actors) = &*ACTORS {
         actors.kept.with_label_values(&[reason]).inc();
     }
 }
 
 /// Records the duration and the result of a reconcile.
-pub fn reconciled(actor: &str, took: Duration, has_failed: bool) {
+pub(crate) fn reconciled(actor: &str, took: Duration, has_failed: bool) {
     let Ok(actors) = &*ACTORS else { return };
     actors
         .duration
@@ -163,28 +163,28 @@ pub fn reconciled(actor: &str, took: Duration, has_failed: bool) {
 }
 
 /// Counts a write that was skipped as unnecessary.
-pub fn skipped(what: Skipped) {
+pub(crate) fn skipped(what: Skipped) {
     if let Ok(actors) = &*ACTORS {
         actors.skipped.with_label_values(&[what.as_str()]).inc();
     }
 }
 
 /// Counts an evaluation of a placement's selectors.
-pub fn selects() {
+pub(crate) fn selects() {
     if let Ok(actors) = &*ACTORS {
         actors.selections.inc();
     }
 }
 
 /// Counts a computation of a placement's status from its bindings.
-pub fn rolled_up() {
+pub(crate) fn rolled_up() {
     if let Ok(actors) = &*ACTORS {
         actors.roll_ups.inc();
     }
 }
 
 /// Records the duration of a completed rollout.
-pub fn rolled_out(took: Duration) {
+pub(crate) fn rolled_out(took: Duration) {
     if let Ok(actors) = &*ACTORS {
         actors.rollouts.observe(took.as_secs_f64());
     }

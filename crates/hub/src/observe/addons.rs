@@ -18,7 +18,7 @@ use super::collector::new_gauge_vec;
 
 /// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
-pub struct AddonObserver(Arc<Mutex<AddonMetricValues>>);
+pub(crate) struct AddonObserver(Arc<Mutex<AddonMetricValues>>);
 
 #[derive(Default)]
 struct AddonMetricValues {
@@ -41,14 +41,17 @@ impl AddonObserver {
     ///
     /// # Errors
     /// The registry already has metrics of the same names.
-    pub fn new(registry: &Registry, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(
+        registry: &Registry,
+        leads: Arc<AtomicBool>,
+    ) -> Result<Self, prometheus::Error> {
         let this = Self::default();
         registry.register(Box::new(AddonCollector::new(this.clone(), leads)?))?;
         Ok(this)
     }
 
     /// Updates the metrics of a repository that has changed.
-    pub fn on_repository_change(&self, change: &Change<AddonRepository>) {
+    pub(crate) fn on_repository_change(&self, change: &Change<AddonRepository>) {
         let name = change.key.name.clone();
         let Some(new) = &change.new else {
             self.0.lock().repositories.remove(&name);
@@ -68,7 +71,7 @@ impl AddonObserver {
     }
 
     /// Updates the metrics of an Addon that has changed.
-    pub fn on_addon_change(&self, change: &Change<Addon>) {
+    pub(crate) fn on_addon_change(&self, change: &Change<Addon>) {
         let name = change.key.name.clone();
         let mut known = self.0.lock();
         match change.new.as_deref() {

@@ -28,13 +28,13 @@ struct ReportedBlockers {
 
 /// Reports blocked rollouts. Clones share their state. Only the leader reconciles, so a standby has no series.
 #[derive(Clone)]
-pub struct BlockedRolloutObserver {
+pub(crate) struct BlockedRolloutObserver {
     clusters: IntGaugeVec,
     reported: Arc<Mutex<HashMap<ObjectKey, ReportedBlockers>>>,
 }
 
 impl BlockedRolloutObserver {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         let clusters = new_gauge_vec(
             "windlass_placement_blocked_clusters",
             "Clusters that keep a placement from being ready, by cause.",
@@ -48,7 +48,7 @@ impl BlockedRolloutObserver {
     }
 
     /// Updates the metric. Returns an event if the rollout is blocked by a new cause.
-    pub fn record(
+    pub(super) fn record(
         &self,
         old: &Placement,
         new: &PlacementStatus,
@@ -82,7 +82,7 @@ impl BlockedRolloutObserver {
     }
 
     /// Deletes the series of a placement.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(super) fn forget(&self, placement: &ObjectKey) {
         self.replace_series(placement, None);
     }
 

@@ -34,7 +34,7 @@ pub(crate) struct CheckSeries {
 }
 
 impl CheckMetrics {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(crate) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         let measurements = Opts::new(
             "windlass_check_measurements_total",
             "Measurements of metric checks. One measurement covers all clusters of a stage.",
@@ -60,7 +60,7 @@ impl CheckMetrics {
     }
 
     /// Creates all series of a check at once, because `increase` misses the first value of a series.
-    pub fn series_for(&self, class: &str, check: &str) -> CheckSeries {
+    pub(crate) fn series_for(&self, class: &str, check: &str) -> CheckSeries {
         let counter = |outcome| {
             self.measurements
                 .with_label_values(&[class, check, outcome])
@@ -74,16 +74,16 @@ impl CheckMetrics {
 }
 
 impl CheckSeries {
-    pub fn query_sent(&self) {
+    pub(crate) fn query_sent(&self) {
         self.queries.inc();
     }
 
-    pub fn query_ended(&self, took: Duration) {
+    pub(crate) fn query_ended(&self, took: Duration) {
         self.duration.observe(took.as_secs_f64());
     }
 
     /// Counts the last measurement of a status.
-    pub fn record_measurement(&self, status: &MetricCheckStatus) {
+    pub(crate) fn record_measurement(&self, status: &MetricCheckStatus) {
         let last = status.measurements.last().map(|last| last.outcome);
         let mut counters = self.measurements.iter();
         if let Some((_, counter)) = counters.find(|(outcome, _)| Some(*outcome) == last) {

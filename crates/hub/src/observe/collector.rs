@@ -15,12 +15,12 @@ use crate::queues::Queues;
 
 /// Maximum number of failing (placement, cluster) pairs with their own series. With 1,000 placements on 5,000 clusters,
 /// there may be millions.
-pub const FAILING_SERIES: usize = 500;
+pub(crate) const FAILING_SERIES: usize = 500;
 /// Number of the newest indexes of a placement that have their own series.
-pub const INDEXES: usize = 5;
+pub(crate) const INDEXES: usize = 5;
 
 /// The Prometheus collector for the metrics of placements, clusters and queues.
-pub struct FleetCollector {
+pub(crate) struct FleetCollector {
     tally: Arc<Mutex<Tally>>,
     leads: Arc<AtomicBool>,
     queues: Queues,
@@ -109,7 +109,7 @@ impl FleetCollector {
     ///
     /// # Errors
     /// None in practice, because the names are fixed.
-    pub fn new(
+    pub(crate) fn new(
         tally: Arc<Mutex<Tally>>,
         leads: Arc<AtomicBool>,
         queues: Queues,

@@ -17,7 +17,7 @@ use super::collector::{new_gauge_vec, set_gauge};
 
 /// The state of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum State {
+pub(crate) enum State {
     /// The eviction is not decided yet.
     Pending,
     /// The eviction waits until it is allowed.
@@ -41,7 +41,7 @@ impl State {
 
     /// Reads the state from the conditions.
     #[must_use]
-    pub fn of(eviction: &ClusterResourcePlacementEviction) -> Self {
+    pub(crate) fn of(eviction: &ClusterResourcePlacementEviction) -> Self {
         let reported = eviction
             .status
             .as_ref()
@@ -76,11 +76,11 @@ type EvictionStates = BTreeMap<String, (State, i64)>;
 
 /// The state and creation time of every eviction. Clones share their state.
 #[derive(Clone, Default)]
-pub struct EvictionTally(Arc<Mutex<EvictionStates>>);
+pub(crate) struct EvictionTally(Arc<Mutex<EvictionStates>>);
 
 impl EvictionTally {
     /// Records the current state of an eviction; none if it was deleted.
-    pub fn eviction(&self, name: &str, new: Option<&ClusterResourcePlacementEviction>) {
+    pub(crate) fn eviction(&self, name: &str, new: Option<&ClusterResourcePlacementEviction>) {
         let mut known = self.0.lock();
         match new {
             None => drop(known.remove(name)),
@@ -94,7 +94,7 @@ impl EvictionTally {
 }
 
 /// The Prometheus collector for an [`EvictionTally`].
-pub struct EvictionCollector {
+pub(crate) struct EvictionCollector {
     tally: EvictionTally,
     leads: Arc<AtomicBool>,
     states: IntGaugeVec,
@@ -106,7 +106,10 @@ impl EvictionCollector {
     ///
     /// # Errors
     /// None in practice, because the names are fixed.
-    pub fn new(tally: EvictionTally, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
+    pub(crate) fn new(
+        tally: EvictionTally,
+        leads: Arc<AtomicBool>,
+    ) -> Result<Self, prometheus::Error> {
         Ok(Self {
             tally,
             leads,

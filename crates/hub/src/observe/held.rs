@@ -28,7 +28,10 @@ pub(super) struct HeldPlacementMetrics {
 
 impl HeldPlacementMetrics {
     /// Adds its metric to a registry.
-    pub fn new(registry: &Registry, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(
+        registry: &Registry,
+        leads: Arc<AtomicBool>,
+    ) -> Result<Self, prometheus::Error> {
         let this = Self {
             reasons: Arc::default(),
             leads,
@@ -43,7 +46,7 @@ impl HeldPlacementMetrics {
     }
 
     /// Records the current state of a placement; none if it was deleted.
-    pub fn record(&self, key: &ObjectKey, placement: Option<&Placement>) {
+    pub(super) fn record(&self, key: &ObjectKey, placement: Option<&Placement>) {
         let conditions = placement.and_then(|it| it.status.as_ref()?.conditions.as_deref());
         let mut reasons: Vec<_> = blocking_gate_reasons(conditions.unwrap_or_default()).collect();
         reasons.extend(

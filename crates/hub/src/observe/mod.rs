@@ -4,19 +4,19 @@
 //! counters on request ([`collector`]). The writer of a status reports its old and new value here. New facts become
 //! an event and a log line. Nothing in this module waits or fails.
 
-pub mod actors;
+pub(crate) mod actors;
 mod addons;
 mod blocked;
 pub(crate) mod checks;
-pub mod collector;
-pub mod evictions;
+pub(crate) mod collector;
+pub(crate) mod evictions;
 mod held;
 mod moves;
 pub(crate) mod notifications;
 mod retained;
 mod runs;
-pub mod summary;
-pub mod tally;
+pub(crate) mod summary;
+pub(crate) mod tally;
 #[cfg(test)]
 mod tests;
 mod traces;
@@ -50,7 +50,7 @@ use windlass_status::digest::Digest;
 use windlass_status::run_transitions::of_run;
 use windlass_status::transitions::{NAMED, Transition, of_member, of_placement};
 
-pub use self::actors::{Skipped, rolled_up, selects, skipped};
+pub(crate) use self::actors::{Skipped, rolled_up, selects, skipped};
 use self::addons::AddonObserver;
 use self::blocked::BlockedRolloutObserver;
 use self::collector::FleetCollector;
@@ -66,7 +66,7 @@ use self::traces::Traces;
 use crate::queues::Queues;
 
 /// The reporting controller in the hub's events.
-pub const REPORTER: &str = keys::HUB_REPORTER;
+pub(crate) const REPORTER: &str = keys::HUB_REPORTER;
 
 /// Records changes and reports them. Clones share their state.
 #[derive(Clone)]
@@ -134,7 +134,7 @@ impl Observer {
     }
 
     /// Updates the metrics after a placement has changed.
-    pub fn placement_changed(&self, change: &Change<Placement>) {
+    pub(crate) fn placement_changed(&self, change: &Change<Placement>) {
         self.held.record(&change.key, change.new.as_deref());
         let name = change.key.to_string();
         let mut tally = self.tally.lock();
@@ -154,27 +154,27 @@ impl Observer {
     }
 
     /// Updates the metrics after a binding has changed.
-    pub fn binding_changed(&self, change: &Change<Binding>) {
+    pub(crate) fn binding_changed(&self, change: &Change<Binding>) {
         self.retained.record(&change.key, change.new.as_deref());
         let new = change.new.as_deref().and_then(Summary::of);
         self.tally.lock().binding(&change.key.to_string(), new);
     }
 
     /// Updates the metrics after a member cluster has changed.
-    pub fn cluster_changed(&self, change: &Change<MemberCluster>) {
+    pub(crate) fn cluster_changed(&self, change: &Change<MemberCluster>) {
         let (mut tally, new) = (self.tally.lock(), change.new.as_deref());
         tally.cluster(&change.key.name, new.is_some());
         tally.set_cluster_paused(&change.key.name, new.and_then(Pause::of).is_some());
     }
 
     /// Updates the metrics after an eviction has changed.
-    pub fn eviction_changed(&self, change: &Change<ClusterResourcePlacementEviction>) {
+    pub(crate) fn eviction_changed(&self, change: &Change<ClusterResourcePlacementEviction>) {
         self.evictions
             .eviction(&change.key.name, change.new.as_deref());
     }
 
     /// Reports the decision that the hub has just written to an eviction's status.
-    pub fn eviction_status_changed(
+    pub(crate) fn eviction_status_changed(
         &self,
         old: &ClusterResourcePlacementEviction,
         new: &ClusterResourcePlacementEviction,
@@ -201,7 +201,7 @@ impl Observer {
     }
 
     /// Reports the transitions from a placement's old status to its new one.
-    pub fn placement_status(&self, old: &Placement, new: Option<&PlacementStatus>) {
+    pub(crate) fn placement_status(&self, old: &Placement, new: Option<&PlacementStatus>) {
         let Some(new) = new else { return };
         for transition in of_placement(Scope::of(old), old.status.as_ref(), new) {
             self.record_event(old, transition);
@@ -229,7 +229,7 @@ impl Observer {
     }
 
     /// Reports the transitions from a member cluster's old status to its new one.
-    pub fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
+    pub(crate) fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
         let Some(new) = new else { return };
         for transition in of_member(old.status.as_ref(), new) {
             if transition.action == "Join" && !self.admit_join_event() {
@@ -251,12 +251,12 @@ impl Observer {
     }
 
     /// Updates the metrics after an update run has changed.
-    pub fn run_changed(&self, change: &Change<UpdateRun>) {
+    pub(crate) fn run_changed(&self, change: &Change<UpdateRun>) {
         self.runs.on_run_change(change);
     }
 
     /// Reports the transitions from an update run's old status to its new one.
-    pub fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
+    pub(crate) fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let Some(new) = new else { return };
         self.runs.record_step_durations(old.status.as_ref(), new);
         for transition in of_run(old.status.as_ref(), new) {
@@ -265,12 +265,12 @@ impl Observer {
     }
 
     /// Updates the metrics after an add-on repository has changed.
-    pub fn repository_changed(&self, change: &Change<AddonRepository>) {
+    pub(crate) fn repository_changed(&self, change: &Change<AddonRepository>) {
         self.addons.on_repository_change(change);
     }
 
     /// Reports the transitions from an add-on repository's old status to its new one.
-    pub fn repository_status(&self, old: &AddonRepository, new: &RepositoryStatus) {
+    pub(crate) fn repository_status(&self, old: &AddonRepository, new: &RepositoryStatus) {
         let before = old
             .status
             .as_ref()
@@ -282,12 +282,12 @@ impl Observer {
     }
 
     /// Updates the metrics after an Addon has changed.
-    pub fn addon_changed(&self, change: &Change<Addon>) {
+    pub(crate) fn addon_changed(&self, change: &Change<Addon>) {
         self.addons.on_addon_change(change);
     }
 
     /// Reports the transitions from an Addon's old status to its new one.
-    pub fn addon_status(&self, old: &Addon, new: &AddonStatus) {
+    pub(crate) fn addon_status(&self, old: &Addon, new: &AddonStatus) {
         let before = old.status.clone().unwrap_or_default();
         for transition in of_addon(&before, new) {
             self.record_event(old, transition);
@@ -334,7 +334,7 @@ impl Observer {
     }
 
     /// Reports that an override changes nothing on any cluster.
-    pub fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
+    pub(crate) fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
         let transition = Transition {
             index: about.meta().generation.unwrap_or_default().to_string(),
             ..Transition::warning(reasons::OVERRIDE_WITHOUT_EFFECT, "Override", note)
@@ -343,7 +343,7 @@ impl Observer {
     }
 
     /// Reports that objects of the hub stay on a member cluster that leaves. `note` lists them.
-    pub fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
+    pub(crate) fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
         let transition = Transition {
             // Key the event by its message, so that different leftovers don't count as repetitions.
             index: Digest::of_bytes(note.as_bytes()).to_string(),
@@ -353,7 +353,7 @@ impl Observer {
     }
 
     /// Reports that a member cluster has left the fleet.
-    pub fn cluster_left(&self, cluster: &MemberCluster) {
+    pub(crate) fn cluster_left(&self, cluster: &MemberCluster) {
         let note = "The cluster has left the fleet".to_owned();
         let transition = Transition::normal(reasons::MEMBER_CLUSTER_GONE, "Leave", note);
         self.record_event(cluster, transition);
@@ -395,7 +395,7 @@ impl Observer {
 }
 
 /// Adds the placement and cluster of a binding to the log lines of the current reconcile.
-pub fn log_binding(binding: &Binding) {
+pub(crate) fn log_binding(binding: &Binding) {
     let span = tracing::Span::current();
     span.record(
         "placement",

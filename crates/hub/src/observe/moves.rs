@@ -17,7 +17,7 @@ pub(super) struct MoveMetrics {
 }
 
 impl MoveMetrics {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         use MoveReason::{Eviction, Failover, Rebalance, Return};
         let options = Opts::new(
             "windlass_moves_total",

@@ -34,7 +34,7 @@ impl NotificationOutcome {
 pub(crate) struct NotificationCounts(IntCounterVec);
 
 impl NotificationCounts {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(crate) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         let options = Opts::new(
             "windlass_notifications_total",
             "Notifications by class, the Secret of their receiver, and result.",
@@ -44,13 +44,13 @@ impl NotificationCounts {
         Ok(Self(counters))
     }
 
-    pub fn increment(&self, class: &str, receiver: &str, outcome: NotificationOutcome) {
+    pub(crate) fn increment(&self, class: &str, receiver: &str, outcome: NotificationOutcome) {
         let labels = [class, receiver, outcome.as_str()];
         self.0.with_label_values(&labels).inc();
     }
 
     /// Keeps a series for each receiver and result. Without a series at 0, `increase` would miss the first failure.
-    pub fn class_changed(
+    pub(crate) fn class_changed(
         &self,
         name: &str,
         old: Option<&PlacementClass>,

@@ -51,7 +51,10 @@ pub(super) struct RetainedObjects {
 
 impl RetainedObjects {
     /// Adds its metrics to a registry.
-    pub fn new(registry: &Registry, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(
+        registry: &Registry,
+        leads: Arc<AtomicBool>,
+    ) -> Result<Self, prometheus::Error> {
         let this = Self {
             bindings: Arc::default(),
             leads,
@@ -72,7 +75,7 @@ impl RetainedObjects {
     }
 
     /// Records the current state of a binding; none if it was deleted.
-    pub fn record(&self, key: &ObjectKey, binding: Option<&Binding>) {
+    pub(super) fn record(&self, key: &ObjectKey, binding: Option<&Binding>) {
         let entry = binding.and_then(RetainedByBinding::of);
         let mut all = self.bindings.lock();
         match entry {

@@ -24,7 +24,7 @@ use super::collector::{new_gauge_vec, set_gauge};
 
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
-pub struct RunObserver {
+pub(crate) struct RunObserver {
     known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
     approvals: Histogram,
     stages: Histogram,
@@ -46,7 +46,10 @@ impl RunObserver {
     ///
     /// # Errors
     /// The registry already has metrics of the same names.
-    pub fn new(registry: &Registry, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(
+        registry: &Registry,
+        leads: Arc<AtomicBool>,
+    ) -> Result<Self, prometheus::Error> {
         let histogram = |name: &str, help: &str, buckets: &[f64]| {
             Histogram::with_opts(HistogramOpts::new(name, help).buckets(buckets.to_vec()))
         };
@@ -73,7 +76,7 @@ impl RunObserver {
     }
 
     /// Updates the metrics of a run that has changed.
-    pub fn on_run_change(&self, change: &Change<UpdateRun>) {
+    pub(crate) fn on_run_change(&self, change: &Change<UpdateRun>) {
         let mut known = self.known.lock();
         match &change.new {
             Some(run) => known.insert(change.key.clone(), RunMetricValues::of(run)),
@@ -82,7 +85,11 @@ impl RunObserver {
     }
 
     /// Records the durations of the steps that finished between a run's old and new status.
-    pub fn record_step_durations(&self, old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) {
+    pub(crate) fn record_step_durations(
+        &self,
+        old: Option<&UpdateRunStatus>,
+        new: &UpdateRunStatus,
+    ) {
         let before = old.and_then(|old| old.stages_status.as_deref());
         for (at, stage) in new.stages_status.iter().flatten().enumerate() {
             let was = before.and_then(|before| before.get(at));

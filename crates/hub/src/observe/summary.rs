@@ -14,7 +14,7 @@ use windlass_status::transitions::failing;
 
 /// The state of one placement on one cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Summary {
+pub(crate) struct Summary {
     /// Name of the placement.
     pub placement: Arc<str>,
     /// Name of the cluster.
@@ -33,7 +33,7 @@ pub struct Summary {
 impl Summary {
     /// Summarizes a binding; none if it places nothing, or no longer does.
     #[must_use]
-    pub fn of(binding: &Binding) -> Option<Self> {
+    pub(crate) fn of(binding: &Binding) -> Option<Self> {
         let placement = placement_of(binding)?;
         if !is_selected(binding) {
             return None;

@@ -26,7 +26,7 @@ pub(super) fn blocking_gate_reasons(conditions: &[Condition]) -> impl Iterator<I
 
 /// The facts about a placement that metrics need, besides its bindings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PlacementFacts {
+pub(crate) struct PlacementFacts {
     /// The snapshot index that the placement's status describes.
     pub index: Option<u64>,
     /// Index that every cluster should have; none under External, where each can have its own, and while clusters wait
@@ -41,7 +41,7 @@ pub struct PlacementFacts {
 impl PlacementFacts {
     /// Reads the facts from a placement.
     #[must_use]
-    pub fn of(placement: &Placement) -> Self {
+    pub(crate) fn of(placement: &Placement) -> Self {
         let Some(stated) = &placement.status else {
             return Self::default();
         };
@@ -68,7 +68,7 @@ impl PlacementFacts {
 
 /// Counters of one placement.
 #[derive(Default)]
-pub struct PlacementTally {
+pub(crate) struct PlacementTally {
     /// The placement's facts, or `None` if it was deleted or is not known yet.
     pub facts: Option<PlacementFacts>,
     /// Clusters by stage and status.
@@ -82,7 +82,7 @@ pub struct PlacementTally {
 
 /// Counters of one cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ClusterTally {
+pub(crate) struct ClusterTally {
     /// Whether a member cluster of that name exists.
     pub is_known: bool,
     /// Number of placements that have failed on the cluster.
@@ -92,11 +92,11 @@ pub struct ClusterTally {
 }
 
 /// A placement that has failed on a cluster, and at which stage.
-pub type Failing = (Arc<str>, Arc<str>, Stage);
+pub(crate) type Failing = (Arc<str>, Arc<str>, Stage);
 
 /// The counters of all placements and clusters.
 #[derive(Default)]
-pub struct Tally {
+pub(crate) struct Tally {
     placements: BTreeMap<Arc<str>, PlacementTally>,
     clusters: BTreeMap<Arc<str>, ClusterTally>,
     failing: BTreeMap<Failing, usize>,
@@ -107,7 +107,7 @@ pub struct Tally {
 
 impl Tally {
     /// Records the current state of a binding; none if it was deleted.
-    pub fn binding(&mut self, name: &str, new: Option<Summary>) {
+    pub(crate) fn binding(&mut self, name: &str, new: Option<Summary>) {
         if let Some((name, owner)) = self.owners.remove_entry(name) {
             let tally = self.placements.entry(Arc::clone(&owner)).or_default();
             if let Some(old) = tally.bindings.remove(&name) {
@@ -125,7 +125,7 @@ impl Tally {
 
     /// Records the current state of a placement. Returns the duration of its rollout if that has just finished. For a
     /// placement that existed before this process (`initial`), the start of its rollout is unknown.
-    pub fn placement(
+    pub(crate) fn placement(
         &mut self,
         name: &str,
         new: &PlacementFacts,
@@ -157,7 +157,7 @@ impl Tally {
     }
 
     /// Records that a placement was deleted.
-    pub fn placement_gone(&mut self, name: &str) {
+    pub(crate) fn placement_gone(&mut self, name: &str) {
         let Some(tally) = self.placements.get_mut(name) else {
             return;
         };
@@ -168,7 +168,7 @@ impl Tally {
     }
 
     /// Records whether a member cluster exists.
-    pub fn cluster(&mut self, name: &str, is_known: bool) {
+    pub(crate) fn cluster(&mut self, name: &str, is_known: bool) {
         let tally = self.clusters.entry(name.into()).or_default();
         tally.is_known = is_known;
         if *tally == ClusterTally::default() {
@@ -189,26 +189,29 @@ impl Tally {
     }
 
     /// Placements that exist, by name.
-    pub fn placements(&self) -> impl Iterator<Item = (&str, &PlacementFacts, &PlacementTally)> {
+    pub(crate) fn placements(
+        &self,
+    ) -> impl Iterator<Item = (&str, &PlacementFacts, &PlacementTally)> {
         self.placements
             .iter()
             .filter_map(|(name, tally)| Some((&**name, tally.facts.as_ref()?, tally)))
     }
 
     /// Member clusters that exist, by name.
-    pub fn clusters(&self) -> impl Iterator<Item = (&str, &ClusterTally)> {
+    pub(crate) fn clusters(&self) -> impl Iterator<Item = (&str, &ClusterTally)> {
         let known = self.clusters.iter().filter(|(_, tally)| tally.is_known);
         known.map(|(name, tally)| (&**name, tally))
     }
 
     /// The failing (placement, cluster) pairs in sorted order, and their number.
-    pub fn failing(&self) -> (impl Iterator<Item = &Failing>, usize) {
+    pub(crate) fn failing(&self) -> (impl Iterator<Item = &Failing>, usize) {
         (self.failing.keys(), self.failing.len())
     }
 
     /// Whether there are no counters.
     #[must_use]
-    pub fn is_empty(&self) -> bool {
+    #[cfg(test)]
+    pub(crate) fn is_empty(&self) -> bool {
         self.placements.is_empty()
             && self.clusters.is_empty()
             && self.failing.is_empty()

@@ -22,7 +22,7 @@ const LONGEST: Duration = Duration::from_secs(3600);
 
 /// The open trace of each placement. Clones share them.
 #[derive(Clone, Default)]
-pub struct Traces(Arc<DashMap<ObjectKey, Trace>>);
+pub(crate) struct Traces(Arc<DashMap<ObjectKey, Trace>>);
 
 struct Trace {
     root: Context,
@@ -32,11 +32,11 @@ struct Trace {
 }
 
 /// A span in a placement's trace. It ends when it is dropped.
-pub struct TraceSpan(Option<BoxedSpan>);
+pub(crate) struct TraceSpan(Option<BoxedSpan>);
 
 impl Traces {
     /// Starts the trace for a version of a placement, unless that version already has one.
-    pub fn begin(&self, placement: &Placement, index: u64, since: Timestamp) {
+    pub(crate) fn begin(&self, placement: &Placement, index: u64, since: Timestamp) {
         let key = ObjectKey::of(placement);
         let version = (placement.metadata.generation.unwrap_or_default(), index);
         if self.0.get(&key).is_some_and(|open| open.version == version) {
@@ -64,7 +64,7 @@ impl Traces {
     }
 
     /// Starts a span if the placement has an open trace.
-    pub fn start_span(
+    pub(crate) fn start_span(
         &self,
         placement: &ObjectKey,
         name: &'static str,
@@ -84,7 +84,11 @@ impl Traces {
     }
 
     /// Ends the trace if the status that was just written has a result.
-    pub fn end_if_finished(&self, placement: &ObjectKey, readiness: impl FnOnce() -> Readiness) {
+    pub(crate) fn end_if_finished(
+        &self,
+        placement: &ObjectKey,
+        readiness: impl FnOnce() -> Readiness,
+    ) {
         let Some(root) = self.0.get(placement).map(|open| open.root.clone()) else {
             return;
         };
@@ -98,7 +102,7 @@ impl Traces {
     }
 
     /// Ends the placement's trace, if it has one.
-    pub fn end(&self, placement: &ObjectKey, outcome: &'static str) {
+    pub(crate) fn end(&self, placement: &ObjectKey, outcome: &'static str) {
         if let Some((_, open)) = self.0.remove(placement) {
             open.root
                 .span()
@@ -110,7 +114,7 @@ impl Traces {
 
 impl TraceSpan {
     /// Names the cluster that the step is about.
-    pub fn with_cluster(mut self, cluster: &str) -> Self {
+    pub(crate) fn with_cluster(mut self, cluster: &str) -> Self {
         if let Some(span) = &mut self.0 {
             span.set_attribute(KeyValue::new("windlass.cluster", cluster.to_owned()));
         }
@@ -118,7 +122,7 @@ impl TraceSpan {
     }
 
     /// Ends the span with a result. It omits the error's text, because a server may quote the object in it.
-    pub fn finish<T>(self, result: Result<T, ApiError>) -> Result<T, ApiError> {
+    pub(crate) fn finish<T>(self, result: Result<T, ApiError>) -> Result<T, ApiError> {
         if let (Some(mut span), Err(_)) = (self.0, &result) {
             span.set_status(Status::error("a request failed"));
         }

@@ -70,7 +70,7 @@ pub(super) struct PlacementMemory {
 
 /// Reconciles placements. Clones share their state.
 #[derive(Clone)]
-pub struct Actor {
+pub(crate) struct Actor {
     pub(super) world: World,
     pub(super) writer: Writer,
     pub(super) contents: Contents,
@@ -85,7 +85,7 @@ pub struct Actor {
 impl Actor {
     /// Creates the actor without starting it.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         world: World,
         writer: Writer,
         contents: Contents,

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
-use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
-use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget,
+    ClusterResourcePlacementEviction as Eviction,
+};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};

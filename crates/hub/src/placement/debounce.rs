@@ -15,13 +15,13 @@ use windlass_cluster::clock::Instant;
 /// Shortest time between two snapshots.
 const SHORTEST: Duration = Duration::from_millis(200);
 /// Longest time for which changes are collected.
-pub const LONGEST: Duration = Duration::from_secs(10);
+pub(crate) const LONGEST: Duration = Duration::from_secs(10);
 /// Longest time for which a placement waits for the end of a sync.
 const LONGEST_SYNC: Duration = Duration::from_secs(60);
 
 /// What the hub remembers about the last snapshot.
 #[derive(Clone, Copy, Debug)]
-pub struct Debounce {
+pub(crate) struct Debounce {
     last: Instant,
     pause: Duration,
 }
@@ -29,7 +29,7 @@ pub struct Debounce {
 impl Debounce {
     /// The state after the first snapshot.
     #[must_use]
-    pub fn begin(now: Instant) -> Self {
+    pub(crate) fn begin(now: Instant) -> Self {
         Self {
             last: now,
             pause: SHORTEST,
@@ -38,7 +38,7 @@ impl Debounce {
 
     /// How long a snapshot must wait; none if it can be made now.
     #[must_use]
-    pub fn wait(&self, now: Instant) -> Option<Duration> {
+    pub(crate) fn wait(&self, now: Instant) -> Option<Duration> {
         let elapsed = now.saturating_duration_since(self.last);
         self.pause
             .checked_sub(elapsed)
@@ -47,7 +47,7 @@ impl Debounce {
 
     /// The state after another snapshot.
     #[must_use]
-    pub fn next(&self, now: Instant) -> Self {
+    pub(crate) fn next(&self, now: Instant) -> Self {
         let elapsed = now.saturating_duration_since(self.last);
         let halvings = elapsed.as_secs_f64() / LONGEST.as_secs_f64();
         let pause = self.pause.as_secs_f64() * 2.0 * (-halvings).exp2();
@@ -68,7 +68,7 @@ pub(super) struct SyncWait {
 
 impl SyncWait {
     /// `earlier` is none once a reconcile has seen a pause. A gap between two reconciles proves none.
-    pub fn after_write(earlier: Option<Self>, tool: GitOpsTool, now: Instant) -> Self {
+    pub(crate) fn after_write(earlier: Option<Self>, tool: GitOpsTool, now: Instant) -> Self {
         Self {
             tool,
             first: earlier.map_or(now, |it| it.first),
@@ -76,21 +76,21 @@ impl SyncWait {
         }
     }
 
-    pub fn has_paused(&self, now: Instant) -> bool {
+    pub(crate) fn has_paused(&self, now: Instant) -> bool {
         now >= self.pause_end()
     }
 
-    pub fn pause_end(&self) -> Instant {
+    pub(crate) fn pause_end(&self) -> Instant {
         self.last + SYNC_PAUSE
     }
 
     /// From then on, only [`Debounce`] applies. Otherwise, a tool that never pauses would stop rollouts and failovers.
-    pub fn is_overdue(&self, now: Instant) -> bool {
+    pub(crate) fn is_overdue(&self, now: Instant) -> bool {
         now >= self.first + LONGEST_SYNC
     }
 
     /// When the wait ends, unless the tool writes again.
-    pub fn end(&self) -> Instant {
+    pub(super) fn end(&self) -> Instant {
         self.pause_end().min(self.first + LONGEST_SYNC)
     }
 }

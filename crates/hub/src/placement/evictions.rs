@@ -10,8 +10,10 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::conditions::{EvictionCondition, Status};
-use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
-use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget,
+    ClusterResourcePlacementEviction as Eviction,
+};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};

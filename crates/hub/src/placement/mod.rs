@@ -4,15 +4,15 @@
 //! pure function [`plan`](windlass_plan::planner::plan) returns everything to do, and the other modules write it in
 //! its order, so that the state is valid after each write.
 
-pub mod actor;
+pub(crate) mod actor;
 mod cached;
 mod clusters;
-pub mod copy;
-pub mod debounce;
+pub(crate) mod copy;
+pub(crate) mod debounce;
 mod decision;
 mod deleted_overrides;
-pub mod deletion;
-pub mod evictions;
+pub(crate) mod deletion;
+pub(crate) mod evictions;
 
 mod gates;
 #[cfg(test)]
@@ -28,12 +28,12 @@ mod pacing;
 mod reconcile;
 mod runs;
 mod secret_wait;
-pub mod snapshot_marks;
+pub(crate) mod snapshot_marks;
 mod state;
-pub mod status;
+pub(crate) mod status;
 mod successors;
 mod sync_inputs;
 mod syncs;
-pub mod unreachable;
+pub(crate) mod unreachable;
 mod write;
-pub mod write_failures;
+pub(crate) mod write_failures;

@@ -13,12 +13,12 @@ pub(super) struct NameTimes {
 }
 
 impl NameTimes {
-    pub fn name_since(&mut self, name: &NameRecord, now: Instant) -> Instant {
+    pub(crate) fn name_since(&mut self, name: &NameRecord, now: Instant) -> Instant {
         self.name.take_if(|(known, _)| known != name);
         self.name.get_or_insert_with(|| (name.clone(), now)).1
     }
 
-    pub fn content_since(&mut self, hash: Digest, now: Instant) -> Instant {
+    pub(crate) fn content_since(&mut self, hash: Digest, now: Instant) -> Instant {
         self.content.take_if(|(known, _)| *known != hash);
         self.content.get_or_insert((hash, now)).1
     }

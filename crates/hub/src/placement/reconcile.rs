@@ -59,7 +59,7 @@ fn is_reacting_to_change(placement: &Placement, plan: &PlacementPlan) -> bool {
 
 impl Actor {
     /// Reconciles placements until the queue is closed.
-    pub async fn work(self) {
+    pub(crate) async fn work(self) {
         let queue = self.world.queues.placements.clone();
         let this = &self;
         run_worker(

@@ -15,7 +15,7 @@ use windlass_render::pointer;
 
 /// Names the largest object in the API server's rejection of a snapshot, so that the user can fix it.
 #[must_use]
-pub fn refused(snapshot: &Snapshot, error: ApiError) -> ApiError {
+pub(crate) fn refused(snapshot: &Snapshot, error: ApiError) -> ApiError {
     let ApiError::Rejected(why) = error else {
         return error;
     };
@@ -43,7 +43,7 @@ pub fn refused(snapshot: &Snapshot, error: ApiError) -> ApiError {
 ///
 /// # Errors
 /// See [`ApiError`].
-pub async fn relabel(
+pub(crate) async fn relabel(
     writer: &Writer,
     snapshot: &SnapshotMeta,
     latest: bool,
@@ -62,7 +62,7 @@ pub async fn relabel(
 ///
 /// # Errors
 /// See [`ApiError`].
-pub async fn note_rolled_out(
+pub(crate) async fn note_rolled_out(
     writer: &Writer,
     snapshot: &SnapshotMeta,
 ) -> Result<SnapshotMeta, ApiError> {

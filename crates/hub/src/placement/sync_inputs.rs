@@ -50,7 +50,7 @@ pub(super) struct SeenObjects {
 
 impl SeenObjects {
     /// `writes` may also have objects that are not placed.
-    pub fn new(
+    pub(super) fn new(
         selection: &Arc<Selection>,
         generation: Option<i64>,
         mut writes: HashMap<ManifestId, ToolWrite>,
@@ -64,13 +64,13 @@ impl SeenObjects {
         }
     }
 
-    pub fn last_write(&self) -> Option<ToolWrite> {
+    pub(crate) fn last_write(&self) -> Option<ToolWrite> {
         let writes = self.writes.values().copied();
         writes.max_by_key(|it| (it.at, it.tool))
     }
 
     /// The tool that has changed the selection, by the module's table.
-    pub fn writer_since(&self, earlier: &Self) -> Option<GitOpsTool> {
+    pub(crate) fn writer_since(&self, earlier: &Self) -> Option<GitOpsTool> {
         if self.writes.is_empty() && earlier.writes.is_empty() {
             return None;
         }

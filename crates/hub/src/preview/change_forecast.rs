@@ -26,7 +26,7 @@ pub(super) struct ChangeForecast {
 }
 
 impl ChangeForecast {
-    pub fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
+    pub(super) fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
         let observed = source.observe(live);
         let ended = simulate::simulate_gated_rollout(&observed, broken);
         let moves = Moves {

@@ -9,8 +9,10 @@ use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use windlass_aggregator::StatusForm;
 use windlass_api::conditions::Status;
-use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
-use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget,
+    ClusterResourcePlacementEviction as Eviction,
+};
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{

@@ -16,8 +16,8 @@ pub mod hooks;
 mod listed;
 mod live;
 pub mod moves;
-pub mod runs;
-pub mod simulate;
+pub(crate) mod runs;
+pub(crate) mod simulate;
 mod stored;
 pub mod tenant;
 #[cfg(test)]
@@ -46,6 +46,7 @@ use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::policy::verdict;
 use windlass_plan::planner::status::standing;
 use windlass_plan::removal::selected;
@@ -71,9 +72,8 @@ use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::stored::latest_objects;
 pub use self::timing::timing_warning;
-pub use self::variants::Rendered;
+pub(crate) use self::variants::Rendered;
 pub use self::variants::override_names;
-use windlass_plan::planner::observed_state::ObservedState;
 
 use crate::caches::overrides::without_effect::Meant;
 

@@ -37,7 +37,7 @@ use super::moves::{Move, replica_counts};
 const MAX_DECISIONS: usize = 3_000_000;
 
 /// Clusters that can't be updated, with the reason.
-pub type Broken = BTreeMap<String, Refusal>;
+pub(crate) type Broken = BTreeMap<String, Refusal>;
 
 /// A simulated rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

@@ -30,7 +30,7 @@ use super::{Fault, HubState, Resource, Variant};
 type VariantFingerprint = Result<Vec<Digest>, Refusal>;
 
 /// The manifests for one cluster, or why it can't be updated.
-pub type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
+pub(crate) type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
 
 /// The labels and values of each cluster.
 pub(super) type RenderInputsByCluster<'a> = BTreeMap<String, Cow<'a, BTreeMap<String, String>>>;

@@ -26,7 +26,7 @@ use super::simulate::{self, Broken, places_resources};
 use super::{HubState, dependents, health};
 
 /// The reason of a placement that has no failover settings.
-pub const NO_FAILOVER: &str = reasons::NO_FAILOVER;
+pub(crate) const NO_FAILOVER: &str = reasons::NO_FAILOVER;
 
 /// The clusters that are assumed to fail.
 #[derive(Clone, Debug)]

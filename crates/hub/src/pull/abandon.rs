@@ -16,7 +16,7 @@ const ATTEMPTS: usize = 8;
 ///
 /// # Errors
 /// An error of the hub's API server, or one that can be retried if the agent was always faster.
-pub async fn abandon(
+pub(crate) async fn abandon(
     writer: &Writer,
     caches: &PullCaches,
     work: &WorkMeta,

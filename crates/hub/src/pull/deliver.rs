@@ -38,7 +38,7 @@ const SLOWER: u32 = 3;
 
 /// Delivers bindings to agents through Works. Clones share their state.
 #[derive(Clone)]
-pub struct Pull {
+pub(crate) struct Pull {
     pub(super) caches: PullCaches,
     pub(super) writer: Writer,
     /// When the Works of a binding were last written, until there is a report.
@@ -51,7 +51,7 @@ pub struct Pull {
 
 /// Whether deleting a placement's Works also deletes their objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Removing {
+pub(crate) enum Removing {
     /// The objects that the agent has applied are deleted, too.
     Content,
     /// Only the Works are deleted, and their objects stay.
@@ -66,7 +66,7 @@ pub(crate) struct VettedWorks {
 
 /// The state of a delivery.
 #[derive(Debug)]
-pub enum Delivered {
+pub(crate) enum Delivered {
     /// The report for the binding.
     Reported(Reading),
     /// The agent has not answered yet. Check again after this delay.
@@ -80,7 +80,7 @@ pub enum Delivered {
 impl Pull {
     /// Creates an instance that has written nothing yet.
     #[must_use]
-    pub fn new(caches: PullCaches, writer: Writer) -> Self {
+    pub(crate) fn new(caches: PullCaches, writer: Writer) -> Self {
         Self {
             caches,
             writer,
@@ -191,7 +191,7 @@ impl Pull {
 
     /// Computes the writes that bring a cluster's Works to the desired state.
     #[must_use]
-    pub fn plan(&self, cluster: &str, desired: &DesiredWorks) -> Plan {
+    pub(crate) fn plan(&self, cluster: &str, desired: &DesiredWorks) -> Plan {
         let existing = self.caches.works_of(cluster, &desired.placement);
         plan(desired, &existing, |name| {
             self.cached_work(&desired.namespace, name)
@@ -257,7 +257,7 @@ impl Pull {
 
     /// The Works with the desired content, unchanged since the hub wrote them, and not being deleted.
     #[must_use]
-    pub fn current(&self, cluster: &str, desired: &DesiredWorks) -> Vec<Arc<WorkMeta>> {
+    pub(crate) fn current(&self, cluster: &str, desired: &DesiredWorks) -> Vec<Arc<WorkMeta>> {
         let plan = self.plan(cluster, desired);
         let kept = plan
             .items
@@ -366,7 +366,7 @@ impl Pull {
 
     /// The caches of the objects in the members' namespaces.
     #[must_use]
-    pub fn caches(&self) -> &PullCaches {
+    pub(crate) fn caches(&self) -> &PullCaches {
         &self.caches
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct DesiredStateWriter<'a> {
 impl DesiredStateWriter<'_> {
     /// Writes the missing or outdated Works of a plan, and the desired state on the first. Returns whether it wrote
     /// anything.
-    pub async fn write(
+    pub(crate) async fn write(
         &self,
         desired: &DesiredWorks,
         plan: &Plan,
@@ -110,7 +110,7 @@ impl DesiredStateWriter<'_> {
     }
 
     /// Puts a desired state on an existing Work without changing its manifests. Reports on it then wake this binding.
-    pub async fn set_desired_state(
+    pub(crate) async fn set_desired_state(
         &self,
         head: &WorkMeta,
         binding: &str,
@@ -133,7 +133,11 @@ impl DesiredStateWriter<'_> {
     }
 
     /// Pauses or resumes the desired state on a Work.
-    pub async fn set_paused(&self, head: &WorkMeta, is_paused: bool) -> Result<(), ApiError> {
+    pub(crate) async fn set_paused(
+        &self,
+        head: &WorkMeta,
+        is_paused: bool,
+    ) -> Result<(), ApiError> {
         let desired_state = head.order().filter(|_| is_paused);
         let step = match (
             desired_state.map(|it| it.text.to_string()),
@@ -151,7 +155,11 @@ impl DesiredStateWriter<'_> {
     }
 
     /// Answers the agent's question, unless the Work has that answer. Returns whether it wrote anything.
-    pub async fn write_answer(&self, head: &WorkMeta, answer: &Answer) -> Result<bool, ApiError> {
+    pub(crate) async fn write_answer(
+        &self,
+        head: &WorkMeta,
+        answer: &Answer,
+    ) -> Result<bool, ApiError> {
         let text = answer.text();
         if head.mark(labels::ANSWER) == Some(&text) {
             return Ok(false);
@@ -165,7 +173,7 @@ impl DesiredStateWriter<'_> {
     }
 
     /// Deletes Works, and leaves their objects. The first one is deleted last.
-    pub async fn delete(&self, works: &[Arc<WorkMeta>]) -> Result<(), ApiError> {
+    pub(crate) async fn delete(&self, works: &[Arc<WorkMeta>]) -> Result<(), ApiError> {
         for work in works.iter().rev() {
             abandon(self.writer, self.caches, work).await?;
         }

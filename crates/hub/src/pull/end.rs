@@ -40,7 +40,11 @@ pub(crate) struct WorkTeardown<'a> {
 
 impl WorkTeardown<'_> {
     /// Takes the next step in ending the Works: shrinks, empties or deletes them.
-    pub async fn run_next_step(&self, pull: &Pull, carried: &[Carried]) -> Result<(), ApiError> {
+    pub(crate) async fn run_next_step(
+        &self,
+        pull: &Pull,
+        carried: &[Carried],
+    ) -> Result<(), ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
         self.leftover_record(carried)
             .persist(pull, self.cluster)

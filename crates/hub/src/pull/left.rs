@@ -18,7 +18,7 @@ use crate::caches::works::PullCaches;
 pub(crate) struct LeftoverRecord(BTreeSet<String>);
 
 impl LeftoverRecord {
-    pub fn read_for_cluster(caches: &PullCaches, cluster: &str) -> Self {
+    pub(crate) fn read_for_cluster(caches: &PullCaches, cluster: &str) -> Self {
         let namespace = caches
             .namespaces
             .get(&ObjectKey::cluster(names::member_namespace(cluster)));
@@ -34,23 +34,23 @@ impl LeftoverRecord {
         Self(entries.map(str::to_owned).collect())
     }
 
-    pub fn has_work(&self, name: &str) -> bool {
+    pub(crate) fn has_work(&self, name: &str) -> bool {
         self.0.contains(&format!("Work/{name}"))
     }
 
-    pub fn has_namespace(&self, name: &str) -> bool {
+    pub(crate) fn has_namespace(&self, name: &str) -> bool {
         self.0.contains(&format!("Namespace/{name}"))
     }
 
     /// Adds an object that stays in a Work.
-    pub fn add(&mut self, work: &str, namespace: Option<&str>) {
+    pub(crate) fn add(&mut self, work: &str, namespace: Option<&str>) {
         self.0.insert(format!("Work/{work}"));
         self.0
             .extend(namespace.map(|name| format!("Namespace/{name}")));
     }
 
     /// Adds these entries to the record of a cluster.
-    pub async fn persist(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
+    pub(crate) async fn persist(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
         if self.0.is_subset(&Self::read_for_cluster(caches, cluster).0) {
             return Ok(());

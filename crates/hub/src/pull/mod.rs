@@ -5,8 +5,8 @@
 //! objects in the members' namespaces. Works are cached without their specs and without objects that have no
 //! problems. A digest in an annotation shows whether a Work is up to date ([`work`]).
 
-pub mod abandon;
-pub mod deliver;
+pub(crate) mod abandon;
+pub(crate) mod deliver;
 pub(crate) mod desired_state;
 pub(crate) mod end;
 pub(crate) mod left;

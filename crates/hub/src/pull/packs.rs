@@ -27,7 +27,7 @@ struct RecentPacks {
 
 impl PackCache {
     /// The pack of these manifests. `digest` is that of their Work.
-    pub fn get(&self, digest: Digest, manifests: &[Arc<Manifest>]) -> Value {
+    pub(crate) fn get(&self, digest: Digest, manifests: &[Arc<Manifest>]) -> Value {
         let known = {
             let mut recent = self.0.lock();
             if recent.bytes > MAX_BYTES {

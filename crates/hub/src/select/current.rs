@@ -46,7 +46,7 @@ impl Resources {
     ///
     /// # Errors
     /// The API server did not answer.
-    pub async fn is_current(
+    pub(crate) async fn is_current(
         &self,
         placement: &ObjectKey,
         manifests: &[Arc<Manifest>],

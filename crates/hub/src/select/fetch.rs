@@ -55,7 +55,7 @@ pub(super) struct FetchedObject {
 }
 
 /// An object on the hub in the form in which it is placed.
-pub struct HubObject {
+pub(crate) struct HubObject {
     /// The object's generation, if its kind has one.
     pub generation: Option<i64>,
     manifest: Arc<Manifest>,
@@ -66,7 +66,7 @@ pub struct HubObject {
 
 impl HubObject {
     /// Whether a snapshot with this manifest contains this version of the object.
-    pub fn is(&self, manifest: &Manifest) -> bool {
+    pub(crate) fn is(&self, manifest: &Manifest) -> bool {
         let essence = |it: &Manifest| {
             let it = it.without_tracking_marks();
             let unscaled = self.is_scaled.then(|| without_replicas(&it.object));

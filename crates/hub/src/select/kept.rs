@@ -30,7 +30,7 @@ const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
 /// A placement's selection, or the error that prevented it.
 #[derive(Clone, Debug)]
-pub struct Known {
+pub(crate) struct Known {
     /// The result of [`super::Resources::select`].
     pub outcome: Result<Arc<Selection>, SelectError>,
     /// When to select again even if nothing changes.
@@ -40,7 +40,7 @@ pub struct Known {
 impl Known {
     /// How long until the placement must select again.
     #[must_use]
-    pub fn wait(&self) -> Option<Duration> {
+    pub(crate) fn wait(&self) -> Option<Duration> {
         let now = clock::monotonic();
         self.again.map(|at| at.saturating_duration_since(now))
     }

@@ -73,9 +73,9 @@ use windlass_render::manifest::ManifestId;
 use self::divided::DivisionCache;
 use self::emptied::HeldEditKinds;
 use self::fetch::FetchedObjectStore;
-pub use self::fetch::HubObject;
+pub(crate) use self::fetch::HubObject;
 use self::held::HeldObjectTracker;
-pub use self::kept::Known;
+pub(crate) use self::kept::Known;
 use self::kept::{SelectionCache, SelectionCacheInputs};
 use self::reconcile::SelectionAttempt;
 pub(crate) use self::remembered::previously_selected_objects;
@@ -110,7 +110,7 @@ pub(crate) fn to_select_error(error: &ApiError) -> SelectError {
 /// Selects the resources of placements, and watches them for changes. Clones share their state. The watches end when
 /// the last clone is dropped.
 #[derive(Clone)]
-pub struct Resources {
+pub(crate) struct Resources {
     inner: Arc<ResourcesInner>,
 }
 
@@ -216,7 +216,7 @@ impl Resources {
 
     /// The last selected objects of a placement, in their form on the hub.
     #[must_use]
-    pub fn hub_objects(&self, placement: &ObjectKey) -> HashMap<ManifestId, HubObject> {
+    pub(crate) fn hub_objects(&self, placement: &ObjectKey) -> HashMap<ManifestId, HubObject> {
         self.inner.store.selected_objects(placement)
     }
 
@@ -245,7 +245,7 @@ impl Resources {
     }
 
     /// A placement's selection: the cached one, unless it may have changed. See [`Self::select`].
-    pub async fn selected(
+    pub(crate) async fn selected(
         &self,
         placement: &ObjectKey,
         selectors: &[ResourceSelectorTerm],
@@ -345,7 +345,7 @@ impl Resources {
 
     /// Wakes the placements that select an envelope of an Addon, although the envelope itself has not changed: the
     /// Addon has started or stopped listing it.
-    pub fn relisted(&self, addon: &str, envelope: &RenderedEnvelope) {
+    pub(crate) fn relisted(&self, addon: &str, envelope: &RenderedEnvelope) {
         let kind = renders::kind_of(envelope);
         let labels = BTreeMap::from([(labels::ADDON.to_owned(), addon.to_owned())]);
         let woken = self.inner.interests.lock().selecting(Object {
@@ -372,7 +372,7 @@ impl Resources {
     }
 
     /// Removes a placement's interest. Watches without users end, and objects that nobody selects are freed.
-    pub fn forget(&self, placement: &ObjectKey) {
+    pub(crate) fn forget(&self, placement: &ObjectKey) {
         self.inner.kept.forget(placement);
         self.inner.stored.forget(placement);
         self.inner.holds.forget(placement);

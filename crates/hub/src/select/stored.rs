@@ -229,7 +229,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not return the objects of the snapshot.
-    pub async fn hash_in(
+    pub(crate) async fn hash_in(
         &self,
         placement: &ObjectKey,
         latest: Option<&Group>,

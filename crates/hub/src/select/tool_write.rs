@@ -15,7 +15,7 @@ pub(crate) struct ToolWrite {
 }
 
 impl ToolWrite {
-    pub fn of(metadata: &ObjectMeta) -> Option<Self> {
+    pub(crate) fn of(metadata: &ObjectMeta) -> Option<Self> {
         let is_tool = |entry: &ManagedFieldsEntry| {
             let manager = entry.manager.as_deref();
             manager.and_then(GitOpsTool::of_field_manager).is_some()
@@ -32,7 +32,7 @@ impl ToolWrite {
     }
 
     /// The same, unless somebody else has edited the spec since.
-    pub fn of_spec(metadata: &ObjectMeta) -> Option<Self> {
+    pub(crate) fn of_spec(metadata: &ObjectMeta) -> Option<Self> {
         let edited = last_write_time(metadata, |entry| {
             let fields = entry.fields_v1.as_ref();
             fields.is_some_and(|it| it.0.get("f:spec").is_some())
@@ -41,7 +41,7 @@ impl ToolWrite {
     }
 
     /// False if one of the times is unknown.
-    pub fn is_before(self, time: Option<Timestamp>) -> bool {
+    pub(crate) fn is_before(self, time: Option<Timestamp>) -> bool {
         self.at.is_some() && self.at < time
     }
 }

@@ -58,10 +58,6 @@ impl Triggers {
 }
 
 impl caches::works::Triggers for Triggers {
-    fn work(&self) -> OnChange<WorkMeta> {
-        self.work_handler_with_lookup(binding_of)
-    }
-
     fn agent(&self) -> OnChange<InternalMemberCluster> {
         let queue = self.queues.clusters.clone();
         Arc::new(move |change| {

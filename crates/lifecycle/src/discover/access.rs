@@ -52,13 +52,13 @@ pub struct ProcessCredentials {
 
 /// A way to a source's cluster that this process may use.
 #[derive(Clone)]
-pub struct SourceAccess {
+pub(crate) struct SourceAccess {
     pub config: Kubeconfig,
     tokens: Option<TokenSource>,
 }
 
 impl ProcessCredentials {
-    pub fn choose_access(
+    pub(crate) fn choose_access(
         &self,
         settings: &Settings,
         source: &ClusterSource,
@@ -210,7 +210,7 @@ fn add_extensions(config: &mut Kubeconfig, extensions: Vec<Value>) {
 
 impl SourceAccess {
     /// A route with a kubeconfig's own credentials.
-    pub const fn new(config: Kubeconfig) -> Self {
+    pub(crate) const fn new(config: Kubeconfig) -> Self {
         Self {
             config,
             tokens: None,
@@ -218,7 +218,7 @@ impl SourceAccess {
     }
 
     /// Asks the cluster for its identity.
-    pub async fn connect(&self) -> Result<ReachedCluster, SourceOutcome> {
+    pub(crate) async fn connect(&self) -> Result<ReachedCluster, SourceOutcome> {
         let server = kubeconfig::server(&self.config).unwrap_or_default();
         // A URL may have a password.
         if server.split('/').nth(2).unwrap_or(&server).contains('@') {

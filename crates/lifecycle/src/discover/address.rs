@@ -24,7 +24,7 @@ use crate::join::address::has_address_override;
 use crate::join::identity::{stored_kubeconfig, stored_secret};
 
 /// A member, and the route of a source that leads to the same cluster.
-pub struct AddressUpdate<'a> {
+pub(crate) struct AddressUpdate<'a> {
     pub hub: &'a Writer,
     pub name: &'a str,
     pub uid: &'a str,
@@ -33,13 +33,13 @@ pub struct AddressUpdate<'a> {
 }
 
 /// What the hub has, if it is not the address of the source.
-pub struct OutdatedAddress {
+pub(crate) struct OutdatedAddress {
     secret: Secret,
     stored: Kubeconfig,
 }
 
 impl AddressUpdate<'_> {
-    pub async fn find_outdated(&self) -> Result<Option<OutdatedAddress>, SourceOutcome> {
+    pub(crate) async fn find_outdated(&self) -> Result<Option<OutdatedAddress>, SourceOutcome> {
         let secret = stored_secret(self.hub, self.name).await;
         let secret = secret.map_err(|why| failed_outcome(why.to_string()))?;
         // An address from `join --server` is one that only the hub can reach.
@@ -60,7 +60,7 @@ impl AddressUpdate<'_> {
     }
 
     /// Verifies the source's address, and stores it unless this is a dry run.
-    pub async fn verify_and_store(
+    pub(crate) async fn verify_and_store(
         &self,
         outdated: OutdatedAddress,
         mode: DiscoverMode,
@@ -146,7 +146,7 @@ impl AddressUpdate<'_> {
     }
 }
 
-pub fn failed_outcome(why: String) -> SourceOutcome {
+pub(crate) fn failed_outcome(why: String) -> SourceOutcome {
     SourceState::Failed.to_outcome(reasons::HUB_WRITE_FAILED, why)
 }
 

@@ -15,10 +15,10 @@ use super::cloud::{API_VERSION, ARGO_CD_PROGRAM};
 use super::outcome::SourceState;
 use super::source::{ClusterSource, SourcePhase, fingerprint};
 
-pub const SELECTOR: &str = "argocd.argoproj.io/secret-type=cluster";
+pub(crate) const SELECTOR: &str = "argocd.argoproj.io/secret-type=cluster";
 
 /// The text under a key of a Secret. Empty if there is none.
-pub fn secret_value(secret: &DynamicObject, key: &str) -> String {
+pub(crate) fn secret_value(secret: &DynamicObject, key: &str) -> String {
     let encoded = secret.data["data"][key].as_str().unwrap_or_default();
     let bytes = STANDARD.decode(encoded).unwrap_or_default();
     let text = String::from_utf8_lossy(&bytes);
@@ -26,7 +26,7 @@ pub fn secret_value(secret: &DynamicObject, key: &str) -> String {
 }
 
 /// Replaces the credentials with their fingerprint, so that no cache has them.
-pub fn redact_credentials(secret: &mut DynamicObject) {
+pub(crate) fn redact_credentials(secret: &mut DynamicObject) {
     let whole = [
         secret_value(secret, "server"),
         secret_value(secret, "config"),
@@ -45,7 +45,7 @@ pub fn redact_credentials(secret: &mut DynamicObject) {
 
 /// Reads a Secret after [`redact_credentials`]. One that is being deleted counts as gone: that says nothing about the
 /// cluster.
-pub fn parse_source(secret: &DynamicObject) -> Option<ClusterSource> {
+pub(crate) fn parse_source(secret: &DynamicObject) -> Option<ClusterSource> {
     if secret.metadata.deletion_timestamp.is_some() {
         return None;
     }
@@ -102,7 +102,7 @@ fn field_ignoring_case<'a>(object: &'a Value, name: &str) -> &'a Value {
 }
 
 /// The kubeconfig that is equivalent to a Secret. An error never quotes the Secret.
-pub fn kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
+pub(crate) fn kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
     let (server, text) = (
         secret_value(secret, "server"),
         secret_value(secret, "config"),

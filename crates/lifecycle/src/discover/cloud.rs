@@ -7,8 +7,8 @@ use kube::config::ExecConfig;
 use serde_json::{Value, json};
 use windlass_cluster::providers::{ARGS_EXTENSION, CONFIG_EXTENSION};
 
-pub const ARGO_CD_PROGRAM: &str = "argocd-k8s-auth";
-pub const API_VERSION: &str = "client.authentication.k8s.io/v1beta1";
+pub(crate) const ARGO_CD_PROGRAM: &str = "argocd-k8s-auth";
+pub(crate) const API_VERSION: &str = "client.authentication.k8s.io/v1beta1";
 /// The application that stands for the API servers of all AKS clusters.
 const AKS_SERVER_ID: &str = "6dae42f8-4368-4678-94ff-3960e28e3630";
 /// The flags of `argocd-k8s-auth aws`, which the AWS CLI has too, and their names as settings.
@@ -19,7 +19,7 @@ const AWS_FLAGS: [(&str, &str); 3] = [
 ];
 
 /// A command line of Argo CD's program.
-pub struct CloudLogin<'a> {
+pub(crate) struct CloudLogin<'a> {
     /// `aws`, `gcp` or `azure`.
     pub cloud: &'a str,
     exec: &'a ExecConfig,
@@ -27,7 +27,7 @@ pub struct CloudLogin<'a> {
 }
 
 impl<'a> CloudLogin<'a> {
-    pub fn of(exec: &'a ExecConfig, server: &'a str) -> Option<Self> {
+    pub(super) fn of(exec: &'a ExecConfig, server: &'a str) -> Option<Self> {
         let program = Path::new(exec.command.as_ref()?).file_name()?;
         let cloud = exec.args.as_ref()?.first()?.as_str();
         let is_known = program == ARGO_CD_PROGRAM && ["aws", "gcp", "azure"].contains(&cloud);
@@ -72,7 +72,7 @@ impl<'a> CloudLogin<'a> {
 
     /// The extensions with which a credential provider can tell the cluster from others. The environment is left out,
     /// because it may have secrets.
-    pub fn extensions(&self) -> Vec<Value> {
+    pub(super) fn extensions(&self) -> Vec<Value> {
         if self.cloud != "aws" {
             return Vec::new();
         }
@@ -88,7 +88,7 @@ impl<'a> CloudLogin<'a> {
     }
 
     /// The cloud's own program, with the login of the person who runs it.
-    pub fn workstation_exec_config(&self) -> ExecConfig {
+    pub(crate) fn workstation_exec_config(&self) -> ExecConfig {
         let mut env = self.exec.env.clone();
         let (command, args) = match self.cloud {
             "aws" => {

@@ -6,9 +6,9 @@ use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 use super::source::{ClusterSource, SourcePhase};
 
 /// A Cluster's Secret has the Cluster's name and this suffix.
-pub const SECRET_SUFFIX: &str = "-kubeconfig";
+pub(crate) const SECRET_SUFFIX: &str = "-kubeconfig";
 /// The key of the kubeconfig in that Secret.
-pub const SECRET_KEY: &str = "value";
+pub(crate) const SECRET_KEY: &str = "value";
 /// `clusterctl move` deletes a Cluster here after it has created it on another management cluster. The cluster itself
 /// stays, as it does while its Cluster is paused.
 const NOT_TORN_DOWN: [&str; 2] = [
@@ -17,14 +17,14 @@ const NOT_TORN_DOWN: [&str; 2] = [
 ];
 
 /// The versions of the kind, newest first.
-pub fn resources() -> Vec<ApiResource> {
+pub(crate) fn resources() -> Vec<ApiResource> {
     let kind = |version| GroupVersionKind::gvk("cluster.x-k8s.io", version, "Cluster");
     let resource = |version| ApiResource::from_gvk(&kind(version));
     ["v1beta2", "v1beta1"].map(resource).into()
 }
 
 /// Returns `None` if only the object is being deleted, and not the cluster.
-pub fn parse_source(cluster: &DynamicObject) -> Option<ClusterSource> {
+pub(crate) fn parse_source(cluster: &DynamicObject) -> Option<ClusterSource> {
     let is_marked = |key: &&str| cluster.annotations().contains_key(*key);
     let stays = cluster.data["spec"]["paused"] == true || NOT_TORN_DOWN.iter().any(is_marked);
     let phase = match cluster.metadata.deletion_timestamp {

@@ -12,14 +12,14 @@ use super::outcome::SourceState;
 use super::source::{self, ClusterSource, OfferedAccess, SourcePhase, fingerprint};
 
 /// The versions of the kind, in the order in which they are tried.
-pub fn resources() -> Vec<ApiResource> {
+pub(crate) fn resources() -> Vec<ApiResource> {
     let kind = |version| GroupVersionKind::gvk("multicluster.x-k8s.io", version, "ClusterProfile");
     let resource = |version| ApiResource::from_gvk(&kind(version));
     ["v1alpha1", "v1alpha2"].map(resource).into()
 }
 
 /// A profile that is being deleted counts as gone: its manager may only have let go of the cluster.
-pub fn parse_source(profile: &DynamicObject) -> Option<ClusterSource> {
+pub(crate) fn parse_source(profile: &DynamicObject) -> Option<ClusterSource> {
     if profile.metadata.deletion_timestamp.is_some() {
         return None;
     }
@@ -58,7 +58,7 @@ fn clusters(profile: &DynamicObject) -> BTreeMap<&str, &Value> {
     clusters
 }
 
-pub fn offered_access(profile: &DynamicObject) -> Result<OfferedAccess, String> {
+pub(crate) fn offered_access(profile: &DynamicObject) -> Result<OfferedAccess, String> {
     let mut all = BTreeMap::new();
     for (name, cluster) in clusters(profile) {
         let config = source::build_kubeconfig(cluster, &json!({}));

@@ -25,7 +25,7 @@ const LONGEST_WITH_AGENT: usize = 50;
 
 /// The parts of a MemberCluster that decisions depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MemberSummary {
+pub(crate) struct MemberSummary {
     pub name: String,
     /// The annotation that names its source.
     pub mark: Option<String>,
@@ -42,14 +42,14 @@ pub struct MemberSummary {
 }
 
 impl MemberSummary {
-    pub fn uid_or_unknown(&self) -> &str {
+    pub(crate) fn uid_or_unknown(&self) -> &str {
         self.uid.as_deref().unwrap_or("unknown")
     }
 }
 
 /// The proof that a source's cluster has joined.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct JoinRecord {
+pub(crate) struct JoinRecord {
     /// The name of its ConfigMap.
     pub name: String,
     /// The name of the cluster in the fleet.
@@ -62,7 +62,7 @@ pub struct JoinRecord {
 
 /// Which cluster the current version of a source leads to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SourceIdentity {
+pub(crate) enum SourceIdentity {
     NotAsked,
     Unknown(SourceOutcome),
     /// The UID of its namespace `kube-system`.
@@ -71,7 +71,7 @@ pub enum SourceIdentity {
 
 /// Whether the hub has the address of the current version of a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum AddressComparison {
+pub(crate) enum AddressComparison {
     #[default]
     NotCompared,
     Current,
@@ -79,7 +79,7 @@ pub enum AddressComparison {
     Outdated(SourceOutcome),
 }
 
-pub struct SourceDecisionInput<'a> {
+pub(crate) struct SourceDecisionInput<'a> {
     pub settings: &'a Settings,
     pub hub_uid: &'a str,
     pub key: &'a ObjectKey,
@@ -101,7 +101,7 @@ pub struct SourceDecisionInput<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NextAction {
+pub(crate) enum NextAction {
     /// Ask the cluster for its identity.
     Identify,
     /// Give the hub the address of the source, if it differs.
@@ -123,7 +123,7 @@ pub enum NextAction {
     End,
 }
 
-pub fn decide(facts: &SourceDecisionInput<'_>) -> NextAction {
+pub(crate) fn decide(facts: &SourceDecisionInput<'_>) -> NextAction {
     match (facts.source, &facts.member) {
         (Some(source), Some(member)) => decide_for_member(facts, source, member),
         (Some(source), None) => decide_for_non_member(facts, source),

@@ -30,23 +30,23 @@ const CLUSTER: &str = "cluster";
 const VERSION: &str = "sourceVersion";
 
 /// What a change on the hub may affect.
-pub enum AffectedSources<'a> {
+pub(crate) enum AffectedSources<'a> {
     /// The source with this mark.
     Source(&'a str),
     /// Any source, because a name or a cluster has become free.
     All,
 }
 
-pub type OnChange = Arc<dyn Fn(AffectedSources<'_>) + Send + Sync>;
+pub(crate) type OnChange = Arc<dyn Fn(AffectedSources<'_>) + Send + Sync>;
 
 #[derive(Clone)]
-pub struct Caches {
+pub(crate) struct Caches {
     pub members: Cache<MemberCluster>,
     pub records: Cache<ConfigMap>,
 }
 
 impl Caches {
-    pub fn start(client: &Client, set: &CacheSet, id: &str, on_change: &OnChange) -> Self {
+    pub(super) fn start(client: &Client, set: &CacheSet, id: &str, on_change: &OnChange) -> Self {
         let (all, notify) = (watcher::Config::default(), Arc::clone(on_change));
         let options = CacheOptions {
             indexes: vec![
@@ -79,31 +79,31 @@ impl Caches {
         Self { members, records }
     }
 
-    pub fn member_by_source_ref(&self, mark: &str) -> Option<Arc<MemberCluster>> {
+    pub(crate) fn member_by_source_ref(&self, mark: &str) -> Option<Arc<MemberCluster>> {
         self.members.by_index(SOURCE, mark).into_iter().next()
     }
 
-    pub fn member_by_name(&self, name: &str) -> Option<MemberSummary> {
+    pub(crate) fn member_by_name(&self, name: &str) -> Option<MemberSummary> {
         Some(summarize_member(
             &*self.members.get(&ObjectKey::cluster(name))?,
         ))
     }
 
-    pub fn member_by_uid(&self, uid: &str) -> Option<MemberSummary> {
+    pub(crate) fn member_by_uid(&self, uid: &str) -> Option<MemberSummary> {
         Some(summarize_member(self.members.by_index(UID, uid).first()?))
     }
 
-    pub fn record_by_name(&self, name: &str) -> Option<JoinRecord> {
+    pub(crate) fn record_by_name(&self, name: &str) -> Option<JoinRecord> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, name);
         Some(parse_join_record(&*self.records.get(&key)?))
     }
 
-    pub fn record_by_uid(&self, uid: &str) -> Option<JoinRecord> {
+    pub(crate) fn record_by_uid(&self, uid: &str) -> Option<JoinRecord> {
         Some(parse_join_record(self.records.by_index(UID, uid).first()?))
     }
 
     /// Why the MemberCluster of a source can't be read, if it can't. It must not count as absent.
-    pub fn unreadable_reason(&self, mark: &str) -> Option<String> {
+    pub(crate) fn unreadable_reason(&self, mark: &str) -> Option<String> {
         let mut all = self.members.unreadable().into_iter();
         let found = all.find(|one| {
             let annotations = one.metadata.annotations.as_ref();
@@ -130,7 +130,7 @@ fn trim_for_cache(cluster: &mut MemberCluster) {
     }
 }
 
-pub fn summarize_member(cluster: &MemberCluster) -> MemberSummary {
+pub(crate) fn summarize_member(cluster: &MemberCluster) -> MemberSummary {
     MemberSummary {
         name: cluster.name_any(),
         mark: annotation(cluster, keys::DISCOVERED_FROM),
@@ -193,7 +193,7 @@ fn on_record_change(change: &Change<ConfigMap>, notify: &OnChange) {
 }
 
 /// What a source has of the labels and values that are copied.
-pub fn metadata_to_copy(settings: &Settings, source: &ClusterSource) -> CopiedMetadata {
+pub(crate) fn metadata_to_copy(settings: &Settings, source: &ClusterSource) -> CopiedMetadata {
     let label = |key: &String| (key.clone(), source.labels.get(key).cloned());
     let value = |it: &CopiedValue| {
         (
@@ -208,7 +208,7 @@ pub fn metadata_to_copy(settings: &Settings, source: &ClusterSource) -> CopiedMe
 }
 
 /// Gives a MemberCluster the labels and values that are copied. Returns whether that changed anything.
-pub fn copy_labels(
+pub(crate) fn copy_labels(
     settings: &Settings,
     source: &ClusterSource,
     cluster: &mut MemberCluster,
@@ -218,7 +218,7 @@ pub fn copy_labels(
     *values::labels_and_values(cluster) != before
 }
 
-pub struct DiscoveryHub {
+pub(crate) struct DiscoveryHub {
     pub writer: Writer,
     pub caches: Caches,
     /// The UID of the hub's namespace `kube-system`.
@@ -227,7 +227,7 @@ pub struct DiscoveryHub {
 
 impl DiscoveryHub {
     /// Updates the cache after a write that did not return the MemberCluster, or after a conflict.
-    pub async fn refresh_cached_member(&self, name: &str) -> Result<(), ApiError> {
+    pub(crate) async fn refresh_cached_member(&self, name: &str) -> Result<(), ApiError> {
         if let Some(live) = self.writer.get(None, name).await? {
             self.caches.members.observe(live);
         }
@@ -235,7 +235,7 @@ impl DiscoveryHub {
     }
 
     /// Tries twice, because the long-running process may record a cluster that `--once` has just joined.
-    pub async fn write_record(
+    pub(crate) async fn write_record(
         &self,
         settings: &Settings,
         source: &ObjectKey,
@@ -279,7 +279,7 @@ impl DiscoveryHub {
         Ok(())
     }
 
-    pub async fn delete_record(&self, name: &str) -> Result<(), ApiError> {
+    pub(crate) async fn delete_record(&self, name: &str) -> Result<(), ApiError> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, name);
         if let Some(stored) = self.caches.records.get(&key) {
             self.writer.delete(&*stored).await?;
@@ -289,13 +289,13 @@ impl DiscoveryHub {
     }
 
     /// Starts the cluster's leave, unless it has changed since the decision: somebody may have asked for a purge.
-    pub async fn start_leave(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+    pub(crate) async fn start_leave(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
         let deleted = self.writer.delete_unchanged(cluster).await;
         self.refresh_cached_member(&cluster.name_any()).await?;
         deleted
     }
 
-    pub async fn sync_labels(
+    pub(crate) async fn sync_labels(
         &self,
         settings: &Settings,
         source: &ClusterSource,
@@ -312,7 +312,7 @@ impl DiscoveryHub {
         Ok(())
     }
 
-    pub async fn set_condition(
+    pub(crate) async fn set_condition(
         &self,
         cached: &MemberCluster,
         status: Status,

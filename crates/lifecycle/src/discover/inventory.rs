@@ -25,7 +25,7 @@ const LONGEST_RETRY: Duration = Duration::from_secs(30);
 type Metadata = PartialObjectMeta<DynamicObject>;
 
 /// The sources in all namespaces. A change puts the affected ones into the queue.
-pub struct Inventory {
+pub(crate) struct Inventory {
     settings: Settings,
     pub queue: Queue<ObjectKey>,
     /// Whether each namespace can be read.
@@ -48,13 +48,13 @@ struct InventoryState {
 }
 
 /// What the inventory has under a key.
-pub struct InventoryEntry {
+pub(crate) struct InventoryEntry {
     pub source: Option<ClusterSource>,
     pub conflicting_source: Option<ObjectKey>,
 }
 
 impl Inventory {
-    pub fn new(settings: Settings, readable: IntGaugeVec) -> Arc<Self> {
+    pub(super) fn new(settings: Settings, readable: IntGaugeVec) -> Arc<Self> {
         Arc::new(Self {
             settings,
             queue: Queue::new(),
@@ -65,7 +65,7 @@ impl Inventory {
     }
 
     /// Returns `None` while the namespace can't be read, because a missing source then proves nothing.
-    pub fn get(&self, key: &ObjectKey) -> Option<InventoryEntry> {
+    pub(super) fn get(&self, key: &ObjectKey) -> Option<InventoryEntry> {
         let mut content = self.content.lock();
         let is_watched = self.settings.namespaces.contains(&key.namespace);
         if is_watched && content.problems.get(&key.namespace) != Some(&None) {
@@ -93,7 +93,7 @@ impl Inventory {
     }
 
     /// Drops a Cluster that has vanished, now that a worker has acted on its deletion.
-    pub fn mark_deletion_handled(&self, key: &ObjectKey) {
+    pub(crate) fn mark_deletion_handled(&self, key: &ObjectKey) {
         let mut content = self.content.lock();
         if content.deleted.remove(key) {
             content.sources.remove(key);
@@ -101,7 +101,7 @@ impl Inventory {
         }
     }
 
-    pub fn enqueue_all(&self) {
+    pub(crate) fn enqueue_all(&self) {
         let content = self.content.lock();
         for key in content.sources.keys() {
             self.queue.add_initial(key.clone());
@@ -109,7 +109,7 @@ impl Inventory {
     }
 
     /// Waits until each namespace was listed or has failed, so that clashes of names between them are known.
-    pub async fn wait_for_first_lists(&self) {
+    pub(crate) async fn wait_for_first_lists(&self) {
         let mut waiter = self.namespace_changes.waiter();
         while self.content.lock().problems.len() < self.settings.namespaces.len() {
             waiter.changed().await;
@@ -117,7 +117,7 @@ impl Inventory {
     }
 
     /// Watches a namespace for ever. After a failure it starts over, because the served version may have changed.
-    pub async fn watch(self: Arc<Self>, client: Client, namespace: String) {
+    pub(super) async fn watch(self: Arc<Self>, client: Client, namespace: String) {
         let mut retries = 0;
         loop {
             let started = clock::monotonic();

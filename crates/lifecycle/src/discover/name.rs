@@ -11,7 +11,7 @@ fn is_valid(name: &str) -> bool {
 
 /// The name in the annotation `windlass.dev/member-name`, or else one that is derived from the source's own name for
 /// the cluster.
-pub fn choose_name(chosen: Option<&str>, own: &str) -> Result<String, String> {
+pub(crate) fn choose_name(chosen: Option<&str>, own: &str) -> Result<String, String> {
     let shown = |name| text::cut_chars(name, 2 * LONGEST);
     match chosen.map(str::trim) {
         Some(name) if is_valid(name) => Ok(name.to_owned()),
@@ -59,7 +59,7 @@ fn derive_name(part: &str) -> Option<String> {
 }
 
 /// Whether a name matches a pattern, in which `*` stands for any text.
-pub fn matches_glob(pattern: &str, name: &str) -> bool {
+pub(crate) fn matches_glob(pattern: &str, name: &str) -> bool {
     let Some((start, pattern)) = pattern.split_once('*') else {
         return pattern == name;
     };

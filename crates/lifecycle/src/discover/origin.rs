@@ -18,14 +18,14 @@ use super::settings::Settings;
 use super::source::{ClusterSource, OfferedAccess, SourceKind, SourcePhase, fingerprint};
 use super::{argo_cd, cluster_api, cluster_profile, name};
 
-pub enum SourceReader {
+pub(crate) enum SourceReader {
     Server(Client),
     Contexts(Box<Kubeconfig>),
 }
 
 impl SourceReader {
     /// Lists all sources once.
-    pub async fn list(&self, settings: &Settings) -> Result<Vec<ClusterSource>, String> {
+    pub(super) async fn list(&self, settings: &Settings) -> Result<Vec<ClusterSource>, String> {
         let client = match self {
             Self::Server(client) => client,
             Self::Contexts(config) => return Ok(sources_from_contexts(config)),
@@ -38,7 +38,7 @@ impl SourceReader {
     }
 
     /// Reads a source's address and credentials. The caller uses them and drops them.
-    pub async fn read_offered_access(
+    pub(crate) async fn read_offered_access(
         &self,
         settings: &Settings,
         source: &ClusterSource,
@@ -86,7 +86,7 @@ impl SourceReader {
 }
 
 /// Reads the kubeconfig that the sources come from.
-pub fn read_kubeconfig(files: &Files) -> Result<Kubeconfig, String> {
+pub(crate) fn read_kubeconfig(files: &Files) -> Result<Kubeconfig, String> {
     let config = files.read()?;
     match config.contexts.is_empty() {
         true => Err(format!("the kubeconfig {files} has no context")),
@@ -94,12 +94,12 @@ pub fn read_kubeconfig(files: &Files) -> Result<Kubeconfig, String> {
     }
 }
 
-pub fn secret_resource() -> ApiResource {
+pub(crate) fn secret_resource() -> ApiResource {
     ApiResource::erase::<Secret>(&())
 }
 
 /// The label selector for the sources.
-pub fn selector(settings: &Settings) -> String {
+pub(crate) fn selector(settings: &Settings) -> String {
     let own = (settings.kind == SourceKind::ArgoCd).then_some(argo_cd::SELECTOR);
     let parts: Vec<&str> = own
         .into_iter()
@@ -109,7 +109,7 @@ pub fn selector(settings: &Settings) -> String {
 }
 
 /// The kind of the sources, in a version that the server has and that this account can list.
-pub async fn find_served_resource(
+pub(crate) async fn find_served_resource(
     client: &Client,
     settings: &Settings,
     namespace: &str,
@@ -141,13 +141,13 @@ pub async fn find_served_resource(
     ))
 }
 
-pub fn list_error_message(plural: &str, namespace: &str, error: &ApiError) -> String {
+pub(crate) fn list_error_message(plural: &str, namespace: &str, error: &ApiError) -> String {
     let why = error.message();
     format!("listing {plural} in namespace {namespace} of the source cluster failed: {why}")
 }
 
 /// Removes the credentials from a source's object.
-pub fn credential_redactor(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
+pub(crate) fn credential_redactor(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
     match kind {
         SourceKind::ArgoCd => Some(argo_cd::redact_credentials),
         _ => None,
@@ -155,7 +155,7 @@ pub fn credential_redactor(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
 }
 
 /// Reads an object after [`redact_credentials`]. The objects in a list of a built-in kind have no API version.
-pub fn parse_source(
+pub(crate) fn parse_source(
     kind: SourceKind,
     api_version: &str,
     object: &DynamicObject,
@@ -172,7 +172,7 @@ pub fn parse_source(
 }
 
 /// The Cluster that a Secret has credentials for, and the version of these.
-pub fn secret_version(secret: &impl ResourceExt) -> Option<(ObjectKey, String)> {
+pub(crate) fn secret_version(secret: &impl ResourceExt) -> Option<(ObjectKey, String)> {
     let name = secret.name_any();
     let cluster = name.strip_suffix(cluster_api::SECRET_SUFFIX)?;
     Some((
@@ -229,7 +229,7 @@ fn sources_from_contexts(config: &Kubeconfig) -> Vec<ClusterSource> {
     names.map(source).collect()
 }
 
-pub fn with_current_context(config: &Kubeconfig, context: &str) -> Kubeconfig {
+pub(crate) fn with_current_context(config: &Kubeconfig, context: &str) -> Kubeconfig {
     Kubeconfig {
         current_context: Some(context.to_owned()),
         ..config.clone()

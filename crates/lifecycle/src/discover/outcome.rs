@@ -38,7 +38,11 @@ impl SourceState {
         matches!(self, Self::Refused | Self::Failed)
     }
 
-    pub fn to_outcome(self, reason: &'static str, message: impl Into<String>) -> SourceOutcome {
+    pub(crate) fn to_outcome(
+        self,
+        reason: &'static str,
+        message: impl Into<String>,
+    ) -> SourceOutcome {
         SourceOutcome {
             state: self,
             reason,
@@ -48,7 +52,7 @@ impl SourceState {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SourceOutcome {
+pub(crate) struct SourceOutcome {
     pub state: SourceState,
     /// One CamelCase word.
     pub reason: &'static str,

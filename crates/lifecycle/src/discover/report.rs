@@ -11,14 +11,14 @@ use windlass_cluster::{Events, NewEvent};
 use super::outcome::{SourceOutcome, SourceState};
 use super::source::{ClusterSource, SourceKind};
 
-pub struct Metrics {
+pub(crate) struct Metrics {
     sources: IntGaugeVec,
     joins: IntCounterVec,
     pub readable: IntGaugeVec,
 }
 
 impl Metrics {
-    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
         let gauge =
             |name: &str, help: &str, label| IntGaugeVec::new(Opts::new(name, help), &[label]);
         let metrics = Self {
@@ -53,7 +53,7 @@ impl Metrics {
     }
 }
 
-pub struct Reporter {
+pub(crate) struct Reporter {
     pub kind: SourceKind,
     pub metrics: Metrics,
     /// Sends events to the source cluster.
@@ -61,13 +61,13 @@ pub struct Reporter {
 }
 
 impl Reporter {
-    pub fn count_join(&self, result: SourceState) {
+    pub(crate) fn count_join(&self, result: SourceState) {
         let joins = &self.metrics.joins;
         joins.with_label_values(&[result.as_str()]).inc();
     }
 
     /// Reports an outcome if it differs from the last one. A cluster that is in order needs no event after a restart.
-    pub fn report_if_changed(
+    pub(crate) fn report_if_changed(
         &self,
         source: Option<&ClusterSource>,
         last: Option<&SourceOutcome>,
@@ -90,7 +90,7 @@ impl Reporter {
         }
     }
 
-    pub fn send(&self, source: Option<&ClusterSource>, outcome: &SourceOutcome) {
+    pub(super) fn send(&self, source: Option<&ClusterSource>, outcome: &SourceOutcome) {
         let SourceOutcome {
             reason, message, ..
         } = outcome;

@@ -4,7 +4,7 @@ use windlass_api::ObjectKey;
 
 use super::source::{SourceKind, fingerprint};
 
-pub const FIELD_MANAGER: &str = "windlass-discover";
+pub(crate) const FIELD_MANAGER: &str = "windlass-discover";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiscoverMode {
@@ -38,19 +38,19 @@ pub struct CopiedValue {
 impl Settings {
     /// The value of `windlass.dev/discovered-from`. It has no UID, because sources get new ones when they are moved or
     /// restored.
-    pub fn source_ref(&self, source: &ObjectKey) -> String {
+    pub(crate) fn source_ref(&self, source: &ObjectKey) -> String {
         format!("{}/{source}", self.id)
     }
 
     /// The object that a mark names, if it is in this inventory.
-    pub fn parse_source_ref(&self, mark: &str) -> Option<ObjectKey> {
+    pub(crate) fn parse_source_ref(&self, mark: &str) -> Option<ObjectKey> {
         let rest = mark.strip_prefix(&self.id)?.strip_prefix('/')?;
         let (namespace, name) = rest.split_once('/')?;
         Some(ObjectKey::namespaced(namespace, name))
     }
 
     /// The name of the ConfigMap that records that a source has joined.
-    pub fn record_name(&self, source: &ObjectKey) -> String {
+    pub(crate) fn record_name(&self, source: &ObjectKey) -> String {
         format!(
             "windlass-discovered-{}",
             fingerprint(&self.source_ref(source))

@@ -35,7 +35,7 @@ const MOST_STEPS: usize = 8;
 
 /// What a process has found out about one version of a source.
 #[derive(Default)]
-pub struct SourceProgress {
+pub(crate) struct SourceProgress {
     version: Option<String>,
     pub uid: Option<String>,
     /// A client with the source's credentials.
@@ -50,7 +50,7 @@ pub struct SourceProgress {
 
 impl SourceProgress {
     /// The time until the next attempt, if one is planned.
-    pub fn retry_delay(&self) -> Option<Duration> {
+    pub(crate) fn retry_delay(&self) -> Option<Duration> {
         Some(self.due?.saturating_duration_since(clock::monotonic()))
     }
 
@@ -83,7 +83,7 @@ impl SourceProgress {
 
 /// One source, as it was when the work on it began.
 #[derive(Clone, Copy)]
-pub struct ObservedSource<'a> {
+pub(crate) struct ObservedSource<'a> {
     pub key: &'a ObjectKey,
     pub source: Option<&'a ClusterSource>,
     pub conflicting_source: Option<&'a ObjectKey>,
@@ -91,7 +91,7 @@ pub struct ObservedSource<'a> {
 
 /// What has happened to a source.
 #[derive(Default)]
-pub struct SourceReconcileResult {
+pub(crate) struct SourceReconcileResult {
     /// `None` if nothing is left of the source.
     pub outcome: Option<SourceOutcome>,
     /// The cluster's name in the fleet.
@@ -101,7 +101,7 @@ pub struct SourceReconcileResult {
     pub warnings: Vec<String>,
 }
 
-pub struct Discoverer {
+pub(crate) struct Discoverer {
     pub settings: Settings,
     pub origin: SourceReader,
     pub keys: ProcessCredentials,
@@ -112,7 +112,7 @@ pub struct Discoverer {
 
 /// Lets only one join at a time have a name or a cluster.
 #[derive(Default)]
-pub struct JoinLocks(Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>);
+pub(crate) struct JoinLocks(Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>);
 
 impl JoinLocks {
     async fn lock(&self, what: String) -> OwnedMutexGuard<()> {
@@ -129,7 +129,7 @@ impl JoinLocks {
 
 impl Discoverer {
     /// Returns an error if a write to the hub fails. `settled` then has what happened before that.
-    pub async fn reconcile_source(
+    pub(crate) async fn reconcile_source(
         &self,
         subject: ObservedSource<'_>,
         memory: &mut SourceProgress,
@@ -278,7 +278,7 @@ impl Discoverer {
     }
 
     /// Connects with a source's credentials, and notes which cluster answers.
-    pub async fn identify_cluster(
+    pub(crate) async fn identify_cluster(
         &self,
         source: Option<&ClusterSource>,
         memory: &mut SourceProgress,

@@ -40,7 +40,7 @@ impl SourceKind {
     }
 
     /// What a source of this kind is called.
-    pub const fn noun(self) -> &'static str {
+    pub(crate) const fn noun(self) -> &'static str {
         match self {
             Self::ClusterApi => "Cluster",
             Self::ArgoCd => "Secret",
@@ -50,7 +50,7 @@ impl SourceKind {
     }
 
     /// How a user gives a source another name in the fleet.
-    pub fn how_to_rename(self) -> String {
+    pub(crate) fn how_to_rename(self) -> String {
         match self {
             Self::Kubeconfig => {
                 "rename the context with: kubectl config rename-context OLD NEW".to_owned()
@@ -65,7 +65,7 @@ impl SourceKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SourcePhase {
+pub(crate) enum SourcePhase {
     /// The control plane does not accept requests yet.
     Starting,
     Ready,
@@ -76,7 +76,7 @@ pub enum SourcePhase {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ClusterSource {
+pub(crate) struct ClusterSource {
     /// The object's namespace and name, or the name of a context.
     pub key: ObjectKey,
     /// The object's UID, for events.
@@ -94,7 +94,7 @@ pub struct ClusterSource {
 
 impl ClusterSource {
     /// A source for an object. `own` is the inventory's name for the cluster.
-    pub fn of(object: &DynamicObject, own: &str, phase: SourcePhase) -> Self {
+    pub(crate) fn of(object: &DynamicObject, own: &str, phase: SourcePhase) -> Self {
         let chosen = object.annotations().get(keys::MEMBER_NAME);
         Self {
             key: ObjectKey::of(object),
@@ -115,7 +115,7 @@ impl ClusterSource {
     }
 
     /// Whether this source and another one compete for a name.
-    pub fn has_name_conflict_with(&self, other: &Self) -> bool {
+    pub(crate) fn has_name_conflict_with(&self, other: &Self) -> bool {
         self.key != other.key
             && self.name == other.name
             && matches!(self.phase, SourcePhase::Starting | SourcePhase::Ready)
@@ -123,19 +123,22 @@ impl ClusterSource {
 }
 
 /// A short digest that tells texts apart.
-pub fn fingerprint(text: &str) -> String {
+pub(crate) fn fingerprint(text: &str) -> String {
     text::start(&Digest::of_bytes(text.as_bytes()).to_string(), 16).to_owned()
 }
 
 /// How a source says that its cluster can be reached.
-pub enum OfferedAccess {
+pub(crate) enum OfferedAccess {
     Kubeconfig(Box<Kubeconfig>),
     /// A ClusterProfile has no credentials, but an address for each of some credential providers.
     Providers(BTreeMap<String, Kubeconfig>),
 }
 
 /// A kubeconfig with one context.
-pub fn build_kubeconfig(cluster: &Value, user: &Value) -> Result<Kubeconfig, serde_json::Error> {
+pub(crate) fn build_kubeconfig(
+    cluster: &Value,
+    user: &Value,
+) -> Result<Kubeconfig, serde_json::Error> {
     serde_json::from_value(json!({
         "current-context": "source",
         "contexts": [{ "name": "source", "context": { "cluster": "source", "user": "source" } }],

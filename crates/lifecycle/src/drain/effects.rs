@@ -23,7 +23,7 @@ struct ClusterContents {
     delivery: DeliveryKind,
 }
 
-pub async fn add_effects(
+pub(crate) async fn add_effects(
     client: &Client,
     cluster: &MemberCluster,
     plan: &mut DrainPlan,

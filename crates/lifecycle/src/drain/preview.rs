@@ -14,7 +14,7 @@ use super::survey::{BudgetEffect, DrainPlan, PlacementToDrain};
 const NAMED: usize = 10;
 
 /// All that `--dry-run` prints.
-pub fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions) -> String {
+pub(crate) fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions) -> String {
     let cluster = &options.name;
     let evicted = Vec::from_iter(plan.items.iter().filter(|it| it.evict));
     let removed = plan.items.iter().filter(|it| !it.evict);
@@ -60,7 +60,11 @@ pub fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions)
 }
 
 /// What the real drain says before it evicts `new`: their data, and what keeps it from finishing.
-pub fn announcement(plan: &DrainPlan, new: &[&PlacementToDrain], options: &DrainOptions) -> String {
+pub(crate) fn announcement(
+    plan: &DrainPlan,
+    new: &[&PlacementToDrain],
+    options: &DrainOptions,
+) -> String {
     let cluster = &options.name;
     let blocking = plan.remaining.iter().filter(|it| !it.is_ignored(options));
     let waiting = new
@@ -87,7 +91,7 @@ pub fn announcement(plan: &DrainPlan, new: &[&PlacementToDrain], options: &Drain
 }
 
 /// Whether a user should confirm these evictions.
-pub fn may_lose_data(items: &[&PlacementToDrain]) -> bool {
+pub(crate) fn may_lose_data(items: &[&PlacementToDrain]) -> bool {
     items
         .iter()
         .any(|it| !it.lost_data.is_empty() || !it.is_data_known)

@@ -22,7 +22,7 @@ const NEEDED: [(&str, &str, &[&str]); 5] = [
 ];
 
 /// Lists the missing rights as `VERB RESOURCE`. If an access review fails, the right counts as granted.
-pub async fn missing(hub: &Writer) -> Vec<String> {
+pub(crate) async fn missing(hub: &Writer) -> Vec<String> {
     let mut missing = Vec::new();
     for (group, resource, verbs) in NEEDED {
         for verb in verbs {

@@ -32,7 +32,7 @@ use super::DrainOptions;
 use crate::taint::cordon_taint;
 
 #[derive(Debug, Default)]
-pub struct DrainPlan {
+pub(crate) struct DrainPlan {
     /// Placements that will leave the cluster.
     pub items: Vec<PlacementToDrain>,
     pub remaining: Vec<RemainingPlacement>,
@@ -40,11 +40,11 @@ pub struct DrainPlan {
 
 impl DrainPlan {
     /// Whether something stays that the options don't accept.
-    pub fn would_fail(&self, options: &DrainOptions) -> bool {
+    pub(crate) fn would_fail(&self, options: &DrainOptions) -> bool {
         self.remaining.iter().any(|it| !it.is_ignored(options))
     }
 
-    pub fn sort(&mut self) {
+    pub(super) fn sort(&mut self) {
         self.items
             .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
         self.remaining
@@ -74,7 +74,7 @@ impl DrainPlan {
 
 /// A placement with its binding to the cluster.
 #[derive(Clone, Debug)]
-pub struct BoundPlacement {
+pub(crate) struct BoundPlacement {
     pub key: ObjectKey,
     pub binding: Arc<Binding>,
     /// The objects that its status names.
@@ -82,7 +82,7 @@ pub struct BoundPlacement {
 }
 
 impl BoundPlacement {
-    pub fn of(binding: Binding) -> Self {
+    pub(super) fn of(binding: Binding) -> Self {
         let label = binding.labels().get(labels::PARENT_PLACEMENT);
         let name = label.cloned().unwrap_or_else(|| binding.name_any());
         Self {
@@ -95,7 +95,7 @@ impl BoundPlacement {
 
 /// A placement that will leave the cluster.
 #[derive(Clone, Debug)]
-pub struct PlacementToDrain {
+pub(crate) struct PlacementToDrain {
     /// The placement; `NAMESPACE/NAME` for a ResourcePlacement.
     pub placement: String,
     pub bound: BoundPlacement,
@@ -116,7 +116,7 @@ pub struct PlacementToDrain {
 
 impl PlacementToDrain {
     /// Creates an entry for a placement that needs no eviction.
-    pub fn new(bound: BoundPlacement) -> Self {
+    pub(super) fn new(bound: BoundPlacement) -> Self {
         Self {
             placement: bound.key.to_string(),
             uid: bound.binding.uid().unwrap_or_default(),
@@ -134,7 +134,7 @@ impl PlacementToDrain {
 /// What a disruption budget does to an eviction, whatever the state of the clusters. A placement that has failed on the
 /// cluster is evicted even so.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum BudgetEffect {
+pub(crate) enum BudgetEffect {
     None,
     Limits,
     /// Somebody has forbidden evictions, and may allow them while the drain waits.
@@ -167,7 +167,7 @@ impl BudgetEffect {
 
 /// A placement that stays, and has objects in another one's Namespace or CRD.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SharedWith {
+pub(crate) struct SharedWith {
     /// None if the user may not read the objects.
     pub container: Option<ManifestId>,
     pub user: ObjectKey,
@@ -176,14 +176,14 @@ pub struct SharedWith {
 }
 
 /// Whether a removal has ended, except for a Namespace or CRD in which another placement has objects.
-pub fn is_only_sharing(binding: &Binding) -> bool {
+pub(crate) fn is_only_sharing(binding: &Binding) -> bool {
     binding.metadata.deletion_timestamp.is_some()
         && DataRecord::of(binding).remains == Some(RemainingObjectsState::Shared)
 }
 
 /// A placement that stays, and why.
 #[derive(Clone, Debug)]
-pub struct RemainingPlacement {
+pub(crate) struct RemainingPlacement {
     what: String,
     pub why: RemainingReason,
     /// None if its objects are unknown.
@@ -191,7 +191,7 @@ pub struct RemainingPlacement {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RemainingReason {
+pub(crate) enum RemainingReason {
     /// The placement is PickFixed.
     Fixed,
     /// ResourcePlacements can't be evicted.
@@ -212,7 +212,7 @@ pub enum RemainingReason {
 }
 
 impl RemainingReason {
-    pub const fn has_objects(&self) -> bool {
+    pub(crate) const fn has_objects(&self) -> bool {
         !matches!(self, Self::NotDeployed | Self::Retains(_))
     }
 
@@ -239,7 +239,7 @@ impl RemainingPlacement {
         }
     }
 
-    pub fn bound(bound: BoundPlacement, why: RemainingReason) -> Self {
+    pub(super) fn bound(bound: BoundPlacement, why: RemainingReason) -> Self {
         Self {
             what: placement_text(&bound.key),
             why,
@@ -247,12 +247,12 @@ impl RemainingPlacement {
         }
     }
 
-    pub fn is_ignored(&self, options: &DrainOptions) -> bool {
+    pub(crate) fn is_ignored(&self, options: &DrainOptions) -> bool {
         self.why.is_ignored(options)
     }
 
     /// The reason and the remedy, as a message for the user.
-    pub fn describe(&self, options: &DrainOptions) -> String {
+    pub(super) fn describe(&self, options: &DrainOptions) -> String {
         let cluster = &options.name;
         let why = match &self.why {
             RemainingReason::Fixed if options.ignore_fixed => {
@@ -304,7 +304,7 @@ impl RemainingPlacement {
 }
 
 /// Inspects all placements that are bound to a cluster.
-pub async fn inspect_placements(
+pub(crate) async fn inspect_placements(
     client: &Client,
     cluster: &MemberCluster,
 ) -> Result<DrainPlan, ApiError> {

@@ -16,7 +16,7 @@ use super::ownership_lock::JoinContext;
 use super::{check_role_not_terminating, retry_on_any_error};
 
 /// The hub's account on a member.
-pub struct Account {
+pub(crate) struct Account {
     member: Writer,
     /// Whether no part of the account existed before this command.
     is_new: bool,
@@ -48,7 +48,7 @@ impl Account {
     }
 
     /// Like [`Self::remove_if_new`], after a failed write to the hub. The hub may have stored the credentials anyway.
-    pub async fn remove_if_new_and_unused(
+    pub(crate) async fn remove_if_new_and_unused(
         &self,
         hub: &Writer,
         name: &str,

@@ -15,6 +15,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use url::{Host, Url};
+use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
@@ -24,7 +25,6 @@ use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::is_insecure;
 use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::Endpoint;
-use windlass_member::install::SERVICE_ACCOUNT;
 
 use super::identity::{JoinCandidate, stored_kubeconfig, stored_secret, uid_of};
 use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
@@ -114,7 +114,7 @@ pub(super) fn override_endpoint(
 }
 
 /// Whether flags have set the address in the hub's credentials.
-pub fn has_address_override(secret: &Secret) -> bool {
+pub(crate) fn has_address_override(secret: &Secret) -> bool {
     secret
         .annotations()
         .get(keys::ADDRESS_CHOSEN)
@@ -142,7 +142,7 @@ async fn stored_address_override(
 }
 
 /// The address at which the hub reaches a member.
-pub struct MemberAddress {
+pub(crate) struct MemberAddress {
     pub endpoint: Endpoint,
     /// Whether flags set the address, in this join or an earlier one.
     is_chosen: bool,

@@ -9,7 +9,7 @@ use windlass_client::Failure;
 use windlass_member::credentials::Endpoint;
 
 /// The endpoint of the current context. A CA file is inlined, because the hub can't read it.
-pub fn from_kubeconfig(config: &Kubeconfig) -> Result<Endpoint, Failure> {
+pub(crate) fn from_kubeconfig(config: &Kubeconfig) -> Result<Endpoint, Failure> {
     let cluster = current_cluster(config)?;
     let server = cluster.server.clone().filter(|server| !server.is_empty());
     let ca_data = match (

@@ -17,7 +17,10 @@ use windlass_views::placement::is_external;
 const NAMED: usize = 5;
 
 /// The apps that a cluster without labels gets at once, and the staged apps in whose stages it is missing.
-pub async fn warnings(hub: &Client, cluster: &MemberCluster) -> Result<Vec<String>, ApiError> {
+pub(crate) async fn warnings(
+    hub: &Client,
+    cluster: &MemberCluster,
+) -> Result<Vec<String>, ApiError> {
     let api: Api<Placement> = api_in(hub.clone(), "");
     let mut selecting = once::list(&api, None).await?.objects;
     selecting.retain(|it| it.metadata.deletion_timestamp.is_none() && selects(it, cluster));

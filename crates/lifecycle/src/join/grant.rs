@@ -34,7 +34,7 @@ use super::{
 use crate::fleet;
 
 /// What the hub gets on a member.
-pub struct AccessGrant<'a> {
+pub(crate) struct AccessGrant<'a> {
     pub hub: &'a Writer,
     pub name: &'a str,
     pub candidate: &'a JoinCandidate,
@@ -44,7 +44,7 @@ pub struct AccessGrant<'a> {
 }
 
 /// New credentials for a member, not yet stored on the hub.
-pub struct IssuedCredentials<'a> {
+pub(crate) struct IssuedCredentials<'a> {
     pub secret: Secret,
     grant: AccessGrant<'a>,
     account: Account,
@@ -62,7 +62,7 @@ struct PreviousAccess {
 
 impl<'a> AccessGrant<'a> {
     /// Gives the hub rights on a member. If that fails, a new account is removed.
-    pub async fn issue_credentials(
+    pub(crate) async fn issue_credentials(
         self,
         joining: &mut JoinContext,
     ) -> Result<IssuedCredentials<'a>, Failure> {
@@ -199,7 +199,7 @@ impl<'a> AccessGrant<'a> {
 impl IssuedCredentials<'_> {
     /// Reports that the credentials are stored, and revokes the earlier ones. If storing failed, removes a newly
     /// created account. `patience` is how long the hub may take to test a provider; with zero, nothing is tested.
-    pub async fn commit_or_roll_back(
+    pub(crate) async fn commit_or_roll_back(
         &self,
         joining: &JoinContext,
         stored: Result<(), Failure>,

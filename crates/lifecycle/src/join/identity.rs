@@ -24,7 +24,7 @@ use crate::fleet::hub_uid;
 
 /// A cluster that has answered with an administrator's credentials.
 #[derive(Clone)]
-pub struct ConnectedCluster {
+pub(crate) struct ConnectedCluster {
     pub member: Writer,
     pub endpoint: Endpoint,
     /// The UID of the cluster's `kube-system` namespace.
@@ -33,7 +33,7 @@ pub struct ConnectedCluster {
 
 impl ConnectedCluster {
     /// Reads the cluster's identity. `client` was made from `kubeconfig`.
-    pub async fn identify(client: Client, kubeconfig: &Kubeconfig) -> Result<Self, Failure> {
+    pub(crate) async fn identify(client: Client, kubeconfig: &Kubeconfig) -> Result<Self, Failure> {
         let member = Writer::new(client, FIELD_MANAGER);
         Ok(Self {
             endpoint: endpoint::from_kubeconfig(kubeconfig)?,
@@ -45,7 +45,7 @@ impl ConnectedCluster {
 
 /// How a command reaches a member.
 #[derive(Clone, Copy)]
-pub enum MemberConnector<'a> {
+pub(crate) enum MemberConnector<'a> {
     Files(&'a Files),
     Connected(&'a ConnectedCluster),
 }
@@ -70,7 +70,7 @@ impl MemberConnector<'_> {
 }
 
 /// A cluster that has passed the checks for its name.
-pub struct JoinCandidate {
+pub(crate) struct JoinCandidate {
     pub member: Writer,
     pub endpoint: Endpoint,
     /// The UID of the cluster's `kube-system` namespace, which can't be recreated.
@@ -81,7 +81,7 @@ pub struct JoinCandidate {
 
 impl JoinCandidate {
     /// Connects to a cluster and checks its identity. `known`: the MemberCluster of that name, if it exists.
-    pub async fn check(
+    pub(crate) async fn check(
         hub: &Writer,
         name: &str,
         known: Option<&MemberCluster>,
@@ -225,17 +225,17 @@ async fn stored_server(hub: &Writer, name: &str) -> Result<Option<String>, Failu
     Ok(stored.map(|stored| stored.server))
 }
 
-pub async fn stored_secret(hub: &Writer, name: &str) -> Result<Option<Secret>, Failure> {
+pub(crate) async fn stored_secret(hub: &Writer, name: &str) -> Result<Option<Secret>, Failure> {
     hub.get(Some(names::HUB_NAMESPACE), &names::credentials_secret(name))
         .await
         .context("reading the credentials on the hub")
 }
 
-pub fn stored_kubeconfig(secret: &Secret) -> Option<Kubeconfig> {
+pub(crate) fn stored_kubeconfig(secret: &Secret) -> Option<Kubeconfig> {
     parse_stored_kubeconfig(&secret.data.as_ref()?.get(KUBECONFIG_KEY)?.0).ok()
 }
 
-pub async fn uid_of(member: &Writer) -> Result<String, Failure> {
+pub(crate) async fn uid_of(member: &Writer) -> Result<String, Failure> {
     let namespace: Option<Namespace> = member
         .get(None, "kube-system")
         .await

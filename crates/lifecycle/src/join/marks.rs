@@ -22,13 +22,13 @@ pub struct JoinedByAnnotation {
 }
 
 /// The labels and values that a cluster gets from its source. A key without a text is removed.
-pub struct CopiedMetadata {
+pub(crate) struct CopiedMetadata {
     pub labels: Vec<(String, Option<String>)>,
     pub values: Vec<(String, Option<String>)>,
 }
 
 impl CopiedMetadata {
-    pub fn apply(self, cluster: &mut MemberCluster) {
+    pub(crate) fn apply(self, cluster: &mut MemberCluster) {
         for (key, text) in self.labels {
             set_or_remove(cluster.labels_mut(), key, text);
         }
@@ -101,7 +101,7 @@ impl ClusterMetadataEdits {
 }
 
 /// The message that a cluster which has come back has its labels and taints again.
-pub fn restored_labels_message(name: &str, former: &Former) -> String {
+pub(crate) fn restored_labels_message(name: &str, former: &Former) -> String {
     format!(
         "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
         flags_to_restore(former)
@@ -109,7 +109,7 @@ pub fn restored_labels_message(name: &str, former: &Former) -> String {
 }
 
 /// The flags that give a cluster what it had before it left.
-pub fn flags_to_restore(former: &Former) -> String {
+pub(crate) fn flags_to_restore(former: &Former) -> String {
     let values = former
         .values
         .iter()

@@ -63,7 +63,7 @@ pub(super) async fn bound_subjects(member: &Writer) -> Result<Vec<Subject>, Fail
 }
 
 /// How the hub authenticates to one member.
-pub enum HubAuthMethod {
+pub(crate) enum HubAuthMethod {
     /// A token for 90 days, or one that never expires if the cluster grants less.
     LastingToken,
     ShortLivedToken,

@@ -17,7 +17,7 @@ use crate::fleet;
 
 /// The hub that a cluster joins.
 #[derive(Clone)]
-pub struct JoinContext {
+pub(crate) struct JoinContext {
     uid: String,
     /// The ID that distinguishes this hub from its copies, if one was assigned.
     copy: Option<String>,
@@ -51,7 +51,7 @@ enum OwnershipLockAction {
 }
 
 impl JoinContext {
-    pub async fn of(
+    pub(crate) async fn of(
         hub: &Writer,
         kubeconfig: &Files,
         cluster: &str,
@@ -70,7 +70,7 @@ impl JoinContext {
     }
 
     /// Prints a progress line.
-    pub fn print_line(&self, line: &str) {
+    pub(crate) fn print_line(&self, line: &str) {
         if self.verbosity != Verbosity::Quiet {
             print_line(line);
         }
@@ -119,7 +119,7 @@ impl JoinContext {
     }
 
     /// Fails if another hub manages the cluster and `--take-over` is not set.
-    pub async fn check_ownership_lock(&self, member: &Writer) -> Result<(), ApiError> {
+    pub(crate) async fn check_ownership_lock(&self, member: &Writer) -> Result<(), ApiError> {
         match self.choose_lock_action(
             read_ownership_lock(member)
                 .await?
@@ -137,7 +137,7 @@ impl JoinContext {
     }
 
     /// Whether the ownership lock names another hub.
-    pub async fn is_locked_by_other_hub(&self, member: &Writer) -> Result<bool, ApiError> {
+    pub(crate) async fn is_locked_by_other_hub(&self, member: &Writer) -> Result<bool, ApiError> {
         let ownership_lock = read_ownership_lock(member)
             .await?
             .as_ref()
@@ -147,7 +147,7 @@ impl JoinContext {
 
     /// Locks the cluster. `role` is the UID of the hub's ClusterRole there, which owns the lock. After a conflict,
     /// the caller must repeat its checks.
-    pub async fn acquire_ownership_lock(
+    pub(crate) async fn acquire_ownership_lock(
         &mut self,
         hub: &Writer,
         member: &Writer,
@@ -158,7 +158,7 @@ impl JoinContext {
     }
 
     /// Makes another hub stop writing to a cluster that gets an agent. `role` is the UID of the agent's ClusterRole.
-    pub async fn lock_out_other_hub(
+    pub(crate) async fn lock_out_other_hub(
         &self,
         hub: &Writer,
         member: &Writer,

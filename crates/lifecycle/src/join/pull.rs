@@ -14,7 +14,7 @@
 mod arrival;
 mod hub_account;
 mod hub_address;
-pub mod installed;
+pub(crate) mod installed;
 mod kubefleet;
 mod manifests;
 mod preflight;
@@ -39,7 +39,7 @@ use windlass_plan::cluster::is_push;
 use windlass_plan::replaced::mark_replaced;
 
 use self::arrival::AgentJoinWaiter;
-pub use self::arrival::read_pod_problem;
+pub(crate) use self::arrival::read_pod_problem;
 use self::hub_account::HubAccount;
 use self::hub_address::HubAddress;
 use self::installed::AgentOwner;
@@ -80,7 +80,7 @@ impl AgentInstallOptions {
 }
 
 /// What the user has asked for.
-pub struct AgentInstallRequest<'a> {
+pub(crate) struct AgentInstallRequest<'a> {
     pub hub: &'a Writer,
     pub hub_files: &'a Files,
     pub name: &'a str,
@@ -110,7 +110,7 @@ impl AgentInstallRequest<'_> {
 }
 
 /// A member that has passed the checks.
-pub struct CheckedMember {
+pub(crate) struct CheckedMember {
     pub candidate: JoinCandidate,
     joining: JoinContext,
     earlier: Option<AgentOwner>,
@@ -118,7 +118,7 @@ pub struct CheckedMember {
 }
 
 /// An installation that has passed the checks.
-pub struct AgentInstaller<'a> {
+pub(crate) struct AgentInstaller<'a> {
     request: AgentInstallRequest<'a>,
     /// None with `--print`.
     pub target: Option<CheckedMember>,
@@ -133,7 +133,7 @@ pub struct AgentInstaller<'a> {
 
 impl<'a> AgentInstaller<'a> {
     /// Checks the user's rights and the cluster's identity.
-    pub async fn check(request: AgentInstallRequest<'a>) -> Result<Self, Failure> {
+    pub(crate) async fn check(request: AgentInstallRequest<'a>) -> Result<Self, Failure> {
         let (hub, name) = (request.hub, request.name);
         let rules = manifests::agent_cluster_rules(super::load_rbac_rules(request.rights)?);
         let candidate = match request.member {
@@ -185,7 +185,7 @@ impl<'a> AgentInstaller<'a> {
     }
 
     /// Says how to revoke a permanent token that the agent may still need.
-    pub async fn warn_of_permanent_token(&self) -> Result<(), Failure> {
+    pub(crate) async fn warn_of_permanent_token(&self) -> Result<(), Failure> {
         match self.uses_short_lived_token() {
             true => hub_account::warn_of_permanent_token(&self.request).await,
             false => Ok(()),
@@ -217,7 +217,7 @@ impl<'a> AgentInstaller<'a> {
     }
 
     /// Deletes the account if another cluster has its tokens.
-    pub async fn revoke_other_cluster(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn revoke_other_cluster(&mut self) -> Result<(), Failure> {
         let Some(live) = self.account.as_ref() else {
             return Ok(());
         };
@@ -237,7 +237,7 @@ impl<'a> AgentInstaller<'a> {
     }
 
     /// Records in a MemberCluster which cluster it is.
-    pub fn record_cluster_identity(&self, cluster: &mut MemberCluster) {
+    pub(crate) fn record_cluster_identity(&self, cluster: &mut MemberCluster) {
         match &self.target {
             Some(target) => {
                 target.candidate.record_identity(cluster);
@@ -256,7 +256,7 @@ impl<'a> AgentInstaller<'a> {
     }
 
     /// Creates the account, and installs the agent or prints its manifests.
-    pub async fn install(&self) -> Result<AgentJoinWaiter, Failure> {
+    pub(crate) async fn install(&self) -> Result<AgentJoinWaiter, Failure> {
         let AgentInstallRequest { hub, name, .. } = self.request;
         let wanted = HubAccount {
             name,
@@ -317,7 +317,7 @@ impl<'a> AgentInstaller<'a> {
     }
 
     /// Stops KubeFleet's agent. With `--print`, says how to do that.
-    pub async fn stop_kubefleet_agent(&self) -> Result<(), Failure> {
+    pub(crate) async fn stop_kubefleet_agent(&self) -> Result<(), Failure> {
         let Some(target) = &self.target else {
             kubefleet::print_stop_instructions(&self.request);
             return Ok(());

@@ -10,7 +10,7 @@ use windlass_client::{Failure, api_failure};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::members::former::Former;
 use windlass_hub::members::pull::account;
-use windlass_member::{credentials, install};
+use windlass_member::credentials;
 
 use super::JoinOptions;
 use super::identity::JoinCandidate;
@@ -20,7 +20,7 @@ use crate::fleet;
 /// The labels and taints that a cluster gets back. A different cluster under the same name gets them only with
 /// `--replace`, because labels determine which Secrets a cluster receives. Without its `uid`, a cluster counts as the
 /// same if it had the same agent's account, as for a MemberCluster that a user creates.
-pub async fn read_former_labels(
+pub(crate) async fn read_former_labels(
     hub: &Writer,
     options: &JoinOptions,
     known: Option<&MemberCluster>,
@@ -54,7 +54,7 @@ pub async fn read_former_labels(
 }
 
 /// Stores the credentials, and creates or updates the MemberCluster.
-pub async fn register(
+pub(crate) async fn register(
     hub: &Writer,
     options: &JoinOptions,
     candidate: &JoinCandidate,
@@ -88,7 +88,7 @@ pub async fn register(
 }
 
 /// Creates or updates the MemberCluster of a cluster with an agent. `prepare` sets what only the caller knows.
-pub async fn register_agent(
+pub(crate) async fn register_agent(
     hub: &Writer,
     options: &JoinOptions,
     former: Option<&Former>,
@@ -150,7 +150,7 @@ async fn create_namespace(hub: &Writer) -> Result<(), Failure> {
     }
 }
 
-pub async fn store_credentials(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
+pub(crate) async fn store_credentials(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
     let mut created = hub.create(secret).await;
     // Only an administrator may create the namespace, and it usually exists.
     if matches!(created, Err(ApiError::NotFound(_))) {
@@ -178,7 +178,7 @@ pub(super) async fn update_credentials(hub: &Writer, secret: &Secret) -> Result<
 fn new_member_cluster(options: &JoinOptions) -> MemberCluster {
     let identity = Identity {
         kind: "ServiceAccount".to_owned(),
-        name: install::SERVICE_ACCOUNT.to_owned(),
+        name: windlass_api::names::SERVICE_ACCOUNT.to_owned(),
         namespace: Some(names::HUB_NAMESPACE.to_owned()),
         api_group: None,
     };

@@ -8,7 +8,7 @@ use windlass_cluster::files;
 use windlass_member::install;
 
 /// The hub's RBAC rules: all rights, or the rules in a file plus the minimum that the hub needs.
-pub fn load_rbac_rules(choice: &str) -> Result<Value, Failure> {
+pub(crate) fn load_rbac_rules(choice: &str) -> Result<Value, Failure> {
     if choice == "all" {
         return Ok(install::all_rights());
     }

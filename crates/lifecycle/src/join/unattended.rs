@@ -15,7 +15,7 @@ use windlass_member::claim::{self, Claim};
 use super::address::{self, AddressOptions};
 use super::identity::{ConnectedCluster, MemberConnector};
 use super::marks::ClusterMetadataEdits;
-pub use super::marks::{CopiedMetadata, JoinedByAnnotation};
+pub(crate) use super::marks::{CopiedMetadata, JoinedByAnnotation};
 use super::method::AuthMethodOptions;
 use super::ownership_lock::Verbosity;
 use super::pull::{self, AgentInstallOptions};
@@ -34,7 +34,7 @@ pub struct UnattendedOptions {
 
 /// A cluster that has answered, and the credential provider that its source has needed for that.
 #[derive(Clone)]
-pub struct ReachedCluster {
+pub(crate) struct ReachedCluster {
     pub connected: ConnectedCluster,
     pub provider: Option<String>,
     /// The source's extensions for the provider's program.
@@ -101,7 +101,7 @@ impl UnattendedOptions {
 }
 
 /// Describes the hub that manages a cluster, if it is not the one with this UID. This only reads.
-pub async fn describe_other_hub(
+pub(crate) async fn describe_other_hub(
     cluster: &ConnectedCluster,
     hub_uid: &str,
 ) -> Result<Option<String>, Failure> {

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Deletes the Works that the placement has left on the hub, and waits until the agent has deleted its copy of them.
 /// This changes none of the placed objects.
-pub async fn stop_managing_orphan(
+pub(crate) async fn stop_managing_orphan(
     hub: &Writer,
     member: &Client,
     orphan: &Orphan,

@@ -54,7 +54,7 @@ impl Orphan {
     }
 
     /// The AppliedWork's record of the placement version that it holds.
-    pub fn version_record(&self) -> &str {
+    pub(crate) fn version_record(&self) -> &str {
         text_of(&self.work).unwrap_or_default()
     }
 }

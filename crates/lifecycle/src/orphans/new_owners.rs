@@ -28,7 +28,7 @@ use windlass_status::defaults::EffectiveApply;
 use super::find::Orphan;
 use crate::restore::snapshots::{list_groups, read_content};
 
-pub struct NewOwnerCandidates {
+pub(crate) struct NewOwnerCandidates {
     /// The placement that the orphan belonged to.
     former: ObjectKey,
     /// The latest versions of the placements that select the cluster.
@@ -45,7 +45,7 @@ impl NewOwnerCandidates {
         }
     }
 
-    pub async fn read(hub: &Client, orphan: &Orphan) -> Result<Self, Failure> {
+    pub(super) async fn read(hub: &Client, orphan: &Orphan) -> Result<Self, Failure> {
         let failed = |error| api_failure("reading what other placements want", &error);
         let (mut placements, mut bindings) = (Vec::<Placement>::new(), Vec::<Binding>::new());
         for scope in Scope::BOTH {

@@ -9,7 +9,7 @@ use windlass_member::claim::{self, Claim};
 use windlass_plan::cluster::is_push;
 
 /// Returns an error message if another hub has locked the cluster. `hub` is this hub's UID.
-pub fn ownership_lock_conflict(
+pub(crate) fn ownership_lock_conflict(
     works: &[AppliedWork],
     cluster: &MemberCluster,
     hub: &str,
@@ -25,7 +25,7 @@ pub fn ownership_lock_conflict(
 }
 
 /// The error message for a cluster that the hub `other` manages.
-pub fn other_hub_message(cluster: &MemberCluster, other: &str) -> String {
+pub(crate) fn other_hub_message(cluster: &MemberCluster, other: &str) -> String {
     let mode = if is_push(cluster) { "" } else { " --pull" };
     format!(
         "cluster {} is managed by another hub, {other}; to let this hub manage it: windlass join {0}{mode} \
@@ -35,7 +35,7 @@ pub fn other_hub_message(cluster: &MemberCluster, other: &str) -> String {
 }
 
 /// The placement that an unreadable binding belongs to.
-pub fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
+pub(crate) fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
     let name = binding
         .metadata
         .labels
@@ -45,7 +45,7 @@ pub fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
 }
 
 /// The placement in an AppliedWork's labels. Older AppliedWorks have no labels.
-pub fn placement_of(work: &AppliedWork) -> Option<ObjectKey> {
+pub(crate) fn placement_of(work: &AppliedWork) -> Option<ObjectKey> {
     let name = work.labels().get(labels::PARENT_PLACEMENT)?;
     let namespace = work.labels().get(labels::PARENT_NAMESPACE);
     Some(ObjectKey::namespaced(

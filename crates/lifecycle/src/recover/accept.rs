@@ -44,7 +44,7 @@ use crate::restore::{self, RestoredObject, refusal_message};
 
 /// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
 /// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.
-pub async fn deliver_hub_version(
+pub(crate) async fn deliver_hub_version(
     hub: &Writer,
     all: &[ClusterKeptVersion],
     chosen: bool,
@@ -209,7 +209,7 @@ impl RolloutSettings {
 }
 
 /// Reads the versions that clusters keep.
-pub struct KeptVersionReader<'a> {
+pub(crate) struct KeptVersionReader<'a> {
     pub members: Members,
     /// All kept versions, including those that the command line does not select.
     pub everywhere: &'a [ClusterKeptVersion],
@@ -279,7 +279,7 @@ impl KeptVersionReader<'_> {
 }
 
 /// Restores the clusters' versions on the hub.
-pub async fn restore_cluster_versions(
+pub(crate) async fn restore_cluster_versions(
     hub: &Writer,
     reader: &KeptVersionReader<'_>,
     all: &[ClusterKeptVersion],

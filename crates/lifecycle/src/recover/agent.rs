@@ -13,7 +13,7 @@ use crate::restore::kept::ClusterKeptVersion;
 use crate::restore::works;
 
 /// Whether the hub has written the Works for the Windlass agent. Reading the manifests reports a failed request.
-pub async fn has_desired_state(hub: &Client, kept: &ClusterKeptVersion) -> bool {
+pub(crate) async fn has_desired_state(hub: &Client, kept: &ClusterKeptVersion) -> bool {
     let found = works::list_for_cluster(hub, &kept.placement, kept.cluster()).await;
     found.is_ok_and(|works| works::have_desired_state(&works))
 }
@@ -22,7 +22,7 @@ pub async fn has_desired_state(hub: &Client, kept: &ClusterKeptVersion) -> bool 
 ///
 /// # Errors
 /// The Works can't be listed or read.
-pub async fn read_work_manifests(
+pub(crate) async fn read_work_manifests(
     hub: &Client,
     kept: &ClusterKeptVersion,
 ) -> Result<Vec<Value>, String> {
@@ -37,7 +37,7 @@ pub async fn read_work_manifests(
 }
 
 /// Compares the hub's version with the manifests in the Works.
-pub async fn compare_with_works(
+pub(crate) async fn compare_with_works(
     hub: &Client,
     kept: &ClusterKeptVersion,
     wanted: &[Arc<Manifest>],

@@ -14,7 +14,10 @@ use super::BindingSelection;
 use crate::restore::kept::ClusterKeptVersion;
 
 /// The bindings of the chosen placements, for all clusters.
-pub async fn list_selected(hub: &Client, of: &BindingSelection) -> Result<Found<Binding>, Failure> {
+pub(crate) async fn list_selected(
+    hub: &Client,
+    of: &BindingSelection,
+) -> Result<Found<Binding>, Failure> {
     let mut apis = scoped_apis::<Binding>(hub, &of.namespace);
     if of.placement.is_some() {
         // A placement without a namespace is cluster-scoped.
@@ -42,7 +45,7 @@ pub async fn list_selected(hub: &Client, of: &BindingSelection) -> Result<Found<
 }
 
 /// The clusters that keep a version unknown to the hub, sorted by placement and name.
-pub fn kept_versions(bindings: Vec<Binding>) -> Vec<ClusterKeptVersion> {
+pub(crate) fn kept_versions(bindings: Vec<Binding>) -> Vec<ClusterKeptVersion> {
     let mut all: Vec<ClusterKeptVersion> = bindings
         .into_iter()
         .filter_map(ClusterKeptVersion::of)

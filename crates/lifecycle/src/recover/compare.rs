@@ -34,14 +34,14 @@ pub struct ObjectToChange {
 }
 
 /// An object that a cluster has.
-pub struct LiveObject {
+pub(crate) struct LiveObject {
     pub live: DynamicObject,
     /// The last applied manifest, if it may have fields that the hub's version lacks.
     pub applied: Option<Value>,
 }
 
 /// Compares the hub's manifests with a cluster's `inventory` and its `live` objects.
-pub fn diff_against_live(
+pub(crate) fn diff_against_live(
     manifests: &[Arc<Manifest>],
     inventory: &[ManifestId],
     live: &BTreeMap<ManifestId, LiveObject>,
@@ -83,7 +83,7 @@ fn changed_paths(manifest: &Manifest, had: &LiveObject) -> Vec<String> {
 }
 
 impl LiveObject {
-    pub fn of(manifest: &Manifest, live: DynamicObject) -> Self {
+    pub(super) fn of(manifest: &Manifest, live: DynamicObject) -> Self {
         let may_differ =
             !has_hash_of(&live, manifest) && manifest.object.get("stringData").is_none();
         Self {

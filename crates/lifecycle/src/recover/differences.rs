@@ -25,10 +25,10 @@ use crate::restore::applied_resources;
 use crate::restore::kept::ClusterKeptVersion;
 
 /// How many clusters to query concurrently.
-pub const CONCURRENCY: usize = 16;
+pub(crate) const CONCURRENCY: usize = 16;
 
 /// Returns the differences, or an error, for each cluster. `missing` is the error for a version without a source.
-pub async fn read(
+pub(crate) async fn read(
     members: &Arc<Members>,
     all: &[(&ClusterKeptVersion, VersionSource<'_>)],
     wanted: &DesiredManifests,
@@ -100,7 +100,7 @@ async fn compare_with_cluster(
 ///
 /// # Errors
 /// The cluster does not answer, or has changed since the hub reported its version.
-pub async fn read_applied_work(
+pub(crate) async fn read_applied_work(
     member: &Writer,
     kept: &ClusterKeptVersion,
 ) -> Result<AppliedWork, String> {

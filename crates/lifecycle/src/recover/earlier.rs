@@ -13,7 +13,7 @@ use crate::restore::snapshots::list_groups;
 
 /// A cluster that would be downgraded.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Downgrade {
+pub(crate) struct Downgrade {
     pub cluster: String,
     /// Index of the resource snapshot that the cluster would get.
     to: u64,
@@ -23,7 +23,7 @@ pub struct Downgrade {
 
 impl Downgrade {
     /// The problem and its remedy, as a message for the user.
-    pub fn explain(&self, placement: &ObjectKey) -> String {
+    pub(super) fn explain(&self, placement: &ObjectKey) -> String {
         let Self {
             cluster,
             to,
@@ -38,7 +38,7 @@ impl Downgrade {
 }
 
 /// Finds the clusters in `kept` that would be downgraded. They must all belong to `placement`.
-pub async fn find_downgrades(
+pub(crate) async fn find_downgrades(
     hub: &Client,
     placement: &ObjectKey,
     kept: &[&ClusterKeptVersion],

@@ -17,7 +17,7 @@ use windlass_views::naming;
 use super::BindingSelection;
 
 /// Checks that the names on the command line exist. `bindings` belong to the selected placements.
-pub async fn check(
+pub(crate) async fn check(
     hub: &Client,
     of: &BindingSelection,
     bindings: &Found<Binding>,

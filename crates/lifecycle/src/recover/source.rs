@@ -8,7 +8,7 @@ use crate::restore::kept::ClusterKeptVersion;
 
 /// Where the objects of a kept version can be read.
 #[derive(Clone, Copy)]
-pub enum VersionSource<'a> {
+pub(crate) enum VersionSource<'a> {
     /// On the cluster of this binding. That is the cluster itself, or another one that has the same objects.
     Cluster(&'a ClusterKeptVersion),
     /// In the cluster's Works on the hub.
@@ -18,7 +18,7 @@ pub enum VersionSource<'a> {
 }
 
 /// The source for a kept version. `all` includes the clusters that the command line does not select.
-pub async fn choose_source<'a>(
+pub(crate) async fn choose_source<'a>(
     members: &Members,
     kept: &'a ClusterKeptVersion,
     all: &'a [ClusterKeptVersion],

@@ -53,7 +53,7 @@ impl KeptVersionView {
     }
 
     /// Notes which cluster was read.
-    pub fn with_source_cluster(mut self, cluster: &str) -> Self {
+    pub(crate) fn with_source_cluster(mut self, cluster: &str) -> Self {
         self.read_from = (cluster != self.cluster).then(|| cluster.to_owned());
         self
     }
@@ -77,7 +77,7 @@ impl KeptVersionView {
 }
 
 /// Formats the views as text. The commands are those that accept the hub's and the clusters' versions.
-pub fn format_kept_versions(
+pub(crate) fn format_kept_versions(
     views: &[KeptVersionView],
     accept_hub: &str,
     accept_cluster: &str,

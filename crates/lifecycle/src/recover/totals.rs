@@ -12,7 +12,7 @@ use windlass_render::replicas::divided_field;
 use crate::restore::RestoredObject;
 
 /// Whether these objects of a cluster include a share.
-pub fn has_divided_workload(objects: &[RestoredObject]) -> bool {
+pub(crate) fn has_divided_workload(objects: &[RestoredObject]) -> bool {
     objects
         .iter()
         .any(|it| divided_field(&it.manifest).is_some())
@@ -20,7 +20,7 @@ pub fn has_divided_workload(objects: &[RestoredObject]) -> bool {
 
 /// Replaces each share with the sum over the clusters. `kept` has the objects of all clusters that keep a version; the
 /// other `bindings` run their shares. A workload that the hub does not divide stays as it is.
-pub fn sum_replica_shares(
+pub(crate) fn sum_replica_shares(
     objects: &mut [RestoredObject],
     kept: &[Vec<RestoredObject>],
     bindings: &[Binding],

@@ -23,7 +23,7 @@ use windlass_render::manifest::Manifest;
 use crate::restore::kept::ClusterKeptVersion;
 use crate::restore::snapshots::{master_snapshot_key, read_content};
 
-pub struct DesiredManifests {
+pub(crate) struct DesiredManifests {
     /// The content of each snapshot, or the error from reading it.
     contents: BTreeMap<ObjectKey, Result<Content, String>>,
     /// The hub's overrides. `None` if no binding names an override.
@@ -34,7 +34,7 @@ pub struct DesiredManifests {
 
 impl DesiredManifests {
     /// Reads the snapshots and overrides that the bindings name.
-    pub async fn read(hub: &Client, all: &[ClusterKeptVersion], filter: &ApiFilter) -> Self {
+    pub(super) async fn read(hub: &Client, all: &[ClusterKeptVersion], filter: &ApiFilter) -> Self {
         let mut contents = BTreeMap::new();
         for kept in all {
             if let Entry::Vacant(place) = contents.entry(master_snapshot_key(&kept.binding)) {
@@ -63,7 +63,7 @@ impl DesiredManifests {
     ///
     /// # Errors
     /// The snapshot could not be read, or rendering failed.
-    pub fn render_for(
+    pub(crate) fn render_for(
         &self,
         binding: &Binding,
         labels: &BTreeMap<String, String>,
@@ -93,7 +93,7 @@ impl Drop for DesiredManifests {
 }
 
 /// Parses the index from the name of the binding's resource snapshot.
-pub fn snapshot_index_of(binding: &Binding) -> Option<u64> {
+pub(crate) fn snapshot_index_of(binding: &Binding) -> Option<u64> {
     let placement = placement_of(binding)?;
     let name = &binding.spec.resource_snapshot_name;
     let rest = name.strip_prefix(&placement.name)?.strip_prefix('-')?;

@@ -23,7 +23,7 @@ use super::RestoredObject;
 ///
 /// # Errors
 /// One message for each problem, with its remedy.
-pub async fn check_selection(
+pub(crate) async fn check_selection(
     hub: &Client,
     placement: &Placement,
     exists: bool,

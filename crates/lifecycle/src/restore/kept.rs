@@ -38,7 +38,7 @@ impl ClusterKeptVersion {
     }
 
     /// The record without what differs between clusters that have the same content.
-    pub fn content_record(&self) -> Record {
+    pub(crate) fn content_record(&self) -> Record {
         Record::parse(&self.record).content()
     }
 
@@ -56,7 +56,7 @@ impl ClusterKeptVersion {
 ///
 /// # Errors
 /// The clusters have different versions, or overrides made their objects differ.
-pub fn choose_source_cluster<'a>(
+pub(crate) fn choose_source_cluster<'a>(
     kept: &[&'a ClusterKeptVersion],
 ) -> Result<&'a ClusterKeptVersion, String> {
     let (first, rest) = kept
@@ -104,18 +104,18 @@ pub fn choose_source_cluster<'a>(
 }
 
 /// The kind and name of a binding, for error messages.
-pub fn binding_kind_and_name(binding: &Binding) -> String {
+pub(crate) fn binding_kind_and_name(binding: &Binding) -> String {
     format!("{} {}", binding.kind_text(), binding.name_any())
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(crate) mod tests {
     use serde_json::json;
 
     use super::*;
 
     /// A cluster that keeps the version in `record`.
-    pub fn kept(cluster: &str, record: &str, reason: &str) -> ClusterKeptVersion {
+    pub(crate) fn kept(cluster: &str, record: &str, reason: &str) -> ClusterKeptVersion {
         let message = format!("The cluster keeps what it records as {record}");
         let binding = serde_json::from_value(json!({
             "metadata": {"name": "web", "labels": {"kubernetes-fleet.io/parent-CRP": "web"}},

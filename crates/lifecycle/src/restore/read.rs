@@ -20,7 +20,7 @@ use super::{RestoredObject, applied_resources};
 ///
 /// # Errors
 /// One message for each object that can't be reconstructed.
-pub async fn reconstruct_objects(
+pub(crate) async fn reconstruct_objects(
     cluster: &str,
     client: &Client,
     work: &AppliedWork,
@@ -44,7 +44,7 @@ pub async fn reconstruct_objects(
 }
 
 /// Converts manifests to objects, in creation order.
-pub fn objects_from_manifests(manifests: Vec<Value>) -> Vec<RestoredObject> {
+pub(crate) fn objects_from_manifests(manifests: Vec<Value>) -> Vec<RestoredObject> {
     sort_in_creation_order(manifests.into_iter().map(RestoredObject::new).collect())
 }
 

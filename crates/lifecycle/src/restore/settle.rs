@@ -28,12 +28,12 @@ use crate::restore;
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A cluster and its record of the version that it keeps.
-pub struct KeptVersionRecord {
+pub(crate) struct KeptVersionRecord {
     pub cluster: String,
     pub record: String,
 }
 
-pub fn timeout_message(cluster: &str, placement: &ObjectKey) -> String {
+pub(crate) fn timeout_message(cluster: &str, placement: &ObjectKey) -> String {
     format!(
         "cluster {cluster} still keeps its version of placement {placement}; is the hub running, and does the \
          cluster answer? To check again: windlass recover {placement}{}",
@@ -43,7 +43,7 @@ pub fn timeout_message(cluster: &str, placement: &ObjectKey) -> String {
 
 /// Waits until the hub recognizes the clusters' versions. The hub detects an identical version by itself. If the
 /// objects are the same but are applied differently, this function marks the binding for replacement.
-pub async fn wait_until_recognized(
+pub(crate) async fn wait_until_recognized(
     hub: &Writer,
     placement: &ObjectKey,
     clusters: &[KeptVersionRecord],
@@ -88,7 +88,7 @@ pub async fn wait_until_recognized(
 
 /// Annotates the bindings so that the hub replaces the kept versions. Stops at the first conflict, and returns the
 /// number of bindings before it.
-pub async fn mark_for_replacement(
+pub(crate) async fn mark_for_replacement(
     hub: &Writer,
     all: &[&ClusterKeptVersion],
 ) -> Result<usize, Failure> {
@@ -120,7 +120,7 @@ pub async fn mark_for_replacement(
 
 /// The state of a cluster that kept a version.
 #[derive(Debug, PartialEq, Eq)]
-pub enum ClusterState {
+pub(crate) enum ClusterState {
     /// The cluster still keeps its version.
     Pending,
     /// The cluster has a version that the hub knows.
@@ -136,7 +136,7 @@ pub enum ClusterState {
 }
 
 impl ClusterState {
-    pub fn of(binding: Option<&Binding>, record: &str) -> Self {
+    pub(crate) fn of(binding: Option<&Binding>, record: &str) -> Self {
         let kept = binding.and_then(kept_record);
         let status = binding.and_then(|binding| binding.status.as_ref());
         let conditions = status.and_then(|status| status.conditions.as_deref());
@@ -160,13 +160,13 @@ impl ClusterState {
 }
 
 /// A watch on the bindings of a placement.
-pub struct BindingWatch {
+pub(crate) struct BindingWatch {
     pub cache: Cache<Binding>,
     changed: Arc<Notify>,
 }
 
 impl BindingWatch {
-    pub fn start(hub: &Client, placement: &ObjectKey) -> Self {
+    pub(crate) fn start(hub: &Client, placement: &ObjectKey) -> Self {
         let changed = Arc::new(Notify::new());
         let notifier = Arc::clone(&changed);
         let options = CacheOptions {
@@ -183,7 +183,7 @@ impl BindingWatch {
     }
 
     /// The cluster's binding, unless it is being deleted.
-    pub fn binding(&self, cluster: &str) -> Option<Arc<Binding>> {
+    pub(crate) fn binding(&self, cluster: &str) -> Option<Arc<Binding>> {
         let all = self.cache.list().into_iter();
         let mut live = all.filter(|binding| binding.metadata.deletion_timestamp.is_none());
         live.find(|binding| binding.spec.target_cluster == cluster)
@@ -211,7 +211,7 @@ impl BindingWatch {
     }
 
     /// Returns the result of `check` once `is_enough` accepts it or the time is up.
-    pub async fn wait_until<T>(
+    pub(crate) async fn wait_until<T>(
         &self,
         check: impl Fn() -> T,
         is_enough: impl Fn(&T) -> bool,

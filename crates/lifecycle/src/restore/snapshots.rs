@@ -17,7 +17,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, meta_of};
 
 /// The snapshot that a binding names.
-pub fn master_snapshot_key(binding: &Binding) -> ObjectKey {
+pub(crate) fn master_snapshot_key(binding: &Binding) -> ObjectKey {
     ObjectKey::namespaced(
         binding.namespace().unwrap_or_default(),
         &binding.spec.resource_snapshot_name,
@@ -25,7 +25,7 @@ pub fn master_snapshot_key(binding: &Binding) -> ObjectKey {
 }
 
 /// Lists the metadata of a placement's resource snapshots.
-pub async fn list_groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
+pub(crate) async fn list_groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
     let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
     let label = placement_selector(&placement.name);
     let of_it = ListParams::default().labels(&label);
@@ -39,7 +39,7 @@ pub async fn list_groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, 
 ///
 /// # Errors
 /// The snapshot is missing, incomplete or can't be read.
-pub async fn read_content(
+pub(crate) async fn read_content(
     hub: &Client,
     binding: &Binding,
     filter: &ApiFilter,

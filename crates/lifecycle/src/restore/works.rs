@@ -10,7 +10,7 @@ use windlass_client::objects::list;
 ///
 /// # Errors
 /// The Works can't be listed.
-pub async fn list_for_cluster(
+pub(crate) async fn list_for_cluster(
     hub: &Client,
     placement: &ObjectKey,
     cluster: &str,
@@ -32,7 +32,7 @@ pub async fn list_for_cluster(
 }
 
 /// Whether these Works are for the Windlass agent.
-pub fn have_desired_state(works: &[Work]) -> bool {
+pub(crate) fn have_desired_state(works: &[Work]) -> bool {
     let mut all = works.iter();
     all.any(|work| work.annotations().contains_key(labels::ORDER))
 }

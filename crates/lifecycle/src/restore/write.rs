@@ -29,7 +29,7 @@ enum RestoreOutcome {
 ///
 /// # Errors
 /// The hub lacks a kind, or a write fails.
-pub async fn write(hub: &Writer, objects: &[RestoredObject]) -> Result<(), Failure> {
+pub(crate) async fn write(hub: &Writer, objects: &[RestoredObject]) -> Result<(), Failure> {
     let discovery = Discovery::new(hub.client().clone());
     // Check the kinds before anything is written.
     for object in objects

@@ -46,7 +46,7 @@ pub(crate) struct MemberApiConnection {
 }
 
 impl MemberApiConnection {
-    pub fn new(cluster: String, client: Client, gate: Gate, concurrency: usize) -> Self {
+    pub(crate) fn new(cluster: String, client: Client, gate: Gate, concurrency: usize) -> Self {
         let writer = Writer::new(client.clone(), FIELD_MANAGER)
             .with_gate(gate)
             .skipping_managed_fields();
@@ -61,17 +61,17 @@ impl MemberApiConnection {
         }
     }
 
-    pub fn last_contact(&self) -> Option<Instant> {
+    pub(crate) fn last_contact(&self) -> Option<Instant> {
         *self.contact.lock()
     }
 
-    pub fn record_contact(&self) {
+    pub(crate) fn record_contact(&self) {
         *self.contact.lock() = Some(clock::monotonic());
     }
 
     /// Sends requests in parallel up to the limit, and returns the answers in order. The requests are boxed because
     /// the compiler can't prove that a stream of borrowing futures can move between threads.
-    pub async fn send_concurrently<T>(&self, requests: Vec<BoxFuture<'_, T>>) -> Vec<T> {
+    pub(crate) async fn send_concurrently<T>(&self, requests: Vec<BoxFuture<'_, T>>) -> Vec<T> {
         stream::iter(requests)
             .buffered(self.concurrency)
             .collect()
@@ -79,7 +79,7 @@ impl MemberApiConnection {
     }
 
     /// Checks that the API server responds.
-    pub async fn check_reachable(&self) -> Result<(), ApiError> {
+    pub(crate) async fn check_reachable(&self) -> Result<(), ApiError> {
         match tokio::time::timeout(PROBE_TIMEOUT, self.writer.client().apiserver_version()).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(ApiError::from_kube(error)),
@@ -91,7 +91,7 @@ impl MemberApiConnection {
     }
 
     /// What `extract` finds in the Pods with these labels. Only one page of Pods is in memory at a time.
-    pub async fn list_pods<T>(
+    pub(crate) async fn list_pods<T>(
         &self,
         namespace: &str,
         labels: &str,
@@ -112,7 +112,7 @@ impl MemberApiConnection {
     }
 
     /// The object of an entry, with its kind in a version that the cluster serves; none if it is gone.
-    pub async fn read_entry_object(
+    pub(crate) async fn read_entry_object(
         &self,
         entry: &AppliedResourceMeta,
     ) -> Result<Option<ServedObject>, ApiError> {
@@ -133,7 +133,7 @@ impl MemberApiConnection {
     }
 
     /// Reads an object. It counts as gone only if a served version of its kind says so, or if the kind is gone.
-    pub async fn read_served(
+    pub(crate) async fn read_served(
         &self,
         kind: ApiResource,
         id: &ManifestId,
@@ -185,7 +185,7 @@ impl MemberApiConnection {
     }
 
     /// The kind of an object in its own version, or else in the one that the cluster prefers.
-    pub async fn kind_in_any_version(
+    pub(crate) async fn kind_in_any_version(
         &self,
         id: &ManifestId,
     ) -> Result<Option<KnownKind>, ApiError> {
@@ -212,7 +212,7 @@ impl MemberApiConnection {
     }
 
     /// The remembered owners of the owners of claims. If there are too many, they are read again.
-    pub fn known_owners(&self) -> &KnownOwners {
+    pub(crate) fn known_owners(&self) -> &KnownOwners {
         let mut known = self.owners.lock();
         if known.len() > MAX_KNOWN_OWNERS {
             known.clear();

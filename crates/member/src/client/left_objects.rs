@@ -35,7 +35,7 @@ pub(crate) struct LeftObjects<'a> {
 
 impl LeftObjects<'_> {
     /// Lists objects of a placement's AppliedWork, beside those that earlier placements of its name have left.
-    pub async fn add(
+    pub(crate) async fn add(
         &self,
         from: &AppliedWork,
         placement: &ObjectKey,
@@ -69,7 +69,7 @@ impl LeftObjects<'_> {
     }
 
     /// Takes the objects off the lists that a placement has applied, and deletes the empty lists.
-    pub async fn forget_applied(&self, applied: &Inventory) -> Result<(), ApiError> {
+    pub(crate) async fn forget_applied(&self, applied: &Inventory) -> Result<(), ApiError> {
         for list in self.works.lists_of_left_objects() {
             let listed = inventory_of(&list);
             let mut taken = Vec::from_iter(listed.entries().iter().map(id_of));

@@ -39,7 +39,7 @@ pub(crate) struct DeletionSurvey<'a> {
 }
 
 impl<'a> DeletionSurvey<'a> {
-    pub fn new(connection: &'a MemberApiConnection) -> Self {
+    pub(crate) fn new(connection: &'a MemberApiConnection) -> Self {
         Self {
             connection,
             lists: tokio::sync::Mutex::default(),
@@ -52,7 +52,7 @@ impl<'a> DeletionSurvey<'a> {
     ///
     /// # Errors
     /// That is unknown. Then the object must stay (docs/development/design.md#no-deletion-in-doubt).
-    pub async fn volumes_deleted_with(
+    pub(crate) async fn volumes_deleted_with(
         &self,
         id: &ManifestId,
         live: &DynamicObject,
@@ -87,7 +87,7 @@ impl<'a> DeletionSurvey<'a> {
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub async fn has_data_beside(&self, live: &DynamicObject) -> Result<bool, ApiError> {
+    pub(crate) async fn has_data_beside(&self, live: &DynamicObject) -> Result<bool, ApiError> {
         let Some(namespace) = live.metadata.namespace.as_deref() else {
             return Ok(false);
         };
@@ -124,7 +124,7 @@ impl<'a> DeletionSurvey<'a> {
     ///
     /// # Errors
     /// The Pods can't be listed.
-    pub async fn find_pod_using(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
+    pub(crate) async fn find_pod_using(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
         let all = self.list("Pod", id.namespace.clone()).await?;
         // A Pod that is being deleted starts no container any more.
         let user = all.iter().find(|pod| {

@@ -10,14 +10,14 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::names::{main_work, member_namespace};
 use windlass_api::registry::keys;
-use windlass_api::work::AppliedVersion;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus};
+use windlass_api::work::{
+    AppliedResourceMeta, AppliedVersion, AppliedWork, AppliedWorkSpec, AppliedWorkStatus,
+};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Index};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::parent::{Parent, Rival, whose};
-use windlass_render::revision::version_of;
-use windlass_render::revision::{set_version, text_of};
+use windlass_render::revision::{set_version, text_of, version_of};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::inventory::HANDED_OVER;
@@ -46,7 +46,7 @@ pub(crate) struct AppliedWorkStore {
 
 impl AppliedWorkStore {
     /// Starts the watch. When another client changes an AppliedWork, the Work with the same name is woken.
-    pub fn start(writer: MemberWriter, echoes: OwnWriteFilter) -> Self {
+    pub(crate) fn start(writer: MemberWriter, echoes: OwnWriteFilter) -> Self {
         let own = Arc::<DashMap<String, String>>::default();
         let written = Arc::clone(&own);
         let first_list = InitialListFilter::default();
@@ -98,22 +98,22 @@ impl AppliedWorkStore {
         }
     }
 
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.cache.stop();
     }
 
-    pub fn is_synced(&self) -> bool {
+    pub(crate) fn is_synced(&self) -> bool {
         self.cache.is_synced()
     }
 
     /// Whether the first list is still to come. One that the cluster refuses is not.
-    pub fn is_listing(&self) -> bool {
+    pub(crate) fn is_listing(&self) -> bool {
         let failure = self.cache.failure();
         !self.is_synced() && !matches!(failure, Some(ApiError::Rejected(_) | ApiError::NotFound(_)))
     }
 
     /// Waits for the first list, unless the cluster refuses the first attempt.
-    pub async fn wait_listed(&self) {
+    pub(crate) async fn wait_listed(&self) {
         self.cache.wait_synced_or_failed().await;
         if self.is_listing() {
             self.cache.wait_synced().await;
@@ -121,27 +121,27 @@ impl AppliedWorkStore {
     }
 
     /// All AppliedWorks; none before the first list.
-    pub fn all_cached(&self) -> Option<Vec<Arc<AppliedWork>>> {
+    pub(crate) fn all_cached(&self) -> Option<Vec<Arc<AppliedWork>>> {
         self.is_synced().then(|| self.cache.list())
     }
 
-    pub fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
+    pub(crate) fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(&self.locks.entry(work.to_owned()).or_default())
     }
 
-    pub fn remove_lock(&self, work: &str) {
+    pub(crate) fn remove_lock(&self, work: &str) {
         // Keep a lock that a task waits for. Otherwise, the next caller would get a second lock for the name.
         self.locks
             .remove_if(work, |_, lock| Arc::strong_count(lock) == 1);
     }
 
     /// Whether there may be an AppliedWork of that name. True if unknown.
-    pub fn may_exist(&self, name: &str) -> bool {
+    pub(crate) fn may_exist(&self, name: &str) -> bool {
         !self.cache.is_synced() || self.cache.contains(&ObjectKey::cluster(name))
     }
 
     /// Whether there may be an AppliedWork of that name and UID. True if unknown.
-    pub fn may_have_uid(&self, name: &str, uid: &str) -> bool {
+    pub(crate) fn may_have_uid(&self, name: &str, uid: &str) -> bool {
         !self.cache.is_synced()
             || self
                 .cached(name)
@@ -151,7 +151,10 @@ impl AppliedWorkStore {
     /// An object with the owners that decide whose it is. If somebody has removed or replaced those of a placed object,
     /// the result has only its UID, and the AppliedWork that lists it, if one does. During a hand-over, two do:
     /// then the one that receives it counts, or else the newer one.
-    pub fn with_rightful_owners<'a>(&self, live: &'a DynamicObject) -> Cow<'a, DynamicObject> {
+    pub(crate) fn with_rightful_owners<'a>(
+        &self,
+        live: &'a DynamicObject,
+    ) -> Cow<'a, DynamicObject> {
         let may_be_listed = lacks_work(live) && has_watch_label(live);
         let Some(all) = may_be_listed.then(|| self.all_cached()).flatten() else {
             return Cow::Borrowed(live);
@@ -182,14 +185,18 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, only from the cache.
-    pub fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
+    pub(crate) fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
         self.record_use_if_unsynced();
         self.cache.get(&ObjectKey::cluster(name))
     }
 
     /// The names of the AppliedWorks that KubeFleet's agent has left beside this one. Once it records a version, others
     /// may belong to an earlier placement of the same name.
-    pub fn former_agent_works(&self, main: &AppliedWork, placement: &ObjectKey) -> Vec<String> {
+    pub(crate) fn former_agent_works(
+        &self,
+        main: &AppliedWork,
+        placement: &ObjectKey,
+    ) -> Vec<String> {
         if text_of(main).is_some()
             || main.status.is_none()
             || main.metadata.deletion_timestamp.is_some()
@@ -205,7 +212,7 @@ impl AppliedWorkStore {
         others.iter().map(|it| it.name_any()).collect()
     }
 
-    pub fn lists_of_left_objects(&self) -> Vec<Arc<AppliedWork>> {
+    pub(crate) fn lists_of_left_objects(&self) -> Vec<Arc<AppliedWork>> {
         self.cache.by_index(LEFT, LEFT)
     }
 
@@ -216,12 +223,15 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, from the cache if that is reliable.
-    pub async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+    pub(crate) async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         Ok(self.find_shared(name).await?.map(Arc::unwrap_or_clone))
     }
 
     /// As [`Self::find`], without a copy.
-    pub async fn find_shared(&self, name: &str) -> Result<Option<Arc<AppliedWork>>, ApiError> {
+    pub(crate) async fn find_shared(
+        &self,
+        name: &str,
+    ) -> Result<Option<Arc<AppliedWork>>, ApiError> {
         if !self.cache.is_synced() && self.cache.last_error().is_none() {
             // If the list takes too long, the AppliedWork is read from the server.
             drop(tokio::time::timeout(SYNC_TIMEOUT, self.cache.wait_synced()).await);
@@ -233,7 +243,7 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name from the server.
-    pub async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+    pub(crate) async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         self.record_use_if_unsynced();
         let work = self.writer.get::<AppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
@@ -245,7 +255,7 @@ impl AppliedWorkStore {
     }
 
     /// The AppliedWork of that name, or an empty one that is not stored.
-    pub async fn find_or_empty(&self, name: &str) -> Result<AppliedWork, ApiError> {
+    pub(crate) async fn find_or_empty(&self, name: &str) -> Result<AppliedWork, ApiError> {
         let found = if self.may_exist(name) {
             self.find(name).await?
         } else {
@@ -255,7 +265,7 @@ impl AppliedWorkStore {
     }
 
     /// Name of a placement's AppliedWork on this cluster.
-    pub async fn name_for(&self, parent: &Parent) -> Result<String, ApiError> {
+    pub(crate) async fn name_for(&self, parent: &Parent) -> Result<String, ApiError> {
         let usual = parent.usual_name();
         let hashed = parent.hashed_name();
         match parent.rival {
@@ -274,7 +284,7 @@ impl AppliedWorkStore {
     }
 
     /// Creates an AppliedWork that the cache lacks, without a read. None if there may be one.
-    pub async fn create_if_new(
+    pub(crate) async fn create_if_new(
         &self,
         parent: &Parent,
         name: &str,
@@ -291,7 +301,7 @@ impl AppliedWorkStore {
     }
 
     /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
-    pub async fn label_or_create(
+    pub(crate) async fn label_or_create(
         &self,
         known: Option<AppliedWork>,
         parent: &Parent,
@@ -317,7 +327,7 @@ impl AppliedWorkStore {
 
     /// Labels an AppliedWork with its placement if two placements may claim its name. Call this before any other use of
     /// the AppliedWork.
-    pub async fn label_with_placement(
+    pub(crate) async fn label_with_placement(
         &self,
         mut work: AppliedWork,
         parent: &Parent,
@@ -331,7 +341,7 @@ impl AppliedWorkStore {
     }
 
     /// Replaces the inventory and the record of an AppliedWork.
-    pub async fn put_status(
+    pub(crate) async fn put_status(
         &self,
         work: &AppliedWork,
         applied_resources: Option<Vec<AppliedResourceMeta>>,
@@ -353,7 +363,7 @@ impl AppliedWorkStore {
     }
 
     /// Stores the progress of the hooks in an AppliedWork, unless it is there already.
-    pub async fn put_hooks(
+    pub(crate) async fn put_hooks(
         &self,
         work: &mut AppliedWork,
         record: &HookRecord,
@@ -370,7 +380,7 @@ impl AppliedWorkStore {
     }
 
     /// Sets or removes an annotation of an AppliedWork, if that changes it.
-    pub async fn put_annotation(
+    pub(crate) async fn put_annotation(
         &self,
         work: &mut AppliedWork,
         key: &str,
@@ -389,7 +399,7 @@ impl AppliedWorkStore {
     }
 
     /// Adds a write response to the cache without waking a Work.
-    pub fn observe(&self, work: AppliedWork) {
+    pub(crate) fn observe(&self, work: AppliedWork) {
         self.echoes.record_write(&work.name_any(), &work.metadata);
         self.store(work);
     }

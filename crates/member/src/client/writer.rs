@@ -20,18 +20,18 @@ type ApiResult<T> = Result<T, ApiError>;
 pub(crate) struct MemberWriter(Writer);
 
 impl MemberWriter {
-    pub const fn new(writer: Writer) -> Self {
+    pub(crate) const fn new(writer: Writer) -> Self {
         Self(writer)
     }
 
     /// Deletes a placed object, and logs why.
-    pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
+    pub(crate) async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
         self.delete_with_propagation(kind, permit, Propagation::Background)
             .await
     }
 
     /// As [`Self::delete`], but what the object owns stays.
-    pub async fn delete_without_cascade(
+    pub(crate) async fn delete_without_cascade(
         &self,
         kind: &ApiResource,
         permit: &Permit,
@@ -61,7 +61,7 @@ impl MemberWriter {
     }
 
     /// Deletes a Pod unless it has changed, because it may be ready by now.
-    pub async fn delete_stuck_pod(&self, pod: &StuckPod) -> ApiResult<()> {
+    pub(crate) async fn delete_stuck_pod(&self, pod: &StuckPod) -> ApiResult<()> {
         let (kind, namespace, name) = (ApiResource::erase::<Pod>(&()), &pod.namespace, &pod.name);
         let mut seen = DynamicObject::new(name, &kind).within(namespace);
         seen.metadata.uid = Some(pod.uid.clone());
@@ -77,7 +77,7 @@ impl MemberWriter {
 
     /// Deletes an AppliedWork. The cluster deletes the objects that refer to it only if the inventory is empty: such
     /// an object was created by a late request, after its removal.
-    pub async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> ApiResult<()> {
+    pub(crate) async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> ApiResult<()> {
         match left.entries().is_empty() {
             true => {
                 self.delete_work_with_propagation(work, Propagation::Background)
@@ -88,7 +88,7 @@ impl MemberWriter {
     }
 
     /// Deletes an AppliedWork, and none of its objects.
-    pub async fn orphan_work(&self, work: &AppliedWork) -> ApiResult<()> {
+    pub(crate) async fn orphan_work(&self, work: &AppliedWork) -> ApiResult<()> {
         self.delete_work_with_propagation(work, Propagation::Orphan)
             .await
     }
@@ -106,42 +106,42 @@ impl MemberWriter {
     }
 
     /// Deletes the hub's claim of the cluster, which owns nothing.
-    pub async fn delete_ownership_lock(&self, claim: &AppliedWork) -> ApiResult<()> {
+    pub(crate) async fn delete_ownership_lock(&self, claim: &AppliedWork) -> ApiResult<()> {
         self.0.delete_unchanged(claim).await.map(drop)
     }
 
     /// Deletes the hub's ClusterRole, after the account that it owns.
-    pub async fn delete_hub_cluster_role(&self) -> ApiResult<()> {
+    pub(crate) async fn delete_hub_cluster_role(&self) -> ApiResult<()> {
         let role = ApiResource::erase::<ClusterRole>(&());
         self.0
             .delete_dyn(&role, None, SERVICE_ACCOUNT, None, Propagation::Foreground)
             .await
     }
 
-    pub fn client(&self) -> &Client {
+    pub(crate) fn client(&self) -> &Client {
         self.0.client()
     }
 
-    pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> ApiResult<Option<K>>
+    pub(crate) async fn get<K>(&self, namespace: Option<&str>, name: &str) -> ApiResult<Option<K>>
     where
         K: Resource<DynamicType = ()> + DeserializeOwned + 'static,
     {
         self.0.get(namespace, name).await
     }
 
-    pub async fn create(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub(crate) async fn create(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.create(work).await
     }
 
-    pub async fn replace(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub(crate) async fn replace(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace(work).await
     }
 
-    pub async fn replace_status(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub(crate) async fn replace_status(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace_status(work).await
     }
 
-    pub async fn add_finalizer(
+    pub(crate) async fn add_finalizer(
         &self,
         work: &AppliedWork,
         name: &str,
@@ -149,7 +149,7 @@ impl MemberWriter {
         self.0.add_finalizer(work, name).await
     }
 
-    pub async fn remove_finalizers(
+    pub(crate) async fn remove_finalizers(
         &self,
         work: &AppliedWork,
         names: &[&str],
@@ -157,7 +157,7 @@ impl MemberWriter {
         self.0.remove_finalizers(work, names).await
     }
 
-    pub async fn get_dyn(
+    pub(crate) async fn get_dyn(
         &self,
         kind: &ApiResource,
         id: &ManifestId,
@@ -167,7 +167,7 @@ impl MemberWriter {
             .await
     }
 
-    pub async fn get_served_dyn(
+    pub(crate) async fn get_served_dyn(
         &self,
         kind: &ApiResource,
         id: &ManifestId,
@@ -177,7 +177,7 @@ impl MemberWriter {
             .await
     }
 
-    pub async fn replace_dyn(
+    pub(crate) async fn replace_dyn(
         &self,
         kind: &ApiResource,
         object: &DynamicObject,
@@ -185,7 +185,7 @@ impl MemberWriter {
         self.0.replace_dyn(kind, object).await
     }
 
-    pub async fn json_patch_dyn(
+    pub(crate) async fn json_patch_dyn(
         &self,
         kind: &ApiResource,
         id: &ManifestId,
@@ -196,7 +196,7 @@ impl MemberWriter {
             .await
     }
 
-    pub async fn check_json_patch_dyn(
+    pub(crate) async fn check_json_patch_dyn(
         &self,
         kind: &ApiResource,
         id: &ManifestId,
@@ -207,7 +207,7 @@ impl MemberWriter {
             .await
     }
 
-    pub async fn check_create_dyn(
+    pub(crate) async fn check_create_dyn(
         &self,
         kind: &ApiResource,
         object: &DynamicObject,
@@ -215,7 +215,7 @@ impl MemberWriter {
         self.0.check_create_dyn(kind, object).await
     }
 
-    pub async fn check_apply_dyn(
+    pub(crate) async fn check_apply_dyn(
         &self,
         kind: &ApiResource,
         object: &DynamicObject,

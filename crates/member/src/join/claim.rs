@@ -247,7 +247,12 @@ pub fn decide(me: Me<'_>, ownership_lock: Option<&Claim>) -> Verdict {
 
 /// The ownership lock to write for `cluster` after a verdict.
 #[must_use]
-pub fn next(me: Me<'_>, verdict: Verdict, ownership_lock: Option<&Claim>, cluster: &str) -> Claim {
+pub(crate) fn next(
+    me: Me<'_>,
+    verdict: Verdict,
+    ownership_lock: Option<&Claim>,
+    cluster: &str,
+) -> Claim {
     let old = ownership_lock.cloned().unwrap_or_default();
     if verdict == Verdict::Contest {
         return Claim {

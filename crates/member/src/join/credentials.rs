@@ -2,7 +2,7 @@
 //! Secret on the hub (docs/development/design.md#cluster-credentials).
 //!
 //! A hub that was off or was restored from a backup must reach its members with the stored credentials. So the hub
-//! requests tokens for [`LIFE`] and renews them after half of that. The stored token is then always valid for at
+//! requests tokens for [`lifetime::LONG`] and renews them after half of that. The stored token is then always valid for at
 //! least a month. A cluster may grant less. For such a cluster, `join` creates a Secret with a token that does not
 //! expire, unless the user has chosen a short-lived one. It is deleted with the ServiceAccount.
 //!
@@ -30,8 +30,6 @@ pub const KUBECONFIG_KEY: &str = "kubeconfig";
 /// Key of the credential provider's name in the Secret.
 const PROVIDER_KEY: &str = "credentialProvider";
 const DAY: i64 = 24 * 3600;
-/// Requested lifetime of a token, in seconds. The server may grant less or more.
-pub const LIFE: i64 = lifetime::LONG.as_secs().cast_signed();
 /// Minimum lifetime of a token, in seconds. A token that is renewed after half its lifetime is then always valid for
 /// 30 days.
 const LASTING: i64 = 60 * DAY;

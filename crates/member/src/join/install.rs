@@ -8,7 +8,6 @@
 use serde_json::{Value, json};
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::names::{GUARD, HUB_NAMESPACE, PROPERTIES, SERVICE_ACCOUNT};
-use windlass_render::manifest::is_own;
 
 /// The rules of `--rights all`: read and write everything that can be placed, including roles with any rights. They
 /// omit verbs that are not needed for that, above all impersonation.
@@ -136,6 +135,8 @@ const KIND: &str = "deleting this CustomResourceDefinition also deletes all Appl
 #[cfg(test)]
 mod tests {
     use windlass_render::manifest::Manifest;
+
+    use windlass_render::manifest::is_own;
 
     use super::*;
 

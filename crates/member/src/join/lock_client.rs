@@ -58,7 +58,7 @@ pub(crate) struct OwnershipLockClient {
 }
 
 impl OwnershipLockClient {
-    pub fn new(connection: Arc<MemberApiConnection>, works: Arc<AppliedWorkStore>) -> Self {
+    pub(crate) fn new(connection: Arc<MemberApiConnection>, works: Arc<AppliedWorkStore>) -> Self {
         Self {
             connection,
             works,
@@ -68,7 +68,7 @@ impl OwnershipLockClient {
         }
     }
 
-    pub fn set_hub(&self, hub: Hub) {
+    pub(crate) fn set_hub(&self, hub: Hub) {
         *self.hub.lock() = Some(hub);
     }
 
@@ -76,7 +76,7 @@ impl OwnershipLockClient {
     ///
     /// # Errors
     /// `Rejected`, with a message for people, if another hub manages the cluster.
-    pub async fn check_write_allowed(&self) -> Result<(), ApiError> {
+    pub(crate) async fn check_write_allowed(&self) -> Result<(), ApiError> {
         match self.check_ownership(AccessIntent::Write).await? {
             Some(elsewhere) => Err(ApiError::Rejected(elsewhere.message)),
             None => Ok(()),
@@ -84,7 +84,7 @@ impl OwnershipLockClient {
     }
 
     /// Returns why this hub must not carry out `intent`, or `None` if it may.
-    pub async fn check_ownership(
+    pub(crate) async fn check_ownership(
         &self,
         intent: AccessIntent,
     ) -> Result<Option<Elsewhere>, ApiError> {
@@ -111,7 +111,7 @@ impl OwnershipLockClient {
     }
 
     /// The result of [`Self::cluster_uid`], if that has one already.
-    pub fn cached_cluster_uid(&self) -> Option<String> {
+    pub(crate) fn cached_cluster_uid(&self) -> Option<String> {
         self.cluster_uid.get()?.clone()
     }
 
@@ -212,7 +212,7 @@ impl OwnershipLockClient {
     }
 
     /// Removes the hub's account and ownership lock, unless another hub manages the cluster.
-    pub async fn remove_account_and_lock(&self) -> Result<Rights, ApiError> {
+    pub(crate) async fn remove_account_and_lock(&self) -> Result<Rights, ApiError> {
         if self.check_ownership(AccessIntent::Leave).await?.is_some() {
             return Ok(Rights::Gone);
         }

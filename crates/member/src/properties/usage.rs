@@ -139,7 +139,7 @@ pub fn thousandths(quantity: &Quantity) -> Option<i128> {
 
 /// Writes an amount in the usual form: cores for cpu, Ki for memory.
 #[must_use]
-pub fn written(name: &str, thousandths: i128) -> Quantity {
+pub(crate) fn written(name: &str, thousandths: i128) -> Quantity {
     if name == "memory" && thousandths % (1000 << 10) == 0 {
         return Quantity(format!("{}Ki", thousandths / (1000 << 10)));
     }

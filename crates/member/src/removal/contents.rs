@@ -41,7 +41,7 @@ pub(super) struct DeletingWork<'a> {
 }
 
 impl<'a> DeletingWork<'a> {
-    pub fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
+    pub(super) fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
         let status = task.work.status.as_ref();
         Self {
             work_uid: task.work_uid(),

@@ -34,7 +34,7 @@ pub(super) struct RemovalCandidate<'a> {
 
 impl<'a> RemovalCandidate<'a> {
     /// The object as it is once the objects that go before it are gone.
-    pub fn after_earlier_stages(object: InventoryObject<'a>) -> Self {
+    pub(crate) fn after_earlier_stages(object: InventoryObject<'a>) -> Self {
         Self {
             id: id_of(object.entry),
             object,
@@ -66,7 +66,10 @@ pub(super) struct DeletionExaminer<'a> {
 
 impl DeletionExaminer<'_> {
     /// Asks the cluster for every fact except the contents of a Namespace or CRD, which cost far more.
-    pub async fn survey(&self, found: &RemovalCandidate<'_>) -> Result<SurveyFacts, ApiError> {
+    pub(super) async fn survey(
+        &self,
+        found: &RemovalCandidate<'_>,
+    ) -> Result<SurveyFacts, ApiError> {
         let SurveyFacts {
             volumes,
             claims,
@@ -90,7 +93,7 @@ impl DeletionExaminer<'_> {
         })
     }
 
-    pub fn deletion_facts<'f>(
+    pub(super) fn deletion_facts<'f>(
         &self,
         found: &'f RemovalCandidate<'_>,
         wants: &'f dyn Wants,
@@ -118,7 +121,7 @@ impl DeletionExaminer<'_> {
     }
 
     /// Decides about an object. It is orphaned if nobody has asked for its deletion.
-    pub fn verdict(
+    pub(super) fn verdict(
         &self,
         found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
@@ -134,7 +137,7 @@ impl DeletionExaminer<'_> {
 
     /// The marks of an orphaned object: that it is kept, which also keeps its Namespace, and what its placement needs
     /// to take it back.
-    pub fn release_marks(
+    pub(crate) fn release_marks(
         &self,
         found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,

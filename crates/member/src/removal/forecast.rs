@@ -2,8 +2,7 @@
 //! runs only if all of them go.
 
 use kube::ResourceExt;
-use windlass_api::work::AppliedResourceMeta;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_workload};
 use windlass_render::hooks::Hook;

@@ -2,8 +2,7 @@
 //! advises them, so that the advice can be followed.
 
 use windlass_api::text;
-use windlass_api::work::AppliedWork;
-use windlass_api::work::Origin;
+use windlass_api::work::{AppliedWork, Origin};
 use windlass_render::hooks::HookEvent;
 use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;

@@ -12,7 +12,7 @@ pub(crate) mod preview;
 pub mod regroup;
 pub mod release;
 pub(crate) mod remove_work;
-pub mod remover;
+pub(crate) mod remover;
 mod settle;
 mod task;
 pub mod wants;

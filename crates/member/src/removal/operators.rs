@@ -18,7 +18,7 @@ pub(super) struct OperatorCandidate {
 
 impl OperatorCandidate {
     /// Whether [`operator_objects`] needs the content of an object.
-    pub fn is_relevant(id: &ManifestId) -> bool {
+    pub(crate) fn is_relevant(id: &ManifestId) -> bool {
         id.group == "apps" || id.group == RBAC || id.kind == "Service"
     }
 

@@ -32,7 +32,7 @@ pub(super) enum RemovalStage {
 
 impl RemovalStage {
     /// The stage of an object, as far as its kind tells.
-    pub fn of_kind(id: &ManifestId) -> Self {
+    pub(crate) fn of_kind(id: &ManifestId) -> Self {
         match wave(id) {
             LAST => Self::Resources,
             _ if is_crd(id) => Self::Definitions,
@@ -72,7 +72,7 @@ pub(super) struct ObjectsWithFinalizers {
 }
 
 impl ObjectsWithFinalizers {
-    pub fn new(objects: HashSet<ManifestId>, all: &[ManifestId]) -> Self {
+    pub(super) fn new(objects: HashSet<ManifestId>, all: &[ManifestId]) -> Self {
         let has_workloads = |name: &String| {
             let mut workloads = all.iter().filter(|id| is_built_in_workload(id));
             workloads.any(|id| id.namespace.as_ref() == Some(name))
@@ -86,7 +86,7 @@ impl ObjectsWithFinalizers {
         }
     }
 
-    pub fn stage(&self, id: &ManifestId) -> RemovalStage {
+    pub(super) fn stage(&self, id: &ManifestId) -> RemovalStage {
         let usual = RemovalStage::of_kind(id);
         let is_inside = id.namespace.iter().any(|it| self.namespaces.contains(it));
         match id.kind.as_str() {
@@ -114,7 +114,7 @@ pub(super) struct RemovalBarrier {
 
 impl RemovalBarrier {
     /// `limit`: the most that objects other than custom resources can hold back.
-    pub fn new(all: &[ManifestId], limit: DependencyNeed) -> Self {
+    pub(super) fn new(all: &[ManifestId], limit: DependencyNeed) -> Self {
         let has_workloads = all.iter().any(is_built_in_workload);
         let is_of_controller =
             |id: &ManifestId| is_crd(id) || id.group == "rbac.authorization.k8s.io";
@@ -130,17 +130,21 @@ impl RemovalBarrier {
     }
 
     /// Whether the stages of the remaining objects depend on their finalizers.
-    pub fn depends_on_finalizers(&self) -> bool {
+    pub(crate) fn depends_on_finalizers(&self) -> bool {
         self.limit > DependencyNeed::Nothing && self.need < DependencyNeed::Workloads
     }
 
     /// Records what an object needs that is still there after its stage.
-    pub fn record_need(&mut self, stage: RemovalStage, need: DependencyNeed) {
+    pub(crate) fn record_need(&mut self, stage: RemovalStage, need: DependencyNeed) {
         self.need = self.need.max(self.effective_need(stage, need));
     }
 
     /// How much of what an object needs is granted.
-    pub fn effective_need(&self, stage: RemovalStage, need: DependencyNeed) -> DependencyNeed {
+    pub(crate) fn effective_need(
+        &self,
+        stage: RemovalStage,
+        need: DependencyNeed,
+    ) -> DependencyNeed {
         match (stage, need) {
             (_, DependencyNeed::Later) if self.may_finalize => need,
             (_, DependencyNeed::Later) | (RemovalStage::Rest(_), _) => DependencyNeed::Nothing,
@@ -152,13 +156,13 @@ impl RemovalBarrier {
     }
 
     /// Whether an object must wait until objects of earlier stages are gone.
-    pub fn blocks_removal(&self, id: &ManifestId) -> bool {
+    pub(crate) fn blocks_removal(&self, id: &ManifestId) -> bool {
         self.need == DependencyNeed::Everything
             || self.need == DependencyNeed::Workloads && !can_block_other_objects(id)
     }
 
     /// Whether an object must wait until retained objects are gone.
-    pub fn blocks_during_retention(&self, id: &ManifestId) -> bool {
+    pub(crate) fn blocks_during_retention(&self, id: &ManifestId) -> bool {
         self.need == DependencyNeed::Later
             && (self.limit == DependencyNeed::Everything || !can_block_other_objects(id))
     }

@@ -13,8 +13,7 @@ use futures::FutureExt;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
-use windlass_api::work::AppliedResourceMeta;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, whose};
@@ -52,7 +51,7 @@ pub(crate) struct OwnershipTransferrer<'a> {
 impl OwnershipTransferrer<'_> {
     /// Hands objects over. Returns for each object whether the receiving placement now owns it. If not, there was a
     /// concurrent change, and the next sync decides again.
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         from: &AppliedWork,
         new_owner: &ObjectKey,
@@ -101,7 +100,7 @@ impl OwnershipTransferrer<'_> {
 
     /// Takes the desired objects that a predecessor owns, and returns the AppliedWork that lists them. The caller holds
     /// the lock of `work`.
-    pub async fn take(
+    pub(crate) async fn take(
         &self,
         predecessor: &Parent,
         new_owner: &ObjectKey,

@@ -74,7 +74,7 @@ pub(crate) struct AppliedWorkRegrouper<'a> {
 }
 
 impl AppliedWorkRegrouper<'_> {
-    pub async fn split_work(&self, from: &str, shares: &[Share]) -> Result<(), ApiError> {
+    pub(crate) async fn split_work(&self, from: &str, shares: &[Share]) -> Result<(), ApiError> {
         let Some(mut source) = self.read_own_work(from).await? else {
             return Ok(());
         };
@@ -120,7 +120,7 @@ impl AppliedWorkRegrouper<'_> {
         .await
     }
 
-    pub async fn merge_works(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
+    pub(crate) async fn merge_works(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
         for name in others.iter().filter(|name| *name != into) {
             let Some(source) = self.read_own_work(name).await? else {
                 continue;

@@ -12,8 +12,7 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::finalizers;
 use windlass_api::registry::keys;
-use windlass_api::work::AppliedResourceMeta;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
@@ -50,11 +49,11 @@ pub struct Kept {
 pub(crate) struct OrphanedObjects(Mutex<Vec<AppliedResourceMeta>>);
 
 impl OrphanedObjects {
-    pub fn add(&self, entries: Vec<AppliedResourceMeta>) {
+    pub(crate) fn add(&self, entries: Vec<AppliedResourceMeta>) {
         self.0.lock().extend(entries);
     }
 
-    pub async fn verify_still_exist(
+    pub(crate) async fn verify_still_exist(
         &self,
         connection: &MemberApiConnection,
     ) -> Result<Kept, ApiError> {

@@ -5,8 +5,7 @@ use std::ops::ControlFlow;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::names::member_namespace;
-use windlass_api::work::AppliedWork;
-use windlass_api::work::RemovalMode;
+use windlass_api::work::{AppliedWork, RemovalMode};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::data::DataReport;
@@ -56,7 +55,7 @@ pub(crate) struct WorkRemover<'a> {
 
 impl WorkRemover<'_> {
     /// Runs the next removal step under the Work's lock.
-    pub async fn step(&self, removal: &Removal, wants: &dyn Wants) -> Report {
+    pub(crate) async fn step(&self, removal: &Removal, wants: &dyn Wants) -> Report {
         let (work, mut findings) = (&removal.work_name, Findings::default());
         let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;

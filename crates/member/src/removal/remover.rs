@@ -63,7 +63,7 @@ pub(crate) enum Progress {
 
 impl Progress {
     /// The report on a removal that waits for these things.
-    pub fn report(self, waits: Vec<String>, retry: Option<Duration>) -> Report {
+    pub(crate) fn report(self, waits: Vec<String>, retry: Option<Duration>) -> Report {
         let state = match self {
             Self::Routine => State::Removing(waits),
             Self::Blocked => State::Blocked(waits),
@@ -113,7 +113,7 @@ pub(crate) struct RemovalProgress {
 
 impl RemovalProgress {
     /// The result if nothing could be decided.
-    pub fn undecided() -> Self {
+    pub(crate) fn undecided() -> Self {
         Self {
             is_incomplete: true,
             ..Self::default()
@@ -121,7 +121,7 @@ impl RemovalProgress {
     }
 
     /// The result if the cluster has failed to answer a request.
-    pub fn failed(error: &ApiError, retry: Duration) -> Self {
+    pub(crate) fn failed(error: &ApiError, retry: Duration) -> Self {
         Self {
             waits: vec![error.message().to_owned()],
             retry: Some(error.retry_after().unwrap_or(retry)),
@@ -130,7 +130,7 @@ impl RemovalProgress {
     }
 
     /// What is retained; none if that is unknown. `leaves`: the placement leaves the cluster.
-    pub fn retention_report(&self, leaves: bool) -> Option<DroppedObjects> {
+    pub(crate) fn retention_report(&self, leaves: bool) -> Option<DroppedObjects> {
         let remains = match self.has_non_retention_waits() {
             false => (!self.lingering.is_empty()).then_some(RemainingObjectsState::Retained),
             true => self
@@ -196,7 +196,7 @@ impl Remover<'_> {
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub async fn remove_entries(
+    pub(crate) async fn remove_entries(
         &self,
         entries: &[AppliedResourceMeta],
         task: RemovalTask<'_>,
@@ -522,7 +522,7 @@ impl Remover<'_> {
     }
 
     /// Whether the object that has an entry's name is the one that the AppliedWork placed.
-    pub fn is_placed_object(
+    pub(crate) fn is_placed_object(
         &self,
         entry: &AppliedResourceMeta,
         live: &DynamicObject,

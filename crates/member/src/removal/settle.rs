@@ -47,7 +47,7 @@ enum RemovalFollowUp {
 impl StageRemover<'_> {
     /// The placements are asked after the cluster, because a cluster that hangs may have delayed the reads for a long
     /// time. `states` has the objects of the stage that were not read.
-    pub async fn process_all(
+    pub(crate) async fn process_all(
         &self,
         found: Vec<RemovalCandidate<'_>>,
         mut states: ObjectRemovalStates,

@@ -73,7 +73,7 @@ pub(crate) struct RemovalTask<'a> {
 
 impl<'a> RemovalTask<'a> {
     /// The task for all objects of an AppliedWork.
-    pub fn for_all_objects(work: &'a AppliedWork, intent: RemovalIntent<'a>) -> Self {
+    pub(crate) fn for_all_objects(work: &'a AppliedWork, intent: RemovalIntent<'a>) -> Self {
         // Hooks that run in the middle of a removal may delete what has blocked it.
         let hooks = HookRecord::of(work).map_or(0, |it| it.serial);
         let about = Digest::of_bytes(format!("removal {hooks}").as_bytes());
@@ -131,7 +131,7 @@ pub(super) enum ObjectRemovalState {
 
 impl ObjectRemovalState {
     /// What a CRD in this state needs of the other CRDs.
-    pub fn need(&self) -> DependencyNeed {
+    pub(super) fn need(&self) -> DependencyNeed {
         match self {
             Self::Gone | Self::Kept { .. } | Self::Skipped | Self::Held(Hold::ForRetained) => {
                 DependencyNeed::Nothing

@@ -101,7 +101,7 @@ pub(crate) struct SolePlacement {
 }
 
 impl SolePlacement {
-    pub fn wants(placement: &ObjectKey, protection: Protection) -> Arc<dyn Wants> {
+    pub(crate) fn wants(placement: &ObjectKey, protection: Protection) -> Arc<dyn Wants> {
         Arc::new(Self {
             placement: placement.clone(),
             protection,

@@ -78,7 +78,7 @@ impl FieldOwnerSets<'_> {
 
 impl<'a> AddedFields<'a> {
     /// `sent` is the manifest as it is sent. Without the managedFields of `live`, nobody owns anything.
-    pub fn of(
+    pub(crate) fn of(
         manifest: &'a Manifest,
         sent: &DynamicObject,
         live: &DynamicObject,
@@ -192,7 +192,7 @@ impl<'a> AddedFields<'a> {
     }
 
     /// Removes the obsolete additions from the answer to a dry run.
-    pub fn remove_obsolete(&self, object: &mut Value) {
+    pub(crate) fn remove_obsolete(&self, object: &mut Value) {
         for path in &self.obsolete {
             remove_at_path(object, path);
         }
@@ -200,7 +200,7 @@ impl<'a> AddedFields<'a> {
 
     /// The patch that does what an apply would do, if it also removed `more`. Unlike the apply, it doesn't depend on
     /// who owns them, so a dry run can try it.
-    pub fn dry_run_patch(&self, more: &[ManagedFieldPath]) -> json_patch::Patch {
+    pub(crate) fn dry_run_patch(&self, more: &[ManagedFieldPath]) -> json_patch::Patch {
         let mut merged = self.live.clone();
         for path in self.obsolete.iter().chain(more) {
             remove_at_path(&mut merged, path);
@@ -210,7 +210,7 @@ impl<'a> AddedFields<'a> {
     }
 
     /// New managedFields in which only the hub owns the obsolete additions and `more`; none if nothing changes.
-    pub fn managed_fields_after_takeover(
+    pub(crate) fn managed_fields_after_takeover(
         &self,
         entries: &[Value],
         more: &[ManagedFieldPath],

@@ -30,7 +30,7 @@ use crate::rules::schema::Schema;
 use crate::rules::subset::{LIMIT, first_difference, same_scalar};
 
 /// Maximum length of a reported value, in bytes.
-pub const VALUE_BYTES: usize = 200;
+pub(crate) const VALUE_BYTES: usize = 200;
 
 /// Labels and annotations that only tell the hub how to treat an object.
 const MARKS: [&str; 5] = [
@@ -43,7 +43,7 @@ const MARKS: [&str; 5] = [
 
 /// Reduces the hub's or the cluster's version of an object to the parts that are compared.
 #[must_use]
-pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
+pub(crate) fn comparable(manifest: &Manifest, object: &Value) -> Value {
     let counted = |field: &str| {
         let map = object["metadata"][field].as_object();
         let mut map = map.cloned().unwrap_or_default();

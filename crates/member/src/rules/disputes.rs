@@ -43,7 +43,11 @@ pub(crate) struct DisputedFields {
 
 impl Dispute {
     /// `sent` is the manifest as it is applied to `live`. That needs its managedFields to show the writers.
-    pub fn of(sent: &Manifest, live: &Arc<DynamicObject>, compared: Option<&FieldDiffs>) -> Self {
+    pub(crate) fn of(
+        sent: &Manifest,
+        live: &Arc<DynamicObject>,
+        compared: Option<&FieldDiffs>,
+    ) -> Self {
         let managers = |pointer: &str, object: &Value| -> BTreeSet<String> {
             let entries = live.metadata.managed_fields.iter().flatten();
             let owning = entries.filter(|entry| {
@@ -82,7 +86,7 @@ impl Dispute {
     }
 
     /// Whether a message about this is still true after a later change.
-    pub fn explains(&self, later: &Self) -> bool {
+    pub(crate) fn explains(&self, later: &Self) -> bool {
         match (self, later) {
             (Self::Deletion, Self::Deletion) | (Self::Mark(_), Self::Mark(_)) => true,
             (Self::Fields(this), Self::Fields(later)) => {
@@ -95,18 +99,18 @@ impl Dispute {
     }
 
     /// Takes the object from a later change if this has none, as after a restart.
-    pub fn complete_from(&mut self, later: &Self) {
+    pub(crate) fn complete_from(&mut self, later: &Self) {
         if let (Self::Fields(this), Self::Fields(later)) = (self, later) {
             this.theirs = this.theirs.take().or_else(|| later.theirs.clone());
         }
     }
 
     /// Whether the writer is known, and is no person.
-    pub fn is_with_controller(&self) -> bool {
+    pub(crate) fn is_with_controller(&self) -> bool {
         matches!(self, Self::Fields(it) if it.writers.iter().any(|name| !is_user_tool(name)))
     }
 
-    pub fn message(&self, id: &ManifestId) -> String {
+    pub(crate) fn message(&self, id: &ManifestId) -> String {
         let (what, advice) = match self {
             Self::Deletion => (
                 "somebody keeps deleting it".to_owned(),
@@ -124,13 +128,13 @@ impl Dispute {
 
 impl DisputedFields {
     /// Whether another manifest still differs from their object in one of the fields.
-    pub fn are_set_by(&self, sent: &Manifest, theirs: &DynamicObject) -> bool {
+    pub(crate) fn are_set_by(&self, sent: &Manifest, theirs: &DynamicObject) -> bool {
         let mut paths = differing_paths(sent, theirs).into_iter();
         paths.any(|it| self.pointers.contains(&rule_pointer(&it, &sent.object)))
     }
 
     /// Whether another manifest has dropped all the fields.
-    pub fn are_dropped_by(&self, next: &Manifest) -> bool {
+    pub(crate) fn are_dropped_by(&self, next: &Manifest) -> bool {
         let is_missing = |pointer: &String| next.object.pointer(pointer).is_none();
         self.are_in_manifest && self.pointers.iter().all(is_missing)
     }

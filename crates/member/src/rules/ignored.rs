@@ -40,7 +40,7 @@ pub(crate) struct IgnoredFields {
 
 impl IgnoredFields {
     /// Collects the ignored fields from a manifest's annotations, the placement's rules, and placed autoscalers.
-    pub fn of(
+    pub(crate) fn of(
         manifest: &Manifest,
         rules: &[IgnoredDifferences],
         scaled: &HashSet<ManifestId>,
@@ -72,7 +72,7 @@ impl IgnoredFields {
 
     /// The error in the ignore rules, if any. The object must not be applied then, because the apply could overwrite
     /// the field that the user meant to ignore.
-    pub fn rule_error(&self, manifest: &Manifest) -> Option<String> {
+    pub(crate) fn rule_error(&self, manifest: &Manifest) -> Option<String> {
         if let Some(field) = divided_field(&manifest.object)
             && self.pointers.iter().any(|pointer| covers(pointer, field))
         {
@@ -94,16 +94,16 @@ impl IgnoredFields {
     }
 
     /// Whether the placement or the manifest names any fields.
-    pub fn has_rules(&self) -> bool {
+    pub(crate) fn has_rules(&self) -> bool {
         !self.pointers.is_empty() || !self.managers.is_empty()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !self.has_rules() && !self.is_scaled
     }
 
     /// Digest of a manifest together with the rules. AppliedWorks store it, so its forms must not change.
-    pub fn digest(&self, manifest: Digest) -> Digest {
+    pub(crate) fn digest(&self, manifest: Digest) -> Digest {
         match (self.pointers.is_empty(), self.managers.is_empty()) {
             (true, true) => manifest,
             (false, true) => Digest::of_json(&json!([manifest.to_string(), self.pointers])),
@@ -114,13 +114,13 @@ impl IgnoredFields {
     }
 
     /// Digest of only the rules.
-    pub fn rules_digest(&self) -> Digest {
+    pub(crate) fn rules_digest(&self) -> Digest {
         Digest::of_json(&json!([self.pointers, self.managers]))
     }
 
     /// The manifest with the live object's values in these fields. Its digest stays that of the original manifest.
     /// Field managers count only if `live` has its managedFields.
-    pub fn with_live_values<'a>(
+    pub(crate) fn with_live_values<'a>(
         &self,
         manifest: &'a Manifest,
         live: &DynamicObject,

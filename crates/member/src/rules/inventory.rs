@@ -190,7 +190,7 @@ impl Inventory {
 
 /// The origin to record before a missing object is applied, depending on the existing record.
 #[must_use]
-pub fn origin_of_absent(entry: Option<&AppliedResourceMeta>) -> Option<Origin> {
+pub(crate) fn origin_of_absent(entry: Option<&AppliedResourceMeta>) -> Option<Origin> {
     match entry.map(|entry| entry.origin) {
         // An entry without an origin is from another implementation, which does not distinguish origins.
         Some(Some(Origin::Created) | None) => None,

@@ -35,7 +35,7 @@ pub(crate) enum JobState {
 
 impl JobState {
     /// The state of a live Job; none unless the object is a Job with a TTL.
-    pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
+    pub(crate) fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
         has_ttl(id, &live.data).then(|| match (holds(live, "Failed"), holds(live, "Complete")) {
             (true, _) => Self::Failed,
             (false, true) => Self::Finished,
@@ -45,7 +45,7 @@ impl JobState {
 
     /// The state of a live Job, given the result of its health rule, if it has one. A Job that has ended no longer
     /// changes, so it has failed unless it is available.
-    pub const fn with_health_verdict(self, verdict: Option<&Availability>) -> Self {
+    pub(crate) const fn with_health_verdict(self, verdict: Option<&Availability>) -> Self {
         match (self, verdict) {
             (_, None) => self,
             (Self::Unfinished | Self::Awaited, _) => Self::Awaited,
@@ -55,7 +55,7 @@ impl JobState {
     }
 
     /// The digest for the Job's entry. It omits the rules for ignored fields, so a new rule does not rerun the Job.
-    pub fn inventory_digest(self, manifest: &Manifest) -> String {
+    pub(crate) fn inventory_digest(self, manifest: &Manifest) -> String {
         let state = match self {
             Self::Failed => "Failed",
             Self::Awaited => "Awaited",
@@ -66,7 +66,10 @@ impl JobState {
 
     /// How a missing Job has ended according to its entry; none if it must run. A completed Job runs again with another
     /// template, and a failed one with any change.
-    pub fn from_inventory_entry(entry: &AppliedResourceMeta, manifest: &Manifest) -> Option<Self> {
+    pub(crate) fn from_inventory_entry(
+        entry: &AppliedResourceMeta,
+        manifest: &Manifest,
+    ) -> Option<Self> {
         let parts: Vec<&str> = entry.digest.as_deref()?.split('/').collect();
         let (digest, state) = match parts[..] {
             [_, ran, "Started"] => {
@@ -85,7 +88,7 @@ impl JobState {
     }
 
     /// The availability of the Job after its deletion.
-    pub fn availability(self) -> Availability {
+    pub(crate) fn availability(self) -> Availability {
         match self {
             Self::Failed => Availability::Failed(
                 "the Job failed, and was deleted on the cluster; change it on the hub to run it again".to_owned(),
@@ -95,7 +98,7 @@ impl JobState {
     }
 
     /// As [`Self::availability`], if a health rule is for the Job.
-    pub fn availability_by_rule(self) -> Availability {
+    pub(crate) fn availability_by_rule(self) -> Availability {
         match self {
             Self::Finished => Availability::Available,
             Self::Failed => self.availability(),

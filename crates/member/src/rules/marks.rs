@@ -17,7 +17,8 @@ use windlass_status::digest::Digest;
 
 use crate::rules::released::ReleaseRecord;
 
-pub use owners::{OWNER_KIND, is_ours, is_owned_by, owner_reference, works_of};
+pub use owners::is_ours;
+pub(crate) use owners::{OWNER_KIND, is_owned_by, owner_reference, works_of};
 pub(crate) use owners::{
     OwnerVersion, co_owner, has_lost_its_work, has_replaced_owners, interested_owners,
     is_placed_by, keep_owner_versions, lacks_work, owning_works, replace_owner_patch,
@@ -45,7 +46,7 @@ const SERVER_SET: [&str; 10] = [
 ];
 
 /// Annotations that record how somebody else applied an object. They are not sent.
-pub const UNSENT_ANNOTATIONS: [&str; 4] = [
+pub(crate) const UNSENT_ANNOTATIONS: [&str; 4] = [
     labels::SPEC_HASH,
     labels::LAST_APPLIED,
     labels::KUBECTL_LAST_APPLIED,
@@ -91,7 +92,7 @@ pub(crate) fn retention_patch(live: &DynamicObject, since: Option<Timestamp>) ->
 /// The object in the form in which it is applied: the manifest with marks and owner; none if its metadata is
 /// malformed.
 #[must_use]
-pub fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject> {
+pub(crate) fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject> {
     let digest = manifest.digest.to_string();
     let marks = Marks {
         labels: &[(labels::PLACED, labels::PLACED_VALUE)],
@@ -232,13 +233,13 @@ pub fn finalizers(live: &DynamicObject) -> String {
 
 /// The UID and resourceVersion, which identify one version of an object even if its name is reused.
 #[must_use]
-pub fn state_of(live: &DynamicObject) -> (String, String) {
+pub(crate) fn state_of(live: &DynamicObject) -> (String, String) {
     state_of_meta(&live.metadata)
 }
 
 /// As [`state_of`], from the metadata.
 #[must_use]
-pub fn state_of_meta(metadata: &ObjectMeta) -> (String, String) {
+pub(crate) fn state_of_meta(metadata: &ObjectMeta) -> (String, String) {
     let text = |field: &Option<String>| field.clone().unwrap_or_default();
     (text(&metadata.uid), text(&metadata.resource_version))
 }
@@ -283,7 +284,7 @@ pub(crate) fn is_subresource(entry: &ManagedFieldsEntry) -> bool {
 
 /// Whether only the hub, or nobody known, owns fields of an object. `live` has its managedFields.
 #[must_use]
-pub fn is_managed_by_us_only(live: &DynamicObject) -> bool {
+pub(crate) fn is_managed_by_us_only(live: &DynamicObject) -> bool {
     is_managed_only_by(live, FIELD_MANAGER)
 }
 
@@ -298,7 +299,7 @@ pub(crate) fn is_written_by_others(live: &DynamicObject) -> bool {
 
 /// As [`is_managed_by_us_only`], for another field manager.
 #[must_use]
-pub fn is_managed_only_by(live: &DynamicObject, field_manager: &str) -> bool {
+pub(crate) fn is_managed_only_by(live: &DynamicObject, field_manager: &str) -> bool {
     let managers = live.metadata.managed_fields.iter().flatten();
     managers
         .filter_map(|entry| entry.manager.as_deref())

@@ -13,7 +13,7 @@ const ANNOTATIONS_LIMIT: usize = 262_144;
 /// The desired object with a record of itself in an annotation, so that the next merge knows what to remove. The
 /// record is empty if it does not fit.
 #[must_use]
-pub fn recorded(mut wanted: Value) -> Value {
+pub(crate) fn recorded(mut wanted: Value) -> Value {
     let record = wanted.to_string();
     let Some(annotations) = wanted
         .pointer_mut("/metadata/annotations")

@@ -131,7 +131,7 @@ pub fn force_replace(
 /// A patch that moves the hub's applied fields to the given API version. None if they already have that version. `live`
 /// must have its managedFields.
 #[must_use]
-pub fn in_version(
+pub(crate) fn in_version(
     live: &DynamicObject,
     field_manager: &str,
     api_version: &str,

@@ -56,7 +56,7 @@ pub(crate) struct ReleaseMarks {
 
 impl ReleaseMarks {
     /// The object after its release. Releasing that again changes nothing. `live` has its managedFields.
-    pub fn released(self, live: &DynamicObject, work_uid: &str) -> DynamicObject {
+    pub(crate) fn released(self, live: &DynamicObject, work_uid: &str) -> DynamicObject {
         let mut next = live.clone();
         next.annotations_mut().extend(self.annotations);
         next.metadata.annotations.take_if(|it| it.is_empty());

@@ -32,7 +32,7 @@ pub(crate) struct ReleaseRecord {
 
 impl ReleaseRecord {
     /// The record of an object that no placement has applied since its release.
-    pub fn read(metadata: &ObjectMeta) -> Option<Self> {
+    pub(crate) fn read(metadata: &ObjectMeta) -> Option<Self> {
         let annotations = metadata.annotations.as_ref()?;
         let record: Self = serde_json::from_str(annotations.get(keys::RELEASED)?).ok()?;
         let is_applied = annotations.contains_key(labels::SPEC_HASH);
@@ -40,12 +40,12 @@ impl ReleaseRecord {
     }
 
     /// As [`Self::read`], if this placement has released the object, or has succeeded the one that did.
-    pub fn of(metadata: &ObjectMeta, placement: &Lineage) -> Option<Self> {
+    pub(crate) fn of(metadata: &ObjectMeta, placement: &Lineage) -> Option<Self> {
         let record = Self::read(metadata)?;
         (placement.has_released(&record) || placement.has_inherited(&record)).then_some(record)
     }
 
-    pub fn revision(&self) -> Option<Revision> {
+    pub(crate) fn revision(&self) -> Option<Revision> {
         Record::parse(&self.version).revision
     }
 }
@@ -61,7 +61,7 @@ pub(crate) struct Lineage {
 }
 
 impl Lineage {
-    pub fn new(work: &str, known: &Known) -> Self {
+    pub(crate) fn new(work: &str, known: &Known) -> Self {
         let superseded = known.snapshots.iter().rev().skip(1);
         let earlier = superseded.filter(|(index, _)| **index <= known.wanted.index);
         Self {
@@ -71,7 +71,7 @@ impl Lineage {
         }
     }
 
-    pub fn has_released(&self, record: &ReleaseRecord) -> bool {
+    pub(crate) fn has_released(&self, record: &ReleaseRecord) -> bool {
         record
             .revision()
             .is_some_and(|it| it.placement_uid == self.placement_uid)
@@ -95,16 +95,16 @@ impl Lineage {
 pub(crate) struct ReleasedKind(String);
 
 impl ReleasedKind {
-    pub fn of(id: &ManifestId) -> Self {
+    pub(crate) fn of(id: &ManifestId) -> Self {
         Self(format!("{}/{}/{}", id.group, id.version, id.kind))
     }
 
-    pub fn volume_claim() -> Self {
+    pub(crate) fn volume_claim() -> Self {
         Self("/v1/PersistentVolumeClaim".to_owned())
     }
 
     /// The kind as an identifier without a name.
-    pub fn to_id(&self) -> ManifestId {
+    pub(crate) fn to_id(&self) -> ManifestId {
         let mut parts = self.0.split('/').map(str::to_owned);
         ManifestId {
             group: parts.next().unwrap_or_default(),

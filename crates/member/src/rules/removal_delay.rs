@@ -32,7 +32,7 @@ pub(crate) struct RemovalDelay {
 }
 
 impl RemovalDelay {
-    pub const fn of(need: DependencyNeed) -> Self {
+    pub(crate) const fn of(need: DependencyNeed) -> Self {
         Self {
             need,
             waits_for: RemovalWaitReason::Other,

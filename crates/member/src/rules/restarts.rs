@@ -35,7 +35,7 @@ pub(crate) enum FollowUp {
 }
 
 impl FollowUp {
-    pub const fn reads(self) -> Reads {
+    pub(crate) const fn reads(self) -> Reads {
         match self {
             // A rollout can't know whether the app reads a mounted file again.
             Self::Restart => Reads::All,
@@ -58,7 +58,7 @@ pub(crate) struct ConfigChange {
 }
 
 impl ConfigChange {
-    pub fn new(follow_up: FollowUp, workload: &DynamicObject) -> Self {
+    pub(crate) fn new(follow_up: FollowUp, workload: &DynamicObject) -> Self {
         Self {
             follow_up,
             template: Fingerprint::of_template(&workload.data),
@@ -67,12 +67,16 @@ impl ConfigChange {
         }
     }
 
-    pub fn has_template_of(&self, workload: &DynamicObject) -> bool {
+    pub(crate) fn has_template_of(&self, workload: &DynamicObject) -> bool {
         self.template == Fingerprint::of_template(&workload.data)
     }
 
     /// Adds the values that are about to be replaced.
-    pub fn add(&mut self, replaced: Vec<(String, Fingerprint)>, newest_pod: Option<Timestamp>) {
+    pub(crate) fn add(
+        &mut self,
+        replaced: Vec<(String, Fingerprint)>,
+        newest_pod: Option<Timestamp>,
+    ) {
         let has_new_pods = newest_pod > self.newest_pod;
         for (name, current) in replaced {
             let earlier = self.earlier.entry(name).or_insert(Some(current.clone()));

@@ -112,13 +112,13 @@ impl<'a> Schema<'a> {
 
     /// Whether only one manager can own a map, as a whole. Additional fields from others are then a difference.
     #[must_use]
-    pub fn is_atomic(self, field: &str) -> bool {
+    pub(crate) fn is_atomic(self, field: &str) -> bool {
         self.builtin && ATOMIC.contains(&field)
     }
 
     /// Whether the value of a field is compared by amount.
     #[must_use]
-    pub fn is_quantity(self, field: &str) -> bool {
+    pub(crate) fn is_quantity(self, field: &str) -> bool {
         let plain = matches!(
             self.kind,
             "ConfigMap" | "Secret" | "CustomResourceDefinition"
@@ -139,7 +139,7 @@ impl<'a> Schema<'a> {
 
     /// Whether the server fills in a value.
     #[must_use]
-    pub fn is_assigned(self, field: &str, value: &Value) -> bool {
+    pub(crate) fn is_assigned(self, field: &str, value: &Value) -> bool {
         self.builtin && self.kind == "Service" && field == "clusterIP" && value == ""
     }
 }
@@ -151,7 +151,7 @@ pub(crate) fn has_reliable_generation(kind: &str) -> bool {
 
 /// Null, an empty list, or a map that contains only such values. All of them mean "not set".
 #[must_use]
-pub fn is_empty(value: &Value) -> bool {
+pub(crate) fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::Object(map) => map.values().all(is_empty),
@@ -162,7 +162,7 @@ pub fn is_empty(value: &Value) -> bool {
 
 /// The values that distinguish an item from the others; none if it lacks one of the keys.
 #[must_use]
-pub fn identity(item: &Value, keys: &[&str]) -> Option<Vec<Value>> {
+pub(crate) fn identity(item: &Value, keys: &[&str]) -> Option<Vec<Value>> {
     keys.iter()
         .map(|key| match item.get(key) {
             None if *key == "protocol" => Some("TCP".into()),
@@ -173,7 +173,7 @@ pub fn identity(item: &Value, keys: &[&str]) -> Option<Vec<Value>> {
 
 /// The identities of all items; none if one lacks a key or two are equal.
 #[must_use]
-pub fn identities(items: &[Value], keys: &[&str]) -> Option<Vec<Vec<Value>>> {
+pub(crate) fn identities(items: &[Value], keys: &[&str]) -> Option<Vec<Vec<Value>>> {
     let all: Vec<_> = items
         .iter()
         .map(|item| identity(item, keys))

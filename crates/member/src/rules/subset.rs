@@ -28,7 +28,7 @@ use crate::rules::marks::is_uncompared;
 use crate::rules::schema::{Schema, identities, identity, is_empty};
 
 /// Maximum number of reported differences.
-pub const LIMIT: usize = 100;
+pub(crate) const LIMIT: usize = 100;
 
 /// A field that is missing in the live object or has another value. It never contains the value.
 #[derive(Clone, Debug, PartialEq, Eq)]

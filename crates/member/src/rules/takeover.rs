@@ -7,55 +7,23 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_render::deletion::is_crd;
-use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
-use crate::rules::decision::{
-    Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
-};
+use crate::rules::decision::{Adoption, Ownership, Policy, Refusal};
 use crate::rules::marks::{OWNER_KIND, interested_owners, owning_works};
-use crate::rules::subset::first_difference;
 
 /// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
 /// over.
 #[must_use]
-pub fn dead_owners(live: &DynamicObject, exists: impl Fn(&str, &str) -> bool) -> BTreeSet<String> {
+pub(crate) fn dead_owners(
+    live: &DynamicObject,
+    exists: impl Fn(&str, &str) -> bool,
+) -> BTreeSet<String> {
     owning_works(live)
         .filter(|owner| !exists(&owner.name, &owner.uid))
         .map(|owner| owner.uid.clone())
         .collect()
-}
-
-/// Whether a live object of somebody else can be taken over.
-///
-/// | whenToTakeOver | other AppliedWork | other owner, co-ownership off | differs | otherwise |
-/// |---|---|---|---|---|
-/// | Never | NotTakenOver | NotTakenOver | NotTakenOver | NotTakenOver |
-/// | IfNoDiff | FailedToTakeOver | FailedToTakeOver | FailedToTakeOver | taken over |
-/// | Always | FailedToTakeOver | FailedToTakeOver | taken over | taken over |
-///
-/// # Errors
-/// Why not, and what to do.
-pub fn check(
-    manifest: &Manifest,
-    live: &DynamicObject,
-    dead_owners: &BTreeSet<String>,
-    apply: EffectiveApply,
-) -> Result<(), Problem> {
-    let found = Found::Object {
-        ownership: ownership(live, dead_owners),
-        is_going: false,
-    };
-    let path = first_difference(manifest, live);
-    let content = || path.as_ref().map_or(Content::Equal, |_| Content::Changed);
-    match decide(found, DesiredState::Present(policy(apply)), content) {
-        Action::Refuse(why) => {
-            let paths = path.as_deref().unwrap_or_default();
-            let owner = deciding_owner(live, dead_owners);
-            Err(explain_refusal(why, &manifest.id, paths, owner, apply))
-        }
-        _ => Ok(()),
-    }
 }
 
 /// The ownership of an object that another party created, for [`crate::decision`].
@@ -149,7 +117,34 @@ pub(crate) fn deciding_owner<'a>(
 
 #[cfg(test)]
 mod tests {
+    use windlass_render::manifest::Manifest;
+
     use super::*;
+    use crate::rules::decision::{Action, Content, DesiredState, Found, decide};
+    use crate::rules::subset::first_difference;
+
+    /// Whether a live object of somebody else can be taken over.
+    fn check(
+        manifest: &Manifest,
+        live: &DynamicObject,
+        dead_owners: &BTreeSet<String>,
+        apply: EffectiveApply,
+    ) -> Result<(), Problem> {
+        let found = Found::Object {
+            ownership: ownership(live, dead_owners),
+            is_going: false,
+        };
+        let path = first_difference(manifest, live);
+        let content = || path.as_ref().map_or(Content::Equal, |_| Content::Changed);
+        match decide(found, DesiredState::Present(policy(apply)), content) {
+            Action::Refuse(why) => {
+                let paths = path.as_deref().unwrap_or_default();
+                let owner = deciding_owner(live, dead_owners);
+                Err(explain_refusal(why, &manifest.id, paths, owner, apply))
+            }
+            _ => Ok(()),
+        }
+    }
     use serde_json::{Value, json};
     use windlass_api::placement::ApplyStrategy;
 

@@ -19,14 +19,14 @@ const GROUPS: [&str; 12] = [
 ];
 
 /// Wave of all other kinds, including custom resources.
-pub const LAST: u16 = 999;
+pub(crate) const LAST: u16 = 999;
 
 /// Wave of webhook configurations and APIServices.
 pub(crate) const WEBHOOKS: u16 = 6;
 
 /// The wave of a kind; lower ones are applied first and removed last.
 #[must_use]
-pub fn wave(id: &ManifestId) -> u16 {
+pub(crate) fn wave(id: &ManifestId) -> u16 {
     if !GROUPS.contains(&id.group.as_str()) {
         return LAST;
     }

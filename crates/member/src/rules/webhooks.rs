@@ -119,7 +119,7 @@ pub(crate) struct FailOpenState {
 
 impl FailOpenState {
     /// Finds the webhooks that may fail open. None does until the state of the cluster is known.
-    pub fn of(manifest: &Manifest, version: &[Arc<Manifest>]) -> Self {
+    pub(crate) fn of(manifest: &Manifest, version: &[Arc<Manifest>]) -> Self {
         let object = &manifest.object;
         if !has_webhooks(&manifest.id) || object["metadata"]["annotations"][FAIL_OPEN] == "false" {
             return Self::default();
@@ -139,12 +139,12 @@ impl FailOpenState {
     }
 
     /// Whether no webhook may fail open.
-    pub const fn is_empty(&self) -> bool {
+    pub(crate) const fn is_empty(&self) -> bool {
         self.webhooks.is_empty()
     }
 
     /// Applies the module's table, without its first row. `live` is none if the configuration does not exist.
-    pub fn update_from_live(&mut self, manifest: &Manifest, live: Option<&DynamicObject>) {
+    pub(crate) fn update_from_live(&mut self, manifest: &Manifest, live: Option<&DynamicObject>) {
         for webhook in &mut self.webhooks {
             webhook.is_open = live.is_none_or(|live| keeps_failing_open(webhook, live));
         }
@@ -152,13 +152,13 @@ impl FailOpenState {
     }
 
     /// Lets no webhook fail open, until [`Self::update_from_live`] finds another state.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.webhooks.iter_mut().for_each(|it| it.is_open = false);
         self.manifest = None;
     }
 
     /// Gives the webhooks of some Services their own policy.
-    pub fn restore_failure_policy(
+    pub(crate) fn restore_failure_policy(
         &mut self,
         manifest: &Manifest,
         which: impl Fn(&WebhookBackend) -> bool,
@@ -190,17 +190,17 @@ impl FailOpenState {
     }
 
     /// The manifest to apply while a webhook fails open.
-    pub fn manifest(&self) -> Option<&Manifest> {
+    pub(crate) fn manifest(&self) -> Option<&Manifest> {
         self.manifest.as_deref()
     }
 
     /// The Services that the open webhooks wait for.
-    pub fn awaited_backends(&self) -> impl Iterator<Item = &WebhookBackend> {
+    pub(crate) fn awaited_backends(&self) -> impl Iterator<Item = &WebhookBackend> {
         self.fail_open_webhooks().map(|webhook| &webhook.backend)
     }
 
     /// Why the configuration is not available; none if no webhook fails open.
-    pub fn wait_message(&self) -> Option<String> {
+    pub(crate) fn wait_message(&self) -> Option<String> {
         let Webhook { name, backend, .. } = self.fail_open_webhooks().next()?;
         let (service, workload) = (&backend.service, backend.workloads.first()?);
         let step = match backend.is_scaled_to_zero {

@@ -46,7 +46,7 @@ impl WaveApplier<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials, or did not create a Namespace that was presumed to be new.
-    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), SyncInterruption> {
+    pub(super) async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), SyncInterruption> {
         let is_due = |item: &SyncItem<'_>| matches!(item.todo, ItemAction::Apply(_));
         let mut waves: Vec<u16> = items
             .iter()
@@ -210,7 +210,7 @@ impl WaveApplier<'_> {
     }
 
     /// Removes the record of earlier Pods from each DaemonSet that matches nodes again. A failure is retried.
-    pub async fn unmark_daemon_sets(&self, items: &mut [SyncItem<'_>]) {
+    pub(crate) async fn unmark_daemon_sets(&self, items: &mut [SyncItem<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
             let live = item.live.as_deref();
             let patch = live.and_then(|live| daemon_sets::had_pods_removal_patch(item.id(), live));

@@ -26,7 +26,7 @@ pub(crate) struct SyncDeletion<'a> {
 }
 
 impl SyncDeletion<'_> {
-    pub fn verdict(&self, sync: &SyncContext, survey: SurveyFacts) -> Verdict {
+    pub(super) fn verdict(&self, sync: &SyncContext, survey: SurveyFacts) -> Verdict {
         decide_deletion(&DeletionFacts {
             object: ObjectFacts::of(self.id, &as_json(self.live)),
             placement: sync.wants.placement(),

@@ -10,7 +10,7 @@ use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, DroppedObjects};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::whose;
-use windlass_render::revision::{Kept, Standing, Unknown, assess_version_with_counts, text_of};
+use windlass_render::revision::{Kept, Standing, Unknown, judge, text_of};
 use windlass_render::sync::{Findings, Report, State};
 use windlass_status::defaults::EffectiveApply;
 
@@ -76,7 +76,7 @@ pub(crate) struct WorkSync<'a> {
 
 impl WorkSync<'_> {
     /// Runs the sync under the Work's lock. Retries once if a Namespace is not new, or the AppliedWork may have changed.
-    pub async fn run(&self) -> Report {
+    pub(crate) async fn run(&self) -> Report {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
         let _sync = self
@@ -482,7 +482,7 @@ impl WorkSync<'_> {
 
     fn judge_applied_version(&self, work: &AppliedWork) -> Standing {
         let (desired, counts) = (self.desired, self.desired.terms.counts.as_ref());
-        assess_version_with_counts(work, desired.digest, &desired.known, counts)
+        judge(work, desired.digest, &desired.known, counts)
     }
 
     /// The report for a cluster that another hub manages; none if this hub may continue.

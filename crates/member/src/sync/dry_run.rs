@@ -79,7 +79,7 @@ impl DriftComparer<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub async fn compare_all<'i, 'm>(
+    pub(crate) async fn compare_all<'i, 'm>(
         &self,
         items: &'i mut [SyncItem<'m>],
         which: impl Fn(&SyncItem<'_>) -> bool,
@@ -127,7 +127,7 @@ impl DriftComparer<'_> {
     }
 
     /// The hub's and the cluster's version of an object. If the object changes meanwhile, its newer state is used.
-    pub async fn comparison_sides(
+    pub(crate) async fn comparison_sides(
         &self,
         item: &SyncItem<'_>,
         live: &DynamicObject,
@@ -213,7 +213,7 @@ impl DriftComparer<'_> {
         Ok(ignored.with_live_values(item.effective_manifest(), live, extent))
     }
 
-    pub fn record_comparison_failure(
+    pub(crate) fn record_comparison_failure(
         &self,
         item: &mut SyncItem<'_>,
         reason: ManifestReason,
@@ -227,7 +227,10 @@ impl DriftComparer<'_> {
     }
 
     /// With FullComparison, an applied object has drifted if it has fields that the manifest lacks.
-    pub async fn find_added_fields(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(crate) async fn find_added_fields(
+        &self,
+        items: &mut [SyncItem<'_>],
+    ) -> Result<(), ApiError> {
         if self.facts.apply.comparison != ComparisonOption::FullComparison {
             return Ok(());
         }

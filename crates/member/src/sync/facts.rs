@@ -5,9 +5,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::AppliedResourceMeta;
-use windlass_api::work::AppliedVersion;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedVersion, AppliedWork};
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Record, Revision, version_of};
@@ -45,7 +43,7 @@ pub(crate) struct SyncContext {
 }
 
 impl SyncContext {
-    pub fn new(
+    pub(super) fn new(
         desired: &Desired,
         revision: Option<Revision>,
         work: AppliedWork,
@@ -69,12 +67,12 @@ impl SyncContext {
     }
 
     /// Whether an object is this placement's, even if somebody has removed or replaced its owners.
-    pub fn owns(&self, id: &ManifestId, live: &DynamicObject) -> bool {
+    pub(super) fn owns(&self, id: &ManifestId, live: &DynamicObject) -> bool {
         is_placed_by(live, &self.work_uid, self.inventory.get(id))
     }
 
     /// An object from the cache. If it is this placement's, its next change causes a sync, whatever its owners are.
-    pub fn cached_object(
+    pub(super) fn cached_object(
         &self,
         watches: &Watches,
         kind: &KnownKind,
@@ -90,7 +88,7 @@ impl SyncContext {
     }
 
     /// Identifies what a sync tries. A failure delays the next attempt only while this stays the same.
-    pub fn attempt_digest(&self) -> Digest {
+    pub(crate) fn attempt_digest(&self) -> Digest {
         match self.terms.allows_recreation {
             true => Digest::of_bytes(self.digest.to_string().as_bytes()),
             false => self.digest,
@@ -98,7 +96,7 @@ impl SyncContext {
     }
 
     /// The entries of the inventory that are neither among these objects nor hooks.
-    pub fn obsolete_entries<'a>(
+    pub(crate) fn obsolete_entries<'a>(
         &'a self,
         ids: impl Iterator<Item = &'a ManifestId>,
     ) -> Vec<AppliedResourceMeta> {
@@ -107,7 +105,7 @@ impl SyncContext {
 
     /// Whether the binding has lost the counts that it gave this cluster. After a restore, an edit may raise its
     /// generation so far that they don't look like an unknown version.
-    pub fn has_unknown_counts(&self) -> bool {
+    pub(crate) fn has_unknown_counts(&self) -> bool {
         let (Some(revision), Some(wanted)) = (&self.revision, self.terms.counts.as_ref()) else {
             return false;
         };
@@ -121,7 +119,7 @@ impl SyncContext {
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
     /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
     /// would not detect that the cluster has a later version.
-    pub fn completed_record(&self) -> AppliedVersion {
+    pub(crate) fn completed_record(&self) -> AppliedVersion {
         let digest = Some(self.digest.to_string());
         let known = version_of(&self.work).unwrap_or_default();
         // The record must show that this binding has counted the replicas.
@@ -141,7 +139,7 @@ impl SyncContext {
 
     /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
     /// earlier version.
-    pub fn in_progress_record(&self) -> Option<AppliedVersion> {
+    pub(crate) fn in_progress_record(&self) -> Option<AppliedVersion> {
         let Some(revision) = &self.revision else {
             return version_of(&self.work);
         };
@@ -151,25 +149,25 @@ impl SyncContext {
     }
 
     /// Whether the AppliedWork records that the desired state was applied completely.
-    pub fn is_delivered(&self) -> bool {
+    pub(super) fn is_delivered(&self) -> bool {
         Record::read(&self.work)
             .digest
             .is_some_and(|it| self.digest.is(&it))
     }
 
     /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.
-    pub fn is_attempt_unrecorded(&self) -> bool {
+    pub(crate) fn is_attempt_unrecorded(&self) -> bool {
         !self.is_delivered() && version_of(&self.work) != self.in_progress_record()
     }
 
     /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
     /// manifest, like a forced apply.
-    pub fn forces_field_ownership(&self) -> bool {
+    pub(crate) fn forces_field_ownership(&self) -> bool {
         self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
     }
 
     /// Name of the AppliedWork. Failures are stored under it.
-    pub fn work_name(&self) -> &str {
+    pub(super) fn work_name(&self) -> &str {
         self.work.metadata.name.as_deref().unwrap_or_default()
     }
 }

@@ -63,7 +63,7 @@ pub(crate) struct HookObjects<'a> {
 
 impl HookObjects<'_> {
     /// The object, from the cache if it is there.
-    pub async fn read(
+    pub(super) async fn read(
         &self,
         kind: &KnownKind,
         id: &ManifestId,
@@ -83,7 +83,7 @@ impl HookObjects<'_> {
     ///
     /// # Errors
     /// The cluster did not answer, or its AppliedWork has changed.
-    pub async fn run(
+    pub(super) async fn run(
         &self,
         item: &mut SyncItem<'_>,
         record: &mut HookRecord,
@@ -242,7 +242,7 @@ impl HookObjects<'_> {
     }
 
     /// Deletes a hook that has ended. Returns why it stays, if it does.
-    pub async fn delete_finished_hook(
+    pub(crate) async fn delete_finished_hook(
         &self,
         found: LiveHook<'_>,
         facts: &SyncContext,
@@ -292,7 +292,7 @@ impl HookObjects<'_> {
 
     /// Whether deleting an object would interrupt a hook. A Job whose Pods can't start never ends, and would keep the
     /// version that fixes it from every cluster.
-    pub fn is_hook_running(&self, found: LiveHook<'_>, facts: &SyncContext) -> bool {
+    pub(crate) fn is_hook_running(&self, found: LiveHook<'_>, facts: &SyncContext) -> bool {
         use Trouble::{ClaimNotBound, ConfigMissing, ImagePull, PodRejected, Unschedulable};
         if !is_runnable_kind(found.id) || State::of(found.id, found.live) != State::Running {
             return false;

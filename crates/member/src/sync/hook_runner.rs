@@ -10,8 +10,9 @@ use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{is_container, is_workload};
-use windlass_render::hooks::record::RolloutDirection;
-use windlass_render::hooks::record::{HookRecord, PriorInstallState, manifests_digest};
+use windlass_render::hooks::record::{
+    HookRecord, PriorInstallState, RolloutDirection, manifests_digest,
+};
 use windlass_render::hooks::{
     HookEvent, HookPhase, State, awaits_workloads, is_runnable_kind, objects_created_on_delete,
 };
@@ -35,7 +36,7 @@ pub(crate) struct HookRunner<'a> {
 impl HookRunner<'_> {
     /// Decides the event, and takes its hooks out of the resolved items. None if the placement has never had hooks on
     /// this cluster. This writes nothing.
-    pub async fn begin_event<'m>(
+    pub(crate) async fn begin_event<'m>(
         &self,
         desired: &Desired,
         items: &mut Vec<SyncItem<'m>>,
@@ -84,7 +85,7 @@ impl HookRunner<'_> {
     }
 
     /// The hooks of a new event, which first waits for the hook that the last one has started.
-    pub async fn begin_next_event<'m>(
+    pub(crate) async fn begin_next_event<'m>(
         &self,
         last: Option<HookRecord>,
         record: HookRecord,
@@ -117,7 +118,7 @@ impl HookRunner<'_> {
     }
 
     /// Runs the pre hooks. The inspected `items` may change only if there is no obstacle afterwards.
-    pub async fn run_pre_hooks<'m>(
+    pub(crate) async fn run_pre_hooks<'m>(
         &self,
         hooks: &mut EventHooks<'m>,
         items: &mut Vec<SyncItem<'m>>,
@@ -152,7 +153,7 @@ impl HookRunner<'_> {
     }
 
     /// Runs the post hooks once all ordinary objects are applied, and deletes the hooks that are used up.
-    pub async fn run_post_hooks<'m>(
+    pub(crate) async fn run_post_hooks<'m>(
         &self,
         hooks: &mut EventHooks<'m>,
         items: &mut Vec<SyncItem<'m>>,
@@ -240,7 +241,7 @@ impl HookRunner<'_> {
     }
 
     /// Applies inspected items. The cluster keeps its version meanwhile.
-    pub async fn apply(
+    pub(super) async fn apply(
         &self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,

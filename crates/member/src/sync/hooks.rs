@@ -43,7 +43,7 @@ pub(crate) struct HookBlocker {
 
 impl<'a> EventHooks<'a> {
     /// Takes the hooks out of the items.
-    pub fn extract_from_items(
+    pub(crate) fn extract_from_items(
         items: &mut Vec<SyncItem<'a>>,
         record: HookRecord,
         facts: &mut SyncContext,
@@ -67,32 +67,36 @@ impl<'a> EventHooks<'a> {
     }
 
     /// Whether the event still has to run or apply a hook.
-    pub fn is_pending(record: &HookRecord, item: &SyncItem<'_>) -> bool {
+    pub(crate) fn is_pending(record: &HookRecord, item: &SyncItem<'_>) -> bool {
         let is_due = |hook: &Hook| record.remaining_triggers().any(|at| hook.is_due(at));
         item.hook.as_ref().is_some_and(is_due)
     }
 
     /// Whether a hook belongs to the current phase.
-    pub fn is_in_current_phase(record: &HookRecord, item: &SyncItem<'_>) -> bool {
+    pub(crate) fn is_in_current_phase(record: &HookRecord, item: &SyncItem<'_>) -> bool {
         let hook = item.hook.as_ref().zip(record.next_trigger());
         hook.is_some_and(|(hook, at)| hook.is_due(at))
     }
 
     /// Whether a hook of the current phase starts only when the workloads are available.
-    pub fn awaits_workloads(&self) -> bool {
+    pub(crate) fn awaits_workloads(&self) -> bool {
         let mut all = self.items.iter();
         all.any(|it| Self::is_in_current_phase(&self.record, it) && awaits_workloads(it.manifest))
     }
 
     /// Whether the current phase has any hook.
-    pub fn has_hooks_in_phase(&self) -> bool {
+    pub(crate) fn has_hooks_in_phase(&self) -> bool {
         self.items
             .iter()
             .any(|it| Self::is_in_current_phase(&self.record, it))
     }
 
     /// Whether a hook was created, and must be deleted now that nothing needs it.
-    pub fn needs_cleanup(record: &HookRecord, item: &SyncItem<'_>, facts: &SyncContext) -> bool {
+    pub(crate) fn needs_cleanup(
+        record: &HookRecord,
+        item: &SyncItem<'_>,
+        facts: &SyncContext,
+    ) -> bool {
         let is_temporary = |hook: &Hook| hook.lifetime == HookLifetime::Temporary;
         item.hook.as_ref().is_some_and(is_temporary)
             && !Self::is_pending(record, item)
@@ -100,7 +104,7 @@ impl<'a> EventHooks<'a> {
     }
 
     /// Makes the permanent hooks ordinary items, unless they wait for their phase.
-    pub fn return_permanent_hooks(&mut self, items: &mut Vec<SyncItem<'a>>) {
+    pub(crate) fn return_permanent_hooks(&mut self, items: &mut Vec<SyncItem<'a>>) {
         let record = &self.record;
         let is_free =
             |item: &mut SyncItem<'_>| !item.is_transient_hook() && !Self::is_pending(record, item);
@@ -108,7 +112,7 @@ impl<'a> EventHooks<'a> {
     }
 
     /// Whether the sync writes something for the hooks.
-    pub fn needs_writes(&self, facts: &SyncContext) -> bool {
+    pub(crate) fn needs_writes(&self, facts: &SyncContext) -> bool {
         self.record.phase.is_some() || self.record.on_delete != self.on_delete || {
             let mut items = self.items.iter();
             items.any(|item| Self::needs_cleanup(&self.record, item, facts))
@@ -116,7 +120,7 @@ impl<'a> EventHooks<'a> {
     }
 
     /// The kinds whose changes the event waits for.
-    pub fn awaited_kinds(&self, facts: &SyncContext) -> impl Iterator<Item = KnownKind> {
+    pub(crate) fn awaited_kinds(&self, facts: &SyncContext) -> impl Iterator<Item = KnownKind> {
         let matters = move |item: &&SyncItem<'_>| {
             Self::is_pending(&self.record, item) || Self::needs_cleanup(&self.record, item, facts)
         };
@@ -127,7 +131,7 @@ impl<'a> EventHooks<'a> {
     }
 
     /// The Job that the event waits for, so that the hub looks for what is wrong with its Pods.
-    pub fn awaited_job(&self) -> Option<WorkloadState> {
+    pub(crate) fn awaited_job(&self) -> Option<WorkloadState> {
         let HookBlocker { id, live, .. } = self.obstacle.as_ref()?;
         Some(WorkloadState {
             workload: Workload::of(id, live.as_deref()?)?,
@@ -137,7 +141,7 @@ impl<'a> EventHooks<'a> {
     }
 
     /// None if there is nothing to say: the version has no hooks, or ordinary objects hold the event up.
-    pub fn report(&self, facts: &SyncContext, diagnoses: &Diagnoses) -> Option<HookReport> {
+    pub(super) fn report(&self, facts: &SyncContext, diagnoses: &Diagnoses) -> Option<HookReport> {
         let Some(obstacle) = &self.obstacle else {
             let has_succeeded = self.record.phase.is_none() && !facts.hooks.is_empty();
             return has_succeeded.then(|| HookReport {
@@ -161,7 +165,7 @@ impl<'a> EventHooks<'a> {
 
     /// Returns the hooks to the items, in the order of the manifests. A pre hook keeps the version from being applied,
     /// and a post hook keeps it from being available.
-    pub fn return_to_items(self, items: &mut Vec<SyncItem<'a>>) {
+    pub(crate) fn return_to_items(self, items: &mut Vec<SyncItem<'a>>) {
         // Outside an event, only the running hook of another version is an obstacle. It holds objects like a pre hook.
         let is_pre = self.record.phase != Some(HookPhase::Post);
         for mut item in self.items {

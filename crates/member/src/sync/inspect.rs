@@ -33,7 +33,7 @@ pub(crate) struct Inspector<'a> {
 
 impl Inspector<'_> {
     /// Finds the kind of each item on the cluster.
-    pub async fn resolve_kinds(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(crate) async fn resolve_kinds(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         let (discovery, memory) = (&self.connection.discovery, &self.watchers.memory);
         resolve_kinds(discovery, memory, items, self.facts).await
     }
@@ -42,20 +42,20 @@ impl Inspector<'_> {
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub async fn inspect(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(super) async fn inspect(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         self.inspect_cached(items);
         self.inspect_uncached(items).await.map(drop)
     }
 
     /// The first half of [`Self::inspect`], which sends no request.
-    pub fn inspect_cached(&self, items: &mut [SyncItem<'_>]) {
+    pub(crate) fn inspect_cached(&self, items: &mut [SyncItem<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
             self.planner().decide_cached(item);
         }
     }
 
     /// The second half of [`Self::inspect`]. Returns the objects from a chart's folder `crds/` that stay as they are.
-    pub async fn inspect_uncached(
+    pub(crate) async fn inspect_uncached(
         &self,
         items: &mut [SyncItem<'_>],
     ) -> Result<Vec<UnplacedObject>, ApiError> {
@@ -113,7 +113,10 @@ impl Inspector<'_> {
     }
 
     /// The complete object of an item, with its managed fields.
-    pub async fn read(&self, item: &SyncItem<'_>) -> Result<Option<DynamicObject>, ApiError> {
+    pub(super) async fn read(
+        &self,
+        item: &SyncItem<'_>,
+    ) -> Result<Option<DynamicObject>, ApiError> {
         let Some(kind) = &item.kind else {
             return Ok(None);
         };
@@ -149,7 +152,7 @@ impl Inspector<'_> {
         Ok(())
     }
 
-    pub fn planner(&self) -> SyncPlanner<'_> {
+    pub(super) fn planner(&self) -> SyncPlanner<'_> {
         SyncPlanner {
             works: self.works,
             watches: &self.watchers.placed,
@@ -158,7 +161,7 @@ impl Inspector<'_> {
         }
     }
 
-    pub fn comparer(&self) -> DriftComparer<'_> {
+    pub(crate) fn comparer(&self) -> DriftComparer<'_> {
         DriftComparer {
             connection: self.connection,
             memory: &self.watchers.memory,

@@ -214,7 +214,7 @@ pub(crate) fn delivery_report(items: &[SyncItem<'_>], again: Option<Duration>) -
 
 impl SyncItem<'_> {
     /// Skips the item in this sync.
-    pub fn skip_with_problem(
+    pub(crate) fn skip_with_problem(
         &mut self,
         reason: ManifestReason,
         message: String,
@@ -226,12 +226,12 @@ impl SyncItem<'_> {
     }
 
     /// Skips the item until another change has happened.
-    pub fn mark_waiting(&mut self, message: String) {
+    pub(crate) fn mark_waiting(&mut self, message: String) {
         self.skip_with_problem(ManifestReason::PreparingToProcess, message, Some(WAIT));
     }
 
     /// Records a failed request for the item, and delays the retry.
-    pub fn fail(
+    pub(super) fn fail(
         &mut self,
         memory: &Memory,
         facts: &SyncContext,
@@ -255,7 +255,7 @@ impl SyncItem<'_> {
     }
 
     /// As [`Self::fail`], for a write. Returns the error if the cluster no longer accepts the credentials.
-    pub fn fail_write(
+    pub(crate) fn fail_write(
         &mut self,
         memory: &Memory,
         facts: &SyncContext,
@@ -271,7 +271,7 @@ impl SyncItem<'_> {
     }
 
     /// Schedules a retry of a failed comparison. The object still counts as applied.
-    pub fn schedule_comparison_retry(&mut self, error: &ApiError) {
+    pub(crate) fn schedule_comparison_retry(&mut self, error: &ApiError) {
         (self.todo, self.retry, self.outage) = (
             ItemAction::Nothing,
             Some(COMPARE_INTERVAL),
@@ -280,7 +280,7 @@ impl SyncItem<'_> {
     }
 
     /// The deletion of the live object in order to create it again.
-    pub fn deletion_for_recreate<'d>(
+    pub(crate) fn deletion_for_recreate<'d>(
         &'d self,
         live: &'d DynamicObject,
         facts: &SyncContext,
@@ -301,12 +301,12 @@ impl SyncItem<'_> {
     }
 
     /// The manifest to apply now. It differs from the placement's while a new webhook fails open.
-    pub fn effective_manifest(&self) -> &Manifest {
+    pub(crate) fn effective_manifest(&self) -> &Manifest {
         self.opening.manifest().unwrap_or(self.manifest)
     }
 
     /// Lets the webhooks that fail open on an existing object continue to do so.
-    pub fn update_fail_open(&mut self, live: &DynamicObject, facts: &SyncContext) {
+    pub(crate) fn update_fail_open(&mut self, live: &DynamicObject, facts: &SyncContext) {
         if self.opening.is_empty() {
             return;
         }
@@ -323,7 +323,7 @@ impl SyncItem<'_> {
     }
 
     /// The manifest with the live object's values in the ignored fields.
-    pub fn manifest_with_live_values(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
+    pub(crate) fn manifest_with_live_values(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
         let (wanted, extent) = (self.effective_manifest(), FieldSelection::InManifest);
         let mut sent = self.ignored.with_live_values(wanted, live, extent);
         webhooks::enforce_fail_closed(&mut sent, wanted, live);
@@ -331,12 +331,12 @@ impl SyncItem<'_> {
     }
 
     /// Whether [`Self::manifest_with_live_values`] needs the managed fields of the live object.
-    pub fn needs_managed_fields(&self) -> bool {
+    pub(crate) fn needs_managed_fields(&self) -> bool {
         !self.ignored.managers.is_empty() || filled::needs_managed_fields(self.manifest)
     }
 
     /// Whether a comparison needs what the cache drops: managed fields, or the schemas of a definition.
-    pub fn needs_uncached_fields(&self, live: &DynamicObject) -> bool {
+    pub(crate) fn needs_uncached_fields(&self, live: &DynamicObject) -> bool {
         is_crd(self.id())
             || self.needs_managed_fields()
             || kept_keys::needs_managed_fields(self.manifest, live)
@@ -344,19 +344,19 @@ impl SyncItem<'_> {
     }
 
     /// Whether the cluster has the object's kind, but no watch reports its changes.
-    pub fn is_unwatched(&self, watches: &Watches) -> bool {
+    pub(crate) fn is_unwatched(&self, watches: &Watches) -> bool {
         self.kind
             .as_ref()
             .is_some_and(|kind| !watches.is_watched(kind))
     }
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.
-    pub fn digest(&self) -> Digest {
+    pub(super) fn digest(&self) -> Digest {
         self.ignored.digest(self.effective_manifest().digest)
     }
 
     /// Whether an entry of the inventory records that this manifest was applied.
-    pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
+    pub(crate) fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
         digest_of(entry).is_some_and(|digest| {
             self.effective_manifest().digest.is(digest) || self.digest().is(digest)
         })
@@ -364,7 +364,7 @@ impl SyncItem<'_> {
 
     /// The digest for the item's inventory entry. If drift is kept, the manifest's own digest comes first, so that a
     /// change of the ignore rules doesn't look like a new manifest.
-    pub fn inventory_digest(&self, apply: EffectiveApply) -> String {
+    pub(crate) fn inventory_digest(&self, apply: EffectiveApply) -> String {
         match apply.keeps_drift() && self.ignored.has_rules() {
             true => format!("{}/{}", self.effective_manifest().digest, self.digest()),
             false => self.digest().to_string(),
@@ -373,7 +373,7 @@ impl SyncItem<'_> {
 
     /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
     /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
-    pub fn was_applied_to(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
+    pub(crate) fn was_applied_to(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
         let entry = facts.inventory.get(self.id());
         has_hash_of(live, self.effective_manifest())
             || entry
@@ -385,14 +385,14 @@ impl SyncItem<'_> {
     }
 
     /// Whether an apply would only undo what others have done. They may have removed the hash, or restored an older one.
-    pub fn is_applied_already(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
+    pub(crate) fn is_applied_already(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
         has_hash_of(live, self.effective_manifest())
             || self.was_applied_to(live, facts)
                 && (annotation(live, labels::SPEC_HASH).is_none() || facts.is_delivered())
     }
 
     /// Identifies a state of the object together with its desired content.
-    pub fn state_fingerprint(&self, live: &DynamicObject) -> ObjectFingerprint {
+    pub(crate) fn state_fingerprint(&self, live: &DynamicObject) -> ObjectFingerprint {
         let (uid, version) = state_of(live);
         let version = match self.ignored.has_rules() {
             false => version,
@@ -401,26 +401,26 @@ impl SyncItem<'_> {
         ObjectFingerprint { uid, version }
     }
 
-    pub fn id(&self) -> &ManifestId {
+    pub(super) fn id(&self) -> &ManifestId {
         &self.manifest.id
     }
 
     /// JSON pointer to the replica count, if that is the cluster's share of a divided workload.
-    pub fn divided_replicas_pointer(&self) -> Option<&str> {
+    pub(crate) fn divided_replicas_pointer(&self) -> Option<&str> {
         windlass_render::replicas::divided_field(&self.manifest.object)
     }
 
     /// Whether the item is a hook that is missing most of the time, so that nobody should miss it.
-    pub fn is_transient_hook(&self) -> bool {
+    pub(crate) fn is_transient_hook(&self) -> bool {
         self.hook.as_ref().is_some_and(Hook::is_transient)
     }
 
-    pub fn is_namespace(&self) -> bool {
+    pub(super) fn is_namespace(&self) -> bool {
         self.id().kind == "Namespace" && self.id().group.is_empty()
     }
 
     /// Evaluates the health rule for the object, if there is one. Call it after the writes of a sync.
-    pub fn evaluate_health_rule(&mut self, rules: &dyn HealthRules) {
+    pub(crate) fn evaluate_health_rule(&mut self, rules: &dyn HealthRules) {
         let id = self.id();
         self.verdict = match self.live.as_deref() {
             _ if self.problem.is_some() || !rules.cover(id) => None,
@@ -438,7 +438,7 @@ impl SyncItem<'_> {
     }
 
     /// Whether the item's object was applied, and is not available.
-    pub fn is_unavailable(&self) -> bool {
+    pub(crate) fn is_unavailable(&self) -> bool {
         let available = self.outcome().available;
         matches!(
             available,
@@ -447,7 +447,7 @@ impl SyncItem<'_> {
     }
 
     /// The item's result.
-    pub fn outcome(&self) -> ManifestOutcome {
+    pub(super) fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
         let mut problem = self.problem.clone().or_else(|| self.drift_problem());
         let mut generation = live.and_then(|live| live.metadata.generation).unwrap_or(0);
@@ -498,13 +498,13 @@ impl SyncItem<'_> {
     }
 
     /// The fields that differ, if the object was compared and any do.
-    pub fn differences(&self) -> Option<&Arc<FieldDiffs>> {
+    pub(super) fn differences(&self) -> Option<&Arc<FieldDiffs>> {
         let fields = &self.comparison.as_ref()?.fields;
         (!fields.is_empty()).then_some(fields)
     }
 
     /// The item's entry in the lists of drifted and differing objects.
-    pub fn object_diff(&self) -> Option<ObjectDiff> {
+    pub(crate) fn object_diff(&self) -> Option<ObjectDiff> {
         let kind = self.listed_as?;
         Some(ObjectDiff {
             fields: match self.live {
@@ -525,7 +525,7 @@ impl SyncItem<'_> {
     }
 
     /// The object on the member after it was applied.
-    pub fn applied_object(&self) -> Option<Arc<DynamicObject>> {
+    pub(crate) fn applied_object(&self) -> Option<Arc<DynamicObject>> {
         self.live.clone().filter(|_| self.problem.is_none())
     }
 }

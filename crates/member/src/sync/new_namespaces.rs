@@ -50,7 +50,7 @@ impl From<ApiError> for SyncInterruption {
 
 impl SyncInterruption {
     /// The error to report if no attempt is left.
-    pub fn into_error(self) -> ApiError {
+    pub(crate) fn into_error(self) -> ApiError {
         match self {
             Self::NamespaceRefused(id) => ApiError::Conflict(format!("{id} may exist already")),
             Self::Failed(error) => error,

@@ -181,7 +181,10 @@ impl DryRunTarget<'_> {
     }
 
     /// The object as it would be after a patch. Fails with a conflict if it has changed since it was read.
-    pub async fn dry_run_patch(self, patch: json_patch::Patch) -> Result<DynamicObject, ApiError> {
+    pub(crate) async fn dry_run_patch(
+        self,
+        patch: json_patch::Patch,
+    ) -> Result<DynamicObject, ApiError> {
         let mut steps = precondition_patch(self.live);
         steps.0.extend(patch.0);
         self.writer
@@ -190,7 +193,7 @@ impl DryRunTarget<'_> {
     }
 
     /// The object that [`overwrite`] would produce, given the response to a dry run of the plain apply.
-    pub async fn predict_overwrite(
+    pub(crate) async fn predict_overwrite(
         self,
         additions: &AddedFields<'_>,
         answer: Result<Value, ApiError>,

@@ -49,7 +49,7 @@ pub(crate) struct SyncPlanner<'a> {
 
 impl SyncPlanner<'_> {
     /// Decides from the caches alone, or marks the item for a read.
-    pub fn decide_cached(&self, item: &mut SyncItem<'_>) {
+    pub(crate) fn decide_cached(&self, item: &mut SyncItem<'_>) {
         let Some(kind) = item.kind.as_ref() else {
             return;
         };
@@ -227,7 +227,7 @@ impl SyncPlanner<'_> {
     }
 
     /// Decides the action for an object again, after more of its fields became ignored.
-    pub fn decide_again(&self, item: &mut SyncItem<'_>) {
+    pub(crate) fn decide_again(&self, item: &mut SyncItem<'_>) {
         let todo = std::mem::replace(&mut item.todo, ItemAction::Nothing);
         if let (ItemAction::Apply(basis), Some(live)) = (todo, item.live.clone()) {
             let existing = ExistingOwnership::ours(basis, self.facts);
@@ -288,7 +288,7 @@ impl SyncPlanner<'_> {
     }
 
     /// Decides the action for an object after it was read.
-    pub fn decide_after_read(
+    pub(crate) fn decide_after_read(
         &self,
         item: &mut SyncItem<'_>,
         found: Result<Option<DynamicObject>, ApiError>,
@@ -311,7 +311,7 @@ impl SyncPlanner<'_> {
     }
 
     /// Decides the action for an object that exists and is not shared.
-    pub fn decide_existing(&self, item: &mut SyncItem<'_>, live: &Arc<DynamicObject>) {
+    pub(crate) fn decide_existing(&self, item: &mut SyncItem<'_>, live: &Arc<DynamicObject>) {
         self.decide_or_compare(item, live, self.classify_existing(item, live));
     }
 
@@ -419,7 +419,7 @@ impl SyncPlanner<'_> {
     }
 
     /// How a missing Job has ended, if it must not run again.
-    pub fn deleted_job_state(&self, item: &SyncItem<'_>) -> Option<JobState> {
+    pub(crate) fn deleted_job_state(&self, item: &SyncItem<'_>) -> Option<JobState> {
         let entry = self.facts.inventory.get(item.id())?;
         let recorded = JobState::from_inventory_entry(entry, item.manifest)?;
         let seen = self

@@ -71,7 +71,7 @@ pub(crate) struct Previewer<'a> {
 }
 
 impl Previewer<'_> {
-    pub async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
+    pub(crate) async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
         let facts = self.preview_context().await?;
         let manifests = resolve_scopes(&self.connection.discovery, self.desired).await?;
         let mut objects = self.preview_items(&manifests, &facts).await?;
@@ -91,7 +91,7 @@ impl Previewer<'_> {
         Ok(objects)
     }
 
-    pub async fn listed_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
+    pub(crate) async fn listed_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
         let facts = self.preview_context().await?;
         let manifests = resolve_scopes(&self.connection.discovery, self.desired).await?;
         self.preview_items(&manifests, &facts).await

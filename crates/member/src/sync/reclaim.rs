@@ -41,7 +41,7 @@ pub(crate) struct Reclaimer<'a> {
 
 impl Reclaimer<'_> {
     /// Returns whether it has taken an object back.
-    pub async fn run(
+    pub(super) async fn run(
         &self,
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,

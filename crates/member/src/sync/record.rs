@@ -2,8 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::registry::keys;
-use windlass_api::work::AppliedVersion;
-use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
+use windlass_api::work::{AppliedResourceMeta, AppliedVersion, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;

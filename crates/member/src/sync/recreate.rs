@@ -48,7 +48,10 @@ pub(crate) struct RejectedUpdate<'a> {
 
 impl RejectedUpdate<'_> {
     /// Deletes the object if that helps and is allowed. Otherwise returns what to report.
-    pub async fn try_delete_to_recreate(&self, why: String) -> Result<ApplyFailure, ApiError> {
+    pub(crate) async fn try_delete_to_recreate(
+        &self,
+        why: String,
+    ) -> Result<ApplyFailure, ApiError> {
         let refused = |why| Ok(ApiError::Rejected(why).into());
         let ruled_out = |why| {
             Ok(ApplyFailure {

@@ -19,7 +19,7 @@ pub(crate) struct UnplacedObject {
 }
 
 impl UnplacedObject {
-    pub fn as_read(&self) -> ObjectRead<'_> {
+    pub(crate) fn as_read(&self) -> ObjectRead<'_> {
         ObjectRead {
             kind: &self.kind,
             id: &self.id,
@@ -31,7 +31,7 @@ impl UnplacedObject {
     }
 
     /// The report on a CRD that stays although the chart's has more.
-    pub fn kept_crd(&self) -> Option<KeptCrd> {
+    pub(crate) fn kept_crd(&self) -> Option<KeptCrd> {
         let Some(CrdAction::Keep(Some(cause))) = self.kept.clone() else {
             return None;
         };

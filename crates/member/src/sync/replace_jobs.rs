@@ -61,7 +61,7 @@ impl JobReplacer<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(super) async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         let is_due =
             |item: &SyncItem<'_>| is_job(item.id()) && matches!(item.todo, ItemAction::Apply(_));
         for item in items.iter_mut().filter(|item| is_due(item)) {

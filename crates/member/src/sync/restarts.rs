@@ -66,7 +66,7 @@ pub(crate) struct Restarter<'a> {
 
 impl Restarter<'_> {
     /// Records the changes that the applies will make. The repair of drift is none.
-    pub async fn before_applies(
+    pub(crate) async fn before_applies(
         &mut self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,
@@ -89,7 +89,7 @@ impl Restarter<'_> {
     }
 
     /// Records the changes that pruning may make.
-    pub async fn before_pruning(
+    pub(crate) async fn before_pruning(
         &mut self,
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,
@@ -116,7 +116,7 @@ impl Restarter<'_> {
     }
 
     /// Settles the changes that pruning has made. A workload whose restart is still to come is not available.
-    pub async fn after_pruning(
+    pub(crate) async fn after_pruning(
         &mut self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,
@@ -212,7 +212,7 @@ impl Restarter<'_> {
     }
 
     /// Applies the module's table.
-    pub async fn settle(
+    pub(super) async fn settle(
         &mut self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,

@@ -28,7 +28,7 @@ pub(crate) struct ServiceChecker<'a> {
 
 impl ServiceChecker<'_> {
     /// Records the routes that the writes of this sync may break. Afterwards, nothing would show that they worked.
-    pub async fn record_endangered(
+    pub(crate) async fn record_endangered(
         &self,
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,
@@ -87,7 +87,7 @@ impl ServiceChecker<'_> {
     }
 
     /// Judges the recorded routes, and forgets those that work again. Call it after the writes of a sync.
-    pub async fn judge(
+    pub(super) async fn judge(
         &self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,

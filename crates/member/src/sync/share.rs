@@ -135,7 +135,7 @@ pub(crate) struct SharedNamespaceUpdater<'a> {
 
 impl SharedNamespaceUpdater<'_> {
     /// Updates the Namespaces that this placement shares, and removes outdated additions from those that it owns.
-    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(super) async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         for item in items
             .iter_mut()
             .filter(|item| item.is_namespace() && item.problem.is_none())

@@ -34,7 +34,7 @@ pub(crate) struct Untracker<'a> {
 
 impl Untracker<'_> {
     /// Call it before the version is recorded as complete, so that a crash repeats it.
-    pub async fn remove_marks(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    pub(crate) async fn remove_marks(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         let (memory, facts) = (&self.watchers.memory, self.facts);
         for item in items.iter_mut().filter(|it| it.problem.is_none()) {
             let Some((kind, live)) = self.marked_object(item) else {
@@ -76,7 +76,7 @@ impl Untracker<'_> {
     }
 
     /// The placed objects that a tool on the cluster tracks.
-    pub async fn tracked_objects(&self, items: &[SyncItem<'_>]) -> Vec<ManifestId> {
+    pub(crate) async fn tracked_objects(&self, items: &[SyncItem<'_>]) -> Vec<ManifestId> {
         let marked = items.iter().filter(|it| self.marked_object(it).is_some());
         let requests: Vec<_> = marked.map(|it| self.id_if_tracked(it).boxed()).collect();
         let answers = self.connection.send_concurrently(requests).await;

@@ -54,7 +54,7 @@ pub(crate) fn malformed_metadata_error() -> ApiError {
 }
 
 impl<'a> PendingUpdate<'a> {
-    pub const fn new(
+    pub(super) const fn new(
         writer: &'a MemberWriter,
         kind: &'a ApiResource,
         item: &'a SyncItem<'a>,
@@ -73,7 +73,7 @@ impl<'a> PendingUpdate<'a> {
     }
 
     /// Returns the object to apply. Until then, only the ownership of fields and an Ingress's class may change.
-    pub async fn prepare(&mut self) -> Result<DynamicObject, Refusal> {
+    pub(super) async fn prepare(&mut self) -> Result<DynamicObject, Refusal> {
         let mut sent = self.object_to_send()?;
         if self.additions(&sent).exist && self.live.metadata.managed_fields.is_none() {
             let expected = sent.metadata.resource_version;
@@ -194,7 +194,7 @@ impl<'a> PendingUpdate<'a> {
 
     /// Fails if the server would accept `sent`, and still keep a field that the new manifest has dropped. Dry runs find
     /// that out, because after the apply nothing would show that the field came from a manifest.
-    pub async fn check_dropped_fields(&self, sent: &DynamicObject) -> Result<(), ApiError> {
+    pub(crate) async fn check_dropped_fields(&self, sent: &DynamicObject) -> Result<(), ApiError> {
         if self.migration.is_some() || !is_outdated(&self.live, self.item.effective_manifest()) {
             return Ok(());
         }

@@ -40,7 +40,7 @@ fn scale_target(autoscaler: &DynamicObject) -> Option<ManifestId> {
 }
 
 impl AutoscalerWatch {
-    pub fn new(client: Client, wake: Wake) -> Self {
+    pub(crate) fn new(client: Client, wake: Wake) -> Self {
         let state = Arc::default();
         Self {
             client,
@@ -51,7 +51,7 @@ impl AutoscalerWatch {
 
     /// Returns the targets of the autoscalers near these workloads, and wakes their Work when that changes. None if
     /// they are unknown.
-    pub async fn watch_targets(
+    pub(crate) async fn watch_targets(
         &self,
         work: &str,
         workloads: &BTreeSet<ManifestId>,
@@ -75,7 +75,7 @@ impl AutoscalerWatch {
     }
 
     /// Forgets a Work, and ends the watch with the last one.
-    pub fn forget_work(&self, work: &str) {
+    pub(crate) fn forget_work(&self, work: &str) {
         let mut state = self.state.lock();
         state.workloads.remove(work);
         let is_unused = state.workloads.is_empty();
@@ -84,7 +84,7 @@ impl AutoscalerWatch {
         cache.iter().for_each(Cache::stop);
     }
 
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         let cache = self.state.lock().cache.clone();
         cache.iter().for_each(Cache::stop);
     }

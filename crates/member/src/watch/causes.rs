@@ -39,7 +39,7 @@ struct DiagnoserState {
 }
 
 impl WorkloadDiagnoser {
-    pub fn new(client: Client, wake: Wake) -> Arc<Self> {
+    pub(crate) fn new(client: Client, wake: Wake) -> Arc<Self> {
         Arc::new(Self {
             client,
             wake,
@@ -49,7 +49,7 @@ impl WorkloadDiagnoser {
     }
 
     /// Records the workloads of a Work after a sync.
-    pub fn record_workloads(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
+    pub(crate) fn record_workloads(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
         let mut state = self.state.lock();
         let again = state
             .schedule
@@ -65,16 +65,16 @@ impl WorkloadDiagnoser {
         }
     }
 
-    pub fn diagnoses(&self, work: &str) -> Diagnoses {
+    pub(crate) fn diagnoses(&self, work: &str) -> Diagnoses {
         let state = self.state.lock();
         state.schedule.diagnoses(work, clock::monotonic())
     }
 
-    pub fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
+    pub(crate) fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
         self.state.lock().schedule.last_cause(work, id)
     }
 
-    pub fn is_between_crashes(&self, work: &str, id: &ManifestId) -> bool {
+    pub(crate) fn is_between_crashes(&self, work: &str, id: &ManifestId) -> bool {
         let state = self.state.lock();
         state
             .schedule
@@ -82,11 +82,11 @@ impl WorkloadDiagnoser {
     }
 
     /// The Pod that a StatefulSet waits for. Each check offers it once.
-    pub fn take_stuck_pod(&self, work: &str, id: &ManifestId) -> Option<StuckPod> {
+    pub(crate) fn take_stuck_pod(&self, work: &str, id: &ManifestId) -> Option<StuckPod> {
         self.state.lock().schedule.take_stuck_pod(work, id)
     }
 
-    pub fn record_pod_deletion(
+    pub(crate) fn record_pod_deletion(
         &self,
         work: &str,
         id: &ManifestId,
@@ -102,12 +102,12 @@ impl WorkloadDiagnoser {
     }
 
     /// Forgets a Work that no longer applies anything.
-    pub fn forget_work(&self, work: &str) {
+    pub(crate) fn forget_work(&self, work: &str) {
         self.state.lock().schedule.forget_work(work);
         self.changed.notify_one();
     }
 
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         let mut state = self.state.lock();
         state.is_stopped = true;
         if let Some(task) = state.task.take() {

@@ -33,7 +33,7 @@ pub(crate) struct VolumeWatches {
 }
 
 impl VolumeWatches {
-    pub fn new(client: Client, wake: Wake) -> Self {
+    pub(crate) fn new(client: Client, wake: Wake) -> Self {
         Self {
             client,
             wake,
@@ -44,7 +44,7 @@ impl VolumeWatches {
 
     /// Returns the claims and volumes that may belong to a Work, and wakes it when they change. None if the claims are
     /// unknown. Volumes that the hub may not list are left out.
-    pub async fn watch_volumes(
+    pub(crate) async fn watch_volumes(
         &self,
         work: &str,
         interest: VolumeWatchScope,
@@ -76,7 +76,7 @@ impl VolumeWatches {
     }
 
     /// Forgets a Work, and ends the watches with the last one.
-    pub fn forget_work(&self, work: &str) {
+    pub(crate) fn forget_work(&self, work: &str) {
         let mut interests = self.interests.lock();
         if interests.remove(work).is_some() && interests.is_empty() {
             let caches = std::mem::take(&mut *self.caches.lock());
@@ -85,7 +85,7 @@ impl VolumeWatches {
         }
     }
 
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.caches.lock().values().for_each(Cache::stop);
     }
 

@@ -38,7 +38,7 @@ struct PodSource {
 
 impl CrashWatch {
     /// The listener for the cache of Pods. It calls `wake` with each workload whose crashes have changed.
-    pub fn listener(
+    pub(crate) fn listener(
         &self,
         wake: impl Fn(&ManifestId) + Send + Sync + 'static,
     ) -> OnChange<PodSummary> {
@@ -69,7 +69,7 @@ impl CrashWatch {
     }
 
     /// Sets the cache that has the [`Self::listener`].
-    pub fn set_source(&self, pods: Cache<PodSummary>) {
+    pub(crate) fn set_source(&self, pods: Cache<PodSummary>) {
         let started = clock::monotonic();
         self.source.get_or_init(|| PodSource { pods, started });
     }
@@ -82,7 +82,7 @@ impl CrashWatch {
     }
 
     /// Waits a moment for the first list. Returns whether it is still to come.
-    pub async fn is_listing(&self) -> bool {
+    pub(crate) async fn is_listing(&self) -> bool {
         let unsynced = || self.permitted_source().filter(|it| !it.pods.is_synced());
         if let Some(PodSource { pods, started }) = unsynced() {
             drop(
@@ -93,7 +93,7 @@ impl CrashWatch {
         unsynced().is_some_and(|it| clock::monotonic() < it.started + LIST_LIMIT)
     }
 
-    pub fn of_workload(
+    pub(crate) fn of_workload(
         &self,
         id: &ManifestId,
         live: &DynamicObject,
@@ -109,7 +109,7 @@ impl CrashWatch {
         )
     }
 
-    pub fn add_unchecked(&self, work: &str, id: ManifestId) {
+    pub(crate) fn add_unchecked(&self, work: &str, id: ManifestId) {
         self.unchecked
             .lock()
             .entry(work.to_owned())
@@ -117,11 +117,11 @@ impl CrashWatch {
             .push(id);
     }
 
-    pub fn unchecked(&self, work: &str) -> Vec<ManifestId> {
+    pub(crate) fn unchecked(&self, work: &str) -> Vec<ManifestId> {
         self.unchecked.lock().get(work).cloned().unwrap_or_default()
     }
 
-    pub fn forget_work(&self, work: &str) {
+    pub(crate) fn forget_work(&self, work: &str) {
         self.unchecked.lock().remove(work);
     }
 }

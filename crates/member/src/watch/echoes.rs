@@ -34,7 +34,7 @@ pub(crate) struct SyncGuard<'a> {
 }
 
 impl OwnWriteFilter {
-    pub fn new(wake: impl Fn(&str) + Send + Sync + 'static) -> Self {
+    pub(crate) fn new(wake: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
             wake: Arc::new(wake),
             syncs: Arc::default(),
@@ -42,20 +42,20 @@ impl OwnWriteFilter {
     }
 
     /// Starts a sync. The caller has the Work's lock.
-    pub fn begin_sync<'a>(&'a self, work: &'a str) -> SyncGuard<'a> {
+    pub(crate) fn begin_sync<'a>(&'a self, work: &'a str) -> SyncGuard<'a> {
         self.syncs.lock().entry(work.to_owned()).or_default();
         SyncGuard { echoes: self, work }
     }
 
     /// Records the answer to a write of a Work's object.
-    pub fn record_write(&self, work: &str, answer: &ObjectMeta) {
+    pub(crate) fn record_write(&self, work: &str, answer: &ObjectMeta) {
         if let Some(sync) = self.syncs.lock().get_mut(work) {
             sync.written.insert(state_of_meta(answer));
         }
     }
 
     /// Wakes a Work for a change that a watch has reported. `new` is none after a deletion.
-    pub fn handle_watch_event(&self, work: &str, new: Option<&ObjectMeta>) {
+    pub(crate) fn handle_watch_event(&self, work: &str, new: Option<&ObjectMeta>) {
         if let Some(new) = new
             && let Some(sync) = self.syncs.lock().get_mut(work)
         {

@@ -20,18 +20,18 @@ struct InitialListFlags {
 
 impl InitialListFilter {
     /// Records that every owner gets a sync without being woken.
-    pub fn expect_initial_syncs(&self) {
+    pub(crate) fn expect_initial_syncs(&self) {
         self.0.are_expected.store(true, SeqCst);
     }
 
     /// Records that somebody continues without a first list. Call it before reading the cache or the server: an object
     /// is then either read or reported.
-    pub fn record_missed_list(&self) {
+    pub(crate) fn record_missed_list(&self) {
         self.0.was_missed.store(true, SeqCst);
     }
 
     /// Whether every sync sees this change anyway.
-    pub fn can_skip_wakeup<K>(&self, change: &Change<K>) -> bool {
+    pub(crate) fn can_skip_wakeup<K>(&self, change: &Change<K>) -> bool {
         change.initial && self.0.are_expected.load(SeqCst) && !self.0.was_missed.load(SeqCst)
     }
 }

@@ -21,7 +21,7 @@ pub(crate) struct RulesByWork {
 }
 
 impl RulesByWork {
-    pub fn set(&self, work: &str, rules: Option<Arc<dyn HealthRules>>) {
+    pub(crate) fn set(&self, work: &str, rules: Option<Arc<dyn HealthRules>>) {
         let mut all = self.rules.write();
         match rules {
             Some(rules) => all.insert(work.to_owned(), rules),
@@ -29,13 +29,13 @@ impl RulesByWork {
         };
     }
 
-    pub fn get(&self, work: &str) -> Option<Arc<dyn HealthRules>> {
+    pub(crate) fn get(&self, work: &str) -> Option<Arc<dyn HealthRules>> {
         self.rules.read().get(work).cloned()
     }
 
     /// How much longer to wait for the status of an object's current generation. Right after a write, the status of the
     /// previous version would make the new one available.
-    pub fn remaining_status_wait(
+    pub(crate) fn remaining_status_wait(
         &self,
         live: &DynamicObject,
         is_written_now: bool,
@@ -45,7 +45,7 @@ impl RulesByWork {
     }
 
     /// How much is left of the time that a controller gets after the last write of an object.
-    pub fn remaining_grace_period(
+    pub(crate) fn remaining_grace_period(
         &self,
         live: &DynamicObject,
         is_written_now: bool,
@@ -61,7 +61,7 @@ impl RulesByWork {
     }
 
     /// Those of some Works that have rules. `works` is not called if no Work has any.
-    pub fn works_with_rules(
+    pub(crate) fn works_with_rules(
         &self,
         works: impl FnOnce() -> Vec<String>,
     ) -> Vec<(String, Arc<dyn HealthRules>)> {

@@ -256,7 +256,7 @@ impl Memory {
     }
 
     /// Records whether an autoscaler on the cluster changes an object's replicas.
-    pub fn note_scaled(&self, id: &ManifestId, is_scaled: bool) {
+    pub(crate) fn note_scaled(&self, id: &ManifestId, is_scaled: bool) {
         let mut memory = self.lock();
         match is_scaled {
             true => memory.scaled.insert(id.any_version()),

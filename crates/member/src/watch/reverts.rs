@@ -60,7 +60,7 @@ pub(crate) struct OngoingFight {
 }
 
 impl OngoingFight {
-    pub fn record(&self, id: &ManifestId) -> FightRecord {
+    pub(crate) fn record(&self, id: &ManifestId) -> FightRecord {
         FightRecord {
             object: id.clone(),
             fight: Fight::clone(&self.fight),
@@ -232,7 +232,7 @@ impl Reverts {
     }
 
     /// Continues a fight of an earlier process, unless this one knows more about the object.
-    pub fn resume(&self, record: FightRecord, now: Instant) {
+    pub(crate) fn resume(&self, record: FightRecord, now: Instant) {
         let mut all = self.0.lock();
         all.entry(record.object.any_version()).or_insert_with(|| {
             let mut series = RevertSeries {
@@ -246,7 +246,7 @@ impl Reverts {
     }
 
     /// Records an apply that has undone somebody's change.
-    pub fn record_revert(&self, id: &ManifestId, now: Instant) {
+    pub(crate) fn record_revert(&self, id: &ManifestId, now: Instant) {
         self.with_new_or_known_series(id, now, |series| {
             (series.count, series.total, series.last) = (series.count + 1, series.total + 1, now);
             series.record_apply(now);
@@ -255,23 +255,23 @@ impl Reverts {
     }
 
     /// Records any apply. A fight lasts until that has stood, too.
-    pub fn record_apply(&self, id: &ManifestId, now: Instant) {
+    pub(crate) fn record_apply(&self, id: &ManifestId, now: Instant) {
         self.with_series(id, now, |series| series.record_apply(now));
     }
 
     /// The rest of the pause, and the number of reverts in a row; none if there is no pause.
-    pub fn pause(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
+    pub(crate) fn pause(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
         self.with_series(id, now, |it| Some((it.pause(now)?, it.count)))?
     }
 
     /// Whether the next change of an object may be a fight.
-    pub fn is_tense(&self, id: &ManifestId, now: Instant) -> bool {
+    pub(crate) fn is_tense(&self, id: &ManifestId, now: Instant) -> bool {
         self.with_series(id, now, |it| it.is_tense())
             .unwrap_or_default()
     }
 
     /// Records that an object needs a revert. Calls `describe` only if that may be a fight.
-    pub fn take_turn(
+    pub(crate) fn take_turn(
         &self,
         id: &ManifestId,
         what: Interference,
@@ -294,12 +294,12 @@ impl Reverts {
         })
     }
 
-    pub fn ongoing(&self, id: &ManifestId, now: Instant) -> Option<OngoingFight> {
+    pub(crate) fn ongoing(&self, id: &ManifestId, now: Instant) -> Option<OngoingFight> {
         self.with_series(id, now, |series| series.ongoing(now))?
     }
 
     /// Forgets the reverts of an object, and ends its fight.
-    pub fn forget(&self, id: &ManifestId) {
+    pub(crate) fn forget(&self, id: &ManifestId) {
         self.0.lock().remove(&id.any_version());
     }
 }

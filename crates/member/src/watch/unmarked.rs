@@ -108,7 +108,7 @@ pub(crate) enum WatchCoverage {
 }
 
 impl UnlabelledWatches {
-    pub fn new(client: Client, wake: Wake) -> Self {
+    pub(crate) fn new(client: Client, wake: Wake) -> Self {
         Self {
             endpoints: EndpointWatches::new(client.clone(), Arc::clone(&wake)),
             service_pods: EndpointWatches::new(client.clone(), Arc::clone(&wake)),
@@ -119,7 +119,7 @@ impl UnlabelledWatches {
     }
 
     /// An object as the Work last read it, if it has not changed since.
-    pub fn get(
+    pub(crate) fn get(
         &self,
         work: &str,
         desired: Digest,
@@ -147,7 +147,7 @@ impl UnlabelledWatches {
     }
 
     /// An object that the Work has decided to keep, and why, if it has not changed since.
-    pub fn kept_crd(
+    pub(crate) fn kept_crd(
         &self,
         work: &str,
         desired: Digest,
@@ -166,7 +166,7 @@ impl UnlabelledWatches {
     }
 
     /// Sets which objects wake a Work from now on. Starts missing watches, and ends unused ones.
-    pub async fn watch_objects(
+    pub(crate) async fn watch_objects(
         &self,
         work: &str,
         desired: Digest,
@@ -185,7 +185,7 @@ impl UnlabelledWatches {
     }
 
     /// Forgets a deleted Work.
-    pub fn forget_work(&self, work: &str) {
+    pub(crate) fn forget_work(&self, work: &str) {
         self.endpoints.retain_watches(work, &[]);
         self.service_pods.retain_watches(work, &[]);
         self.kinds
@@ -194,7 +194,7 @@ impl UnlabelledWatches {
     }
 
     /// Ends all watches.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.endpoints.stop();
         self.service_pods.stop();
         self.kinds

@@ -26,7 +26,7 @@ pub(crate) struct Watchers {
 
 impl Watchers {
     /// Starts no watch until a Work needs it.
-    pub fn new(client: Client, wake: Wake) -> Self {
+    pub(crate) fn new(client: Client, wake: Wake) -> Self {
         let memory = Arc::<Memory>::default();
         Self {
             unmarked: UnlabelledWatches::new(client.clone(), wake.clone()),
@@ -42,13 +42,13 @@ impl Watchers {
     }
 
     /// Stops watching placed objects for a Work.
-    pub async fn unwatch_placed(&self, work: &str) {
+    pub(crate) async fn unwatch_placed(&self, work: &str) {
         self.placed.mirror(work, false);
         self.placed.claim(work, &[]).await;
     }
 
     /// Forgets a Work that was removed.
-    pub async fn forget_work(&self, work: &str) {
+    pub(crate) async fn forget_work(&self, work: &str) {
         self.unwatch_placed(work).await;
         self.placed.health_rules().set(work, None);
         self.unmarked.forget_work(work);
@@ -59,7 +59,7 @@ impl Watchers {
         self.autoscalers.forget_work(work);
     }
 
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.placed.stop();
         self.unmarked.stop();
         self.causes.stop();

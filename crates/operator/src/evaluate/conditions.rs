@@ -8,7 +8,7 @@ use super::{ConditionDraft, Failure, Pass, Row, View};
 use crate::reasons::{Reason, Type};
 
 /// The conditions of a row, in the order of [`Type`].
-pub fn conditions_for_row(
+pub(crate) fn conditions_for_row(
     row: Row,
     view: &View<'_>,
     observed: ObservedDeployment<'_>,

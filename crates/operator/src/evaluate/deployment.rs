@@ -9,7 +9,7 @@ use crate::objects::CONTAINER;
 
 /// The relevant fields of a Deployment. Absent counts are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ObservedDeployment<'a> {
+pub(crate) struct ObservedDeployment<'a> {
     /// The Deployment controller has observed the current generation.
     pub is_observed: bool,
     /// Desired number of Pods.
@@ -34,7 +34,7 @@ pub struct ObservedDeployment<'a> {
 
 impl<'a> ObservedDeployment<'a> {
     /// Reads a Deployment.
-    pub fn of(deployment: &'a Deployment) -> Self {
+    pub(crate) fn of(deployment: &'a Deployment) -> Self {
         let spec_replicas = deployment.spec.as_ref().and_then(|spec| spec.replicas);
         let paused = deployment.spec.as_ref().and_then(|spec| spec.paused);
         let Some(status) = &deployment.status else {
@@ -68,12 +68,12 @@ impl<'a> ObservedDeployment<'a> {
     }
 
     /// Whether the Deployment is scaled to zero and no Pod serves.
-    pub const fn is_scaled_to_zero(&self) -> bool {
+    pub(crate) const fn is_scaled_to_zero(&self) -> bool {
         self.is_observed && self.spec_replicas == 0 && self.ready == 0 && self.available == 0
     }
 
     /// Whether the Deployment has the desired number of Pods, and all are updated, ready and available.
-    pub const fn is_rolled_out(&self, desired: i32) -> bool {
+    pub(crate) const fn is_rolled_out(&self, desired: i32) -> bool {
         self.is_observed
             && self.is_complete
             && self.spec_replicas == desired
@@ -85,7 +85,7 @@ impl<'a> ObservedDeployment<'a> {
 }
 
 /// Decodes only the fields that this module reads. A decoder for the whole Deployment would add a lot of code.
-pub fn decode_deployment(object: DynamicObject) -> serde_json::Result<Deployment> {
+pub(crate) fn decode_deployment(object: DynamicObject) -> serde_json::Result<Deployment> {
     let given = &object.data["spec"];
     let mut containers = Vec::new();
     let listed = given["template"]["spec"]["containers"].as_array();
@@ -117,7 +117,7 @@ fn message(condition: &DeploymentCondition) -> &str {
 }
 
 /// The image of our container, even if others have added containers before it.
-pub fn image(deployment: &Deployment) -> Option<String> {
+pub(crate) fn image(deployment: &Deployment) -> Option<String> {
     let template = &deployment.spec.as_ref()?.template;
     let mut containers = template.spec.as_ref()?.containers.iter();
     containers.find(|one| one.name == CONTAINER)?.image.clone()

@@ -14,7 +14,7 @@ const USER: i64 = 10_001;
 /// Seconds of grace period in addition to the drain time.
 const GRACE: i32 = 6;
 
-pub fn deployment_spec(
+pub(crate) fn deployment_spec(
     parent: &OwningRuntime<'_>,
     spec: &RuntimeSpec,
     checksum: &str,

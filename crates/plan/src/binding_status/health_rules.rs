@@ -107,7 +107,7 @@ impl Report<'_> {
     }
 
     /// Keeps the record that rules were used, while the hub waits for the Windlass agent.
-    pub fn keep_rules(&mut self) {
+    pub(crate) fn keep_rules(&mut self) {
         if let Some(old) = condition(self.binding, APPLIED).filter(|_| has_used_rules(self.binding))
         {
             self.add_condition(APPLIED, status(old), &old.reason, old.message.clone());

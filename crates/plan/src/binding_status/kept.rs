@@ -37,7 +37,7 @@ fn version_kept_condition(binding: &Binding) -> Option<&Condition> {
 ///
 /// The rollout skips it: whatever the binding asks for, nothing is sent to the cluster until somebody accepts the
 /// hub's version. After that, it may be sent at any moment.
-pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
+pub(crate) fn readiness(binding: &Binding, found: Readiness) -> Readiness {
     let Some(kept) = kept_record(binding) else {
         return found;
     };
@@ -53,7 +53,7 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
 }
 
 /// Carries over the VersionKept condition. It holds until something is delivered, regardless of the rest of the status.
-pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
+pub(crate) fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     let conditions = status.conditions.get_or_insert_default();
     if let Some(kept) = version_kept_condition(binding)
         && find(conditions, VERSION_KEPT).is_none()

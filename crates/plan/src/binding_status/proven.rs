@@ -17,7 +17,7 @@ fn conditions(status: &BindingStatus) -> &[Condition] {
 }
 
 /// Whether the version that a binding asks for has been available, although it is not now.
-pub fn was_available(binding: &Binding) -> bool {
+pub(crate) fn was_available(binding: &Binding) -> bool {
     let found = binding
         .status
         .as_ref()

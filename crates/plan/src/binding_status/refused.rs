@@ -73,7 +73,7 @@ pub fn arrived(binding: &Binding, about: Option<(Digest, &str)>, now: Timestamp)
 }
 
 /// The rebuilt status of a binding. `about` is what the binding asks for, and the name of its snapshot.
-pub fn filled(
+pub(crate) fn filled(
     binding: &Binding,
     about: Option<(Digest, &str)>,
     now: Timestamp,
@@ -123,13 +123,13 @@ impl Report<'_> {
     }
 
     /// Reports that the hub sent nothing on purpose, so the cluster keeps running its previous version.
-    pub fn sync_kept(&mut self, message: String) {
+    pub(crate) fn sync_kept(&mut self, message: String) {
         self.set_sync_failed(message);
         self.record_previous_availability(Some(BindingReason::SyncWorkFailed));
     }
 
     /// Reports that an override failed. The hub sent nothing, and does not track the health of the cluster.
-    pub fn override_failed(&mut self, why: &str) {
+    pub(crate) fn override_failed(&mut self, why: &str) {
         self.set_rollout_started();
         let message = format!("{why}; {UNCHANGED}");
         let reason = BindingReason::OverriddenFailed;

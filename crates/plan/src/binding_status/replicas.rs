@@ -38,7 +38,7 @@ pub struct WorkloadReplicaStatus {
 impl WorkloadReplicaStatus {
     /// Whether some replicas are known not to be available, or only now and then.
     #[must_use]
-    pub fn has_unavailable_replicas(self) -> bool {
+    pub(crate) fn has_unavailable_replicas(self) -> bool {
         self.steady.is_some()
             || self
                 .running

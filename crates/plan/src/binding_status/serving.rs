@@ -13,7 +13,7 @@ use super::report::Report;
 use crate::record::REPLICAS;
 
 /// The condition whose time says since when the version has served; none if it doesn't.
-pub fn serving_condition(all: &[Condition]) -> Option<&Condition> {
+pub(crate) fn serving_condition(all: &[Condition]) -> Option<&Condition> {
     let found = find(all, STILL_SERVING).or_else(|| find(all, Stage::Available.as_str()));
     found.filter(|it| status(it) == Status::True)
 }

@@ -18,8 +18,7 @@ use std::borrow::Cow;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::binding::BindingStatus;
-use windlass_api::binding::{EarlierVersion, RunningStatus, RunningVersion};
+use windlass_api::binding::{BindingStatus, EarlierVersion, RunningStatus, RunningVersion};
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::Stage;
 use windlass_api::registry::condition_types;

@@ -28,7 +28,7 @@ use self::fact::{Mark, Novelty, uid_digest};
 
 /// The limits of a log. The hub caches all logs, and each write sends a whole one.
 pub const MOST_ENTRIES: usize = 200;
-pub const MOST_BYTES: usize = 64 << 10;
+pub(crate) const MOST_BYTES: usize = 64 << 10;
 
 /// Adds the new facts, and drops the oldest entries for which there is no room. Returns the facts that it has added.
 ///

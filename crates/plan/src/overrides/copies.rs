@@ -14,8 +14,6 @@ use windlass_api::scoped::Binding;
 use super::version::Version;
 use crate::record::{self, AnnotationValue, CopiedOverride};
 
-/// Annotation on a binding, with the copies.
-pub const OVERRIDE_COPIES: &str = record::OVERRIDE_COPIES.annotation;
 /// Maximum size of the copies: half of what all annotations of an object may have.
 const LARGEST: usize = 128 * 1024;
 
@@ -78,7 +76,7 @@ mod tests {
             let copies = copy_override_snapshots([version].into_iter()).unwrap();
             binding
                 .annotations_mut()
-                .insert(OVERRIDE_COPIES.to_owned(), copies.text());
+                .insert(record::OVERRIDE_COPIES.annotation.to_owned(), copies.text());
             let Some(Version::Namespaced(copy)) = copy_of(&binding, &key) else {
                 panic!("the binding has no copy");
             };

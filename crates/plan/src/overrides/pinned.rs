@@ -18,7 +18,7 @@ use windlass_status::assignment::Assignment;
 use crate::record::{self, Labels, PinnedLabels};
 
 /// Annotation on a binding or an update run, with the recorded labels.
-pub const CLUSTER_LABELS: &str = record::CLUSTER_LABELS.annotation;
+pub(crate) const CLUSTER_LABELS: &str = record::CLUSTER_LABELS.annotation;
 /// A larger record of a run is compressed.
 const PLAIN: usize = 128 * 1024;
 /// Maximum size of a compressed record. All annotations of an object may have 256 KiB together.
@@ -32,7 +32,7 @@ pub(crate) fn binding_pinned_labels(binding: &Binding) -> Option<PinnedLabels> {
 
 /// The labels that the overrides of a binding see. `current` are those that its cluster has now.
 #[must_use]
-pub fn labels_for<'a>(
+pub(crate) fn labels_for<'a>(
     binding: &Binding,
     current: &'a BTreeMap<String, String>,
 ) -> Cow<'a, BTreeMap<String, String>> {

@@ -6,7 +6,7 @@
 use windlass_api::collections::StableSort;
 
 /// Number of snapshots kept per override.
-pub const HISTORY: usize = 10;
+pub(crate) const HISTORY: usize = 10;
 
 /// The facts about an override snapshot that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]

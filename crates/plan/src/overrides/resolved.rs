@@ -179,8 +179,8 @@ impl Resolved {
     }
 
     /// Adds the versions that have no snapshot yet.
-    #[must_use]
-    pub fn with_pending(self, pending: Vec<Pending>) -> Self {
+    #[cfg(test)]
+    pub(crate) fn with_pending(self, pending: Vec<Pending>) -> Self {
         Self { pending, ..self }
     }
 
@@ -451,7 +451,7 @@ pub(crate) fn effect_on_cluster(
 
 /// The effect of versions on a cluster. A missing version is identified by its key.
 #[must_use]
-pub fn effects_of(
+pub(crate) fn effects_of(
     placement: &ObjectKey,
     versions: &[Result<Version, Missing>],
     cluster: &str,

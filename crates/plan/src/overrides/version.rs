@@ -44,7 +44,7 @@ impl Version {
     }
 
     /// Kind and key of the override.
-    pub fn parent_text(&self) -> String {
+    pub(crate) fn parent_text(&self) -> String {
         let kind = match self {
             Self::Cluster(_) => ClusterResourceOverride::kind(&()),
             Self::Namespaced(_) => ResourceOverride::kind(&()),
@@ -56,7 +56,7 @@ impl Version {
     /// those of ResourceOverrides by namespace and name. Names of snapshots would not do: `a-3`, `a-1-0` and `a-0`
     /// would swap places whenever an override is edited.
     #[must_use]
-    pub fn precedence(&self) -> impl Ord + use<> {
+    pub(crate) fn precedence(&self) -> impl Ord + use<> {
         self.override_key_and_index()
     }
 

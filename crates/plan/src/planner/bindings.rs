@@ -139,7 +139,7 @@ impl Digests {
     }
 
     /// As [`Self::of`], without the counts of divided replicas. No status refers to it if the binding has any.
-    pub fn of_version(
+    pub(crate) fn of_version(
         &mut self,
         binding: &Binding,
         groups: &Groups,
@@ -175,7 +175,7 @@ impl Digests {
 
 /// The spec of a cluster's binding, as far as its overrides depend on it.
 #[must_use]
-pub fn on(cluster: &str) -> BindingSpec {
+pub(crate) fn on(cluster: &str) -> BindingSpec {
     BindingSpec {
         target_cluster: cluster.to_owned(),
         ..BindingSpec::default()

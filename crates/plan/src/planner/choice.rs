@@ -33,7 +33,7 @@ pub(super) struct CurrentPolicy<'a> {
 }
 
 impl<'a> CurrentPolicy<'a> {
-    pub fn of(observed: &'a ObservedState, snapshot: &str) -> Self {
+    pub(super) fn of(observed: &'a ObservedState, snapshot: &str) -> Self {
         let policy = observed.policy();
         let number = policy.filter(|_| is_pick_n(observed));
         let number = number.and_then(|it| usize::try_from(it.number_of_clusters?).ok());
@@ -49,7 +49,7 @@ impl<'a> CurrentPolicy<'a> {
 
     /// After a restore, a binding may name a snapshot that doesn't exist, or that has another policy. Only its record
     /// can then show an edit. Without one, a missing snapshot is no reason to select another cluster.
-    pub fn chosen_under(&self, binding: &Binding) -> ChosenUnder {
+    pub(crate) fn chosen_under(&self, binding: &Binding) -> ChosenUnder {
         let name = &binding.spec.scheduling_policy_snapshot_name;
         let mut known = self.observed.policies.iter();
         let is_earlier = *name != self.choice.snapshot
@@ -63,7 +63,7 @@ impl<'a> CurrentPolicy<'a> {
     }
 
     /// Whether an edit has replaced a binding's policy with one that ranks clusters in the same way.
-    pub fn differs_only_in_filters(&self, binding: &Binding) -> bool {
+    pub(crate) fn differs_only_in_filters(&self, binding: &Binding) -> bool {
         let name = &binding.spec.scheduling_policy_snapshot_name;
         let mut known = self.observed.policies.iter();
         let earlier = known.find(|it| it.metadata.name.as_ref() == Some(name));
@@ -79,7 +79,7 @@ impl<'a> CurrentPolicy<'a> {
     }
 
     /// The record for a cluster that it keeps.
-    pub fn confirm(&self, first: Option<Choice>, surplus: bool) -> Choice {
+    pub(super) fn confirm(&self, first: Option<Choice>, surplus: bool) -> Choice {
         Choice {
             snapshot: self.choice.snapshot.clone(),
             hash: self.choice.hash.clone(),

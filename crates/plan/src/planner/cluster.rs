@@ -71,16 +71,16 @@ pub(super) enum RoleInPlacement {
 }
 
 impl RoleInPlacement {
-    pub const fn is_selected(self) -> bool {
+    pub(super) const fn is_selected(self) -> bool {
         matches!(self, Self::Selected | Self::Extra) || self.is_set_aside()
     }
 
     /// Whether this plan has selected or deselected the cluster.
-    pub const fn is_decided(self) -> bool {
+    pub(super) const fn is_decided(self) -> bool {
         !matches!(self, Self::Undecided | Self::Evicting)
     }
 
-    pub const fn is_set_aside(self) -> bool {
+    pub(crate) const fn is_set_aside(self) -> bool {
         matches!(self, Self::SetAside | Self::Absent)
     }
 }
@@ -136,7 +136,7 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// A selected cluster that has no binding; none until the removal of its last one has finished.
-    pub fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
+    pub(super) fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
         let (name, key) = (decision.cluster_name.clone(), context.observed.key());
         // After an eviction has finished, nothing would show that the next binding is a replacement and needs no window.
         let is_frozen = || {
@@ -190,12 +190,12 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// The version that it has been given before this plan.
-    pub fn version_before_plan(&self) -> Option<&'a ResolvedVersion> {
+    pub(crate) fn version_before_plan(&self) -> Option<&'a ResolvedVersion> {
         self.stored?.version.as_ref()
     }
 
     /// The version that it has been given after this plan.
-    pub fn version_after_plan(&self) -> Option<&ResolvedVersion> {
+    pub(crate) fn version_after_plan(&self) -> Option<&ResolvedVersion> {
         let update = self.update.as_ref();
         update
             .map(|update| update.permit.version())
@@ -203,7 +203,7 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// The evicted or deleted binding that it follows, as long as that exists.
-    pub fn lost_binding<'c, 's>(
+    pub(crate) fn lost_binding<'c, 's>(
         &self,
         context: &'c PlanContext<'s>,
     ) -> Option<&'c StoredBinding<'s>> {
@@ -215,24 +215,24 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// Whether it runs a copy for which its binding has no version.
-    pub fn has_found_copy(&self) -> bool {
+    pub(crate) fn has_found_copy(&self) -> bool {
         self.stored.is_some_and(|it| it.found.is_some())
     }
 
     /// The pause of the cluster itself.
-    pub fn pause(&self) -> Option<&Pause> {
+    pub(super) fn pause(&self) -> Option<&Pause> {
         self.holds.iter().find_map(|hold| match hold {
             RolloutHold::ClusterPaused(pause) => Some(pause),
             _ => None,
         })
     }
 
-    pub fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
+    pub(crate) fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
         self.update = Some(VersionUpdate { permit, origin });
     }
 
     /// Asks [`Admission::admit`]. If something holds the version back, the cluster now waits for it.
-    pub fn request_version(
+    pub(crate) fn request_version(
         &mut self,
         admission: &Admission<'_>,
         version: ResolvedVersion,
@@ -248,12 +248,12 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// Whether nothing holds back a change that needs no permit. If something does, the cluster now waits for it.
-    pub fn request_change(&mut self, change: RolloutChange) -> bool {
+    pub(crate) fn request_change(&mut self, change: RolloutChange) -> bool {
         self.request_change_skipping_gates(change, &[])
     }
 
     /// As [`Self::request_change`], for a version that passes these gates.
-    pub fn request_change_skipping_gates(
+    pub(crate) fn request_change_skipping_gates(
         &mut self,
         change: RolloutChange,
         skipped: &[SkippableGate],
@@ -270,13 +270,13 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// Whether it has a binding after this plan that is not being deleted.
-    pub fn has_binding_after_plan(&self) -> bool {
+    pub(crate) fn has_binding_after_plan(&self) -> bool {
         self.role != RoleInPlacement::Removed
             && !self.stored.is_some_and(StoredBinding::is_deleting)
     }
 
     /// The state of its binding after this plan.
-    pub fn state(&self) -> BindingState {
+    pub(super) fn state(&self) -> BindingState {
         let stored = self.stored.map(|it| &it.binding.spec.state);
         match (self.role, stored) {
             (RoleInPlacement::Draining | RoleInPlacement::Deselected, _) => {
@@ -293,13 +293,13 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// The spec from which its current overrides are resolved.
-    pub fn spec(&self) -> Cow<'a, BindingSpec> {
+    pub(super) fn spec(&self) -> Cow<'a, BindingSpec> {
         let stored = self.stored.map(|it| Cow::Borrowed(&it.binding.spec));
         stored.unwrap_or_else(|| Cow::Owned(on(&self.name)))
     }
 
     /// The labels that the overrides of its given version see, unless those are the current ones.
-    pub fn pinned_labels(&self) -> Option<&Labels> {
+    pub(crate) fn pinned_labels(&self) -> Option<&Labels> {
         match self.update.as_ref().map(|update| &update.origin) {
             Some(VersionOrigin::Run(run)) => Some(self.labels_for_run(run)),
             Some(_) => None,
@@ -308,7 +308,7 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// The labels that a run gives it. A rollback restores those from before the run.
-    pub fn labels_for_run<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
+    pub(crate) fn labels_for_run<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
         let pinned = self.stored.and_then(StoredBinding::pinned_labels);
         let Some(pinned) = pinned.filter(|_| run.direction == RunDirection::Undoing) else {
             return &run.labels;

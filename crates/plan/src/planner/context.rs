@@ -64,7 +64,7 @@ pub(crate) struct PlanContext<'a> {
 
 impl<'a> PlanContext<'a> {
     /// `active` is `whole` without the bindings that only retain objects.
-    pub fn new(
+    pub(crate) fn new(
         whole: &'a ObservedState,
         active: &'a ObservedState,
         latest: &'a LatestSnapshot,

@@ -40,7 +40,7 @@ pub(crate) struct PlanDraft<'a> {
 
 impl<'a> PlanDraft<'a> {
     /// A draft that changes nothing.
-    pub fn of(context: &'a PlanContext<'a>) -> Self {
+    pub(crate) fn of(context: &'a PlanContext<'a>) -> Self {
         Self {
             clusters: ClusterPlans::of(context),
             schedule: Schedule {

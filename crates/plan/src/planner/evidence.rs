@@ -39,7 +39,7 @@ pub(super) struct Evidence<'a> {
 }
 
 impl<'a> Evidence<'a> {
-    pub fn new(context: &'a PlanContext<'a>) -> Self {
+    pub(super) fn new(context: &'a PlanContext<'a>) -> Self {
         Self {
             context,
             last: OnceCell::new(),
@@ -48,7 +48,7 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    pub fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
+    pub(crate) fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
         self.last
             .get_or_init(|| LastSucceededVersion::of(self.context))
             .as_ref()
@@ -63,7 +63,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Whether this is the last version that succeeded, and has done so in the cluster's stage.
-    pub fn is_last_success_in_stage(
+    pub(crate) fn is_last_success_in_stage(
         &self,
         stored: &StoredBinding<'_>,
         version: &ResolvedVersion,
@@ -75,7 +75,11 @@ impl<'a> Evidence<'a> {
     }
 
     /// Whether a version was available on a cluster before, or has succeeded in its stage.
-    pub fn proves_rollback(&self, stored: &StoredBinding<'_>, version: &ResolvedVersion) -> bool {
+    pub(crate) fn proves_rollback(
+        &self,
+        stored: &StoredBinding<'_>,
+        version: &ResolvedVersion,
+    ) -> bool {
         let history = stored.earlier_content(&self.context.versions);
         let has_brought_it = |run: &EndedRun<'_>| {
             // A run knows only the cluster's name, which another cluster may have taken since.
@@ -95,7 +99,7 @@ impl<'a> Evidence<'a> {
             || self.ended_runs().iter().any(has_brought_it)
     }
 
-    pub fn has_succeeded_in_stage(
+    pub(crate) fn has_succeeded_in_stage(
         &self,
         stored: &StoredBinding<'_>,
         version: &ResolvedVersion,

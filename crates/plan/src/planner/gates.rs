@@ -13,13 +13,12 @@ pub(super) mod windows;
 
 use windlass_api::class::{AutoRun, class_of};
 use windlass_api::moves::MoveCondition;
-use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_gates::{Class, Problem};
 
 use self::auto_run_record::{AutoRunRecord, digest};
 use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 pub use self::read::clusters_with_a_version;
-pub use self::runs::{has_verdict, is_rollback, metric_check_name};
+pub use self::runs::{is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
 pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;
@@ -30,7 +29,7 @@ use crate::removal::selected;
 
 impl Decided {
     /// Stands for the target of a rollback in a skip.
-    pub fn rollback_digest(&self) -> Option<String> {
+    pub(crate) fn rollback_digest(&self) -> Option<String> {
         self.rollback_target()
             .map(|it| digest(&serde_json::json!(it)))
     }
@@ -56,7 +55,7 @@ impl ObservedState {
 
     /// Whether the placement has a class or dependencies, or is paused.
     #[must_use]
-    pub fn has_gates(&self) -> bool {
+    pub(crate) fn has_gates(&self) -> bool {
         self.class.is_some()
             || self.dependencies.is_some()
             || self.placement_holds().next().is_some()

@@ -233,7 +233,7 @@ pub(super) struct OverrideTranslator<'a> {
 
 impl OverrideTranslator<'_> {
     /// As [`Self::translate_snapshots`], with the current snapshot of each override that `others` lacks.
-    pub fn translate_or_use_current(
+    pub(crate) fn translate_or_use_current(
         &self,
         named: OverrideSnapshots<'_>,
         others: impl IntoIterator<Item = ObjectKey>,

@@ -65,7 +65,7 @@ pub(super) fn hold_last_copy<'a>(context: &'a PlanContext<'a>, draft: &mut PlanD
 
 impl<'a> LastCopy<'a> {
     /// The best of the deselected copies, if it must stay. The others may go, and so make room within `maxSurge`.
-    pub fn among_deselected(
+    pub(crate) fn among_deselected(
         context: &'a PlanContext<'a>,
         selected: &BTreeSet<&str>,
     ) -> Option<Self> {
@@ -97,7 +97,7 @@ impl<'a> LastCopy<'a> {
     }
 
     /// A copy that a drain evicts, if it must stay. `staying` are the selected clusters that no eviction empties.
-    pub fn of_drained(
+    pub(crate) fn of_drained(
         context: &'a PlanContext<'a>,
         stored: &'a StoredBinding<'a>,
         staying: &BTreeSet<&str>,
@@ -125,7 +125,7 @@ impl<'a> LastCopy<'a> {
     }
 
     /// Whether a replacement may become available without another update run.
-    pub fn has_starting_replacement(&self, context: &PlanContext<'_>) -> bool {
+    pub(crate) fn has_starting_replacement(&self, context: &PlanContext<'_>) -> bool {
         let mut bound = self.replacements.iter().filter_map(|it| it.stored);
         bound.any(|it| {
             it.version.is_some()
@@ -135,7 +135,7 @@ impl<'a> LastCopy<'a> {
     }
 
     /// What it waits for, as a sentence.
-    pub fn describe(&self, context: &PlanContext<'_>) -> String {
+    pub(super) fn describe(&self, context: &PlanContext<'_>) -> String {
         let names = self.replacements.iter().map(|it| &it.cluster);
         let mut obstacles = self
             .replacements
@@ -150,7 +150,7 @@ impl<'a> LastCopy<'a> {
     }
 
     /// Puts the wait into the status.
-    pub fn report(&self, message: String, draft: &mut PlanDraft<'_>) {
+    pub(super) fn report(&self, message: String, draft: &mut PlanDraft<'_>) {
         draft.wake_at = sooner(draft.wake_at, self.next_period_end());
         let cluster = self.stored.cluster.to_owned();
         let note = &mut draft.report.last_copy;

@@ -28,7 +28,8 @@ use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
 use self::decided::Decided;
-pub use self::dependency::{Dependency, RolloutLag};
+pub(crate) use self::dependency::Dependency;
+pub use self::dependency::RolloutLag;
 pub use self::remembered::{ClusterShortage, Due, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
 use crate::brake::Brake;
@@ -325,7 +326,7 @@ impl ObservedState {
 
     /// How many snapshots are kept.
     #[must_use]
-    pub fn history_limit(&self) -> usize {
+    pub(crate) fn history_limit(&self) -> usize {
         let history = self.placement.spec.revision_history_limit;
         usize::try_from(history.unwrap_or(DEFAULT_HISTORY)).unwrap_or(1)
     }

@@ -152,7 +152,7 @@ impl ResolvedRollbackTarget {
 
 impl<'a> PausedRollout<'a> {
     /// None if the rolling update may head for the latest version.
-    pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
+    pub(super) fn of(context: &'a PlanContext<'a>) -> Option<Self> {
         if context.observed.allows_change(RolloutChange::NewTarget) {
             return None;
         }
@@ -176,7 +176,7 @@ impl<'a> PausedRollout<'a> {
     }
 
     /// Whether a cluster has what a user's rollback leaves it with; none if its target doesn't exist.
-    pub fn is_rolled_back(&self, cluster: &str, has: &ResolvedVersion) -> Option<bool> {
+    pub(super) fn is_rolled_back(&self, cluster: &str, has: &ResolvedVersion) -> Option<bool> {
         let target = self.target.as_ref()?;
         if target.only_back && target.is_later_than(self.context.observed, has) {
             return Some(true);
@@ -185,7 +185,7 @@ impl<'a> PausedRollout<'a> {
         Some(wanted.matches_ignoring_labels(has))
     }
 
-    pub const fn has_rollback_target(&self) -> bool {
+    pub(crate) const fn has_rollback_target(&self) -> bool {
         self.target.is_some()
     }
 
@@ -196,7 +196,7 @@ impl<'a> PausedRollout<'a> {
 
     /// The version for a cluster, and the kind of change; none if the pause holds it. `is_revert`: the cluster had the
     /// latest version before.
-    pub fn version_for_cluster(
+    pub(crate) fn version_for_cluster(
         &self,
         cluster: &ClusterPlan<'_>,
         latest: &ResolvedVersion,

@@ -111,7 +111,7 @@ pub fn plan(observed: &ObservedState) -> PolicyPlan {
 
 /// The status of the latest policy snapshot after a plan.
 #[must_use]
-pub fn decisions(
+pub(crate) fn decisions(
     observed: &ObservedState,
     plan: &PolicyPlan,
     schedule: &Schedule,
@@ -160,7 +160,7 @@ pub fn decided_generation(snapshots: &[Arc<PolicySnapshot>]) -> Option<i64> {
 
 /// Index of the latest policy snapshot.
 #[must_use]
-pub fn latest_index(snapshots: &[Arc<PolicySnapshot>]) -> Option<u64> {
+pub(crate) fn latest_index(snapshots: &[Arc<PolicySnapshot>]) -> Option<u64> {
     snapshots
         .iter()
         .filter_map(|snapshot| policy_index(snapshot))

@@ -13,7 +13,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde_json::Value;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
@@ -53,7 +52,7 @@ pub fn level(placement: &Placement) -> Protection {
 /// Whether protection also holds removals from envelopes and charts, overrides of type Delete, and clusters that the
 /// policy deselects.
 #[must_use]
-pub fn protects_all(placement: &Placement) -> bool {
+pub(crate) fn protects_all(placement: &Placement) -> bool {
     level(placement) == Protection::All
 }
 
@@ -202,18 +201,10 @@ fn kept_objects_message<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>)
     )
 }
 
-/// Reads the objects of a snapshot.
-pub fn manifests(objects: Vec<Value>) -> Vec<Arc<Manifest>> {
-    let objects = objects.into_iter();
-    objects
-        .map(|object| Arc::new(Manifest::of_snapshot(object)))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use kube_core::ResourceExt;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

@@ -11,8 +11,10 @@ use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, RunCondition};
-use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
-use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget,
+    ClusterResourcePlacementEviction as Eviction,
+};
 use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_api::run::ClusterStatus;
@@ -200,7 +202,7 @@ pub fn unfinished_runs(mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
 
 /// Names of the resource snapshots that unfinished runs roll out, or may roll clusters back to.
 #[must_use]
-pub fn pinned(open: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
+pub(crate) fn pinned(open: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for run in open {
         let status = run.status.as_ref();
@@ -219,7 +221,7 @@ pub fn pinned(open: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
 
 /// Names of the resource snapshots that runs have rolled out or found on clusters.
 #[must_use]
-pub fn snapshots_used_by_runs(runs: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
+pub(crate) fn snapshots_used_by_runs(runs: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
     runs.iter()
         .flat_map(|run| snapshots_used_by_run(run, placement))
         .collect()

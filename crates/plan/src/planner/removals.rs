@@ -14,8 +14,7 @@ use windlass_status::runs::{emptied_clusters, has_started_rollback};
 use super::observed_state::ObservedState;
 use super::protection::protects_all;
 use super::waiting::wait_reason;
-use crate::removal::is_selected;
-use crate::removal::{self, Fate};
+use crate::removal::{self, Fate, is_selected};
 
 /// For how many clusters a note explains what the removal waits for.
 const EXPLAINED: usize = 10;

@@ -26,10 +26,8 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::runs::{clusters_in, find_custom_condition};
 
 use self::facts::needs_user_action;
-pub use self::facts::{
-    RunFacts, ended, first_unmet_condition, grace, is_initialized_by, members, named_index, unfit,
-    unfulfilled, unknown_strategy, unresolved, wants_latest,
-};
+pub(crate) use self::facts::{RunFacts, is_initialized_by, unresolved};
+pub use self::facts::{ended, grace, named_index, wants_latest};
 use self::gates::GatedRun;
 pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::to_run_binding;
@@ -249,7 +247,7 @@ fn has_next_step(
 
 /// The plan for runs whose placement has never been scheduled: they wait, and report why.
 #[must_use]
-pub fn hold(observed: &ObservedState, why: &SelectError) -> RunsPlan {
+pub(crate) fn hold(observed: &ObservedState, why: &SelectError) -> RunsPlan {
     let mut plan = RunsPlan::default();
     if needs_user_action(why) {
         let open = observed.runs.iter().filter(|open| !open.is_stuck);

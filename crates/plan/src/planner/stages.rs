@@ -28,26 +28,26 @@ impl<'a> StageSelectors<'a> {
     }
 
     /// Those of automatic runs.
-    pub fn of_class(context: &'a PlanContext<'a>) -> Self {
+    pub(crate) fn of_class(context: &'a PlanContext<'a>) -> Self {
         let strategy = context.observed.auto_run_strategy.iter();
         Self::new(context, strategy.flat_map(|it| &it.spec.stages))
     }
 
     /// Those that decide for which clusters a run's success counts. A tenant may write the strategy of a run, so that
     /// of the class comes first.
-    pub fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
+    pub(crate) fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
         match context.observed.auto_run_settings() {
             Some(_) => Self::of_class(context),
             None => Self::new(context, configured_stages(run).map(|(config, _)| config)),
         }
     }
 
-    pub fn contains(&self, stage: &StageId) -> bool {
+    pub(super) fn contains(&self, stage: &StageId) -> bool {
         self.all.iter().any(|(id, _)| id == stage)
     }
 
     /// None unless the cluster is in exactly one stage. After a failover, it has that of the cluster that it replaces.
-    pub fn stage_of(&self, stored: &StoredBinding<'_>) -> Option<&StageId> {
+    pub(super) fn stage_of(&self, stored: &StoredBinding<'_>) -> Option<&StageId> {
         let labels = match &stored.record.stage_of {
             Some(original) => {
                 let member = self.context.member(&original.cluster);

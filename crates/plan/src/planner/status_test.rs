@@ -1,6 +1,5 @@
 use windlass_api::binding::BindingState;
-use windlass_api::placement::RolloutStrategy;
-use windlass_api::placement::RolloutStrategyType;
+use windlass_api::placement::{RolloutStrategy, RolloutStrategyType};
 
 use super::*;
 

@@ -53,20 +53,20 @@ pub(crate) struct ServingState<'a> {
 
 impl ServingState<'_> {
     /// Stands in for a report that doesn't count.
-    pub const UNKNOWN: Self = Self {
+    pub(crate) const UNKNOWN: Self = Self {
         snapshot: None,
         readiness: Readiness::InProgress,
     };
 
     /// The replicas of its share that the other clusters may rely on. Those that a move adds must be available first.
-    pub fn reliable_replicas(self, share: &Share) -> u32 {
+    pub(crate) fn reliable_replicas(self, share: &Share) -> u32 {
         let before = share.from.filter(|_| self.readiness != Readiness::Ready);
         before.map_or(share.count, |before| before.min(share.count))
     }
 }
 
 impl<'a> StoredBinding<'a> {
-    pub fn of(
+    pub(crate) fn of(
         observed: &ObservedState,
         versions: &VersionResolver<'_>,
         binding: &'a Arc<Binding>,
@@ -127,12 +127,12 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether the given version has been available on the cluster at some time.
-    pub fn has_been_available(&self, observed: &ObservedState) -> bool {
+    pub(crate) fn has_been_available(&self, observed: &ObservedState) -> bool {
         self.was_last_available(observed) || proven::was_available(self.binding)
     }
 
     /// The content that was available on the cluster before it was given its version.
-    pub fn earlier_content(&self, versions: &VersionResolver<'_>) -> ContentHistory {
+    pub(crate) fn earlier_content(&self, versions: &VersionResolver<'_>) -> ContentHistory {
         if let Some(history) = &self.record.available_digests {
             return history.clone();
         }
@@ -153,7 +153,7 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// A rollback keeps the apply strategy. So when the cluster gets another one, what was available counts with that, too.
-    pub fn carry_to_apply_strategy(
+    pub(crate) fn carry_to_apply_strategy(
         &self,
         observed: &ObservedState,
         versions: &VersionResolver<'_>,
@@ -183,18 +183,18 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether its cluster has the app, as far as the hub knows.
-    pub const fn has_copy(&self) -> bool {
+    pub(crate) const fn has_copy(&self) -> bool {
         self.version.is_some() || self.found.is_some()
     }
 
     /// The index of the copy that was found, if it is of this placement.
-    pub fn found_index(&self, observed: &ObservedState) -> Option<u64> {
+    pub(crate) fn found_index(&self, observed: &ObservedState) -> Option<u64> {
         Some(self.found.as_ref()?.revision_of(&observed.uid())?.index)
     }
 
     /// Whether the record of that copy fits a version. Works have no digest, and that of a divided app includes counts.
     /// The index then stands for the version, unless there are overrides.
-    pub fn may_run(&self, observed: &ObservedState, version: &ResolvedVersion) -> bool {
+    pub(crate) fn may_run(&self, observed: &ObservedState, version: &ResolvedVersion) -> bool {
         let Some(FoundCopy { record, .. }) = &self.found else {
             return false;
         };
@@ -209,7 +209,10 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// The given version, if its snapshot is lost and another one has the same content.
-    pub fn renumbered_version(&self, versions: &VersionResolver<'_>) -> Option<ResolvedVersion> {
+    pub(crate) fn renumbered_version(
+        &self,
+        versions: &VersionResolver<'_>,
+    ) -> Option<ResolvedVersion> {
         let lost = self.version.as_ref().filter(|it| it.content.is_none())?;
         let snapshot = versions.renumbered_snapshot(self.binding)?;
         let mut assignment = lost.assignment();
@@ -220,12 +223,16 @@ impl<'a> StoredBinding<'a> {
         })
     }
 
-    pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
         self.reported.as_ref()?.get(workload)
     }
 
     /// How many replicas of its share were available at the last report; none if that does not say.
-    pub fn available_replicas(&self, observed: &ObservedState, workload: &str) -> Option<u32> {
+    pub(crate) fn available_replicas(
+        &self,
+        observed: &ObservedState,
+        workload: &str,
+    ) -> Option<u32> {
         let share = self.record.shares()?.workloads.get(workload)?.count;
         match self
             .reported_replicas(workload)
@@ -238,7 +245,7 @@ impl<'a> StoredBinding<'a> {
 
     /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
     /// unless a move has added it and it has never been available.
-    pub fn is_serving(&self, observed: &ObservedState) -> bool {
+    pub(crate) fn is_serving(&self, observed: &ObservedState) -> bool {
         match self
             .reported
             .as_ref()
@@ -253,7 +260,7 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// The readiness in the last report, without a period for objects that can't be tracked.
-    pub fn last_reported_readiness(&self, observed: &ObservedState) -> Readiness {
+    pub(crate) fn last_reported_readiness(&self, observed: &ObservedState) -> Readiness {
         let facts = Facts {
             binding: self.binding,
             desired_digest: self.digest,
@@ -264,49 +271,49 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether the status is about the last change of the spec. If that goes A → B → A, an old report about A is not.
-    pub fn is_status_current(&self) -> bool {
+    pub(crate) fn is_status_current(&self) -> bool {
         lag(self.binding) == 0
     }
 
-    pub fn conditions(&self) -> &'a [Condition] {
+    pub(crate) fn conditions(&self) -> &'a [Condition] {
         let status = self.binding.status.as_ref();
         status
             .and_then(|it| it.conditions.as_deref())
             .unwrap_or_default()
     }
 
-    pub fn is_deleting(&self) -> bool {
+    pub(crate) fn is_deleting(&self) -> bool {
         self.binding.metadata.deletion_timestamp.is_some()
     }
 
-    pub fn reports_diff(&self) -> bool {
+    pub(crate) fn reports_diff(&self) -> bool {
         Assignment::of(&self.binding.spec).apply.reports_diff()
     }
 
     /// Whether it has no replica of a divided workload.
-    pub fn has_any_zero_share(&self) -> bool {
+    pub(crate) fn has_any_zero_share(&self) -> bool {
         let shares = self.record.shares();
         shares.is_some_and(|it| it.workloads.values().any(|share| share.count == 0))
     }
 
     /// Whether it has no replica of any divided workload.
-    pub fn has_only_zero_shares(&self) -> bool {
+    pub(crate) fn has_only_zero_shares(&self) -> bool {
         let shares = self.record.shares();
         shares.is_some_and(|it| it.workloads.values().all(|share| share.count == 0))
     }
 
-    pub fn is_updated_by(&self, run: &UpdateRun) -> bool {
+    pub(crate) fn is_updated_by(&self, run: &UpdateRun) -> bool {
         self.record.update_run == run.metadata.uid
     }
 
     /// The labels that its overrides see instead of the current ones.
-    pub fn pinned_labels(&self) -> Option<&PinnedLabels> {
+    pub(crate) fn pinned_labels(&self) -> Option<&PinnedLabels> {
         let pinned = self.record.cluster_labels.as_ref();
         pinned.filter(|it| it.is_for_version(Assignment::of(&self.binding.spec)))
     }
 
     /// Whether the given version has failed before it reached the cluster, which still runs the one before it.
-    pub fn still_runs_previous(&self) -> bool {
+    pub(crate) fn still_runs_previous(&self) -> bool {
         let runs = self.served.snapshot;
         // If only overrides changed, the snapshot name is the same, so only a version that can't be built counts.
         let has_failed = match runs == Some(&self.binding.spec.resource_snapshot_name) {

@@ -43,7 +43,7 @@ pub(super) struct LastSucceededVersion<'a> {
 
 impl<'a> LastSucceededVersion<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
-    pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
+    pub(super) fn of(context: &'a PlanContext<'a>) -> Option<Self> {
         let success = context.auto_runs.success.as_ref()?;
         Some(Self {
             untried: success.untried.clone(),
@@ -52,7 +52,7 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// The version that succeeded before the last one.
-    pub fn preceding(context: &'a PlanContext<'a>) -> Option<Self> {
+    pub(crate) fn preceding(context: &'a PlanContext<'a>) -> Option<Self> {
         let record = &context.auto_runs;
         Self::from_record(
             context,
@@ -61,7 +61,7 @@ impl<'a> LastSucceededVersion<'a> {
         )
     }
 
-    pub fn from_record(
+    pub(crate) fn from_record(
         context: &'a PlanContext<'a>,
         version: &'a RecordedVersion,
         stages: Option<&StageIds>,
@@ -82,7 +82,7 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// The stages in which it has succeeded. If the record doesn't name them, those count that run it or have run it.
-    pub fn stages(&self) -> &StageIds {
+    pub(super) fn stages(&self) -> &StageIds {
         self.stages.get_or_init(|| {
             let has_run_it = |stored: &&StoredBinding<'_>| {
                 let content = self.version_for_cluster(&stored.binding.spec).content;
@@ -99,7 +99,7 @@ impl<'a> LastSucceededVersion<'a> {
         })
     }
 
-    pub fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
+    pub(crate) fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
         let stage = self.selectors.stage_of(stored);
         let gets_untried = || {
             let keys = self.override_snapshots(&stored.binding.spec).keys();
@@ -113,13 +113,13 @@ impl<'a> LastSucceededVersion<'a> {
 
     /// Whether a catch-up run would be an ordinary update for a cluster: it runs other content, and this version has
     /// not passed its stage.
-    pub fn is_update_for(&self, stored: &StoredBinding<'_>) -> bool {
+    pub(crate) fn is_update_for(&self, stored: &StoredBinding<'_>) -> bool {
         stored.has_copy() && !self.has_passed_stage_of(stored) && !self.has_same_content(stored)
     }
 
     /// Whether a cluster needs a run that takes this version through the gates of its stage. That lasts until the run
     /// succeeds. Otherwise each failure would be followed by a run for the remaining clusters.
-    pub fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {
+    pub(crate) fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {
         let (context, record) = (self.context, &stored.record);
         let is_on_trial = || {
             let mut runs = context.observed.all_runs.iter();
@@ -141,7 +141,10 @@ impl<'a> LastSucceededVersion<'a> {
     /// 1. This version, if it has passed the cluster's stage with these very overrides.
     /// 2. The one that served on the lost cluster, if it still exists and is not later than this one.
     /// 3. This version, if it has passed the stage, or the lost cluster had its index or a later one.
-    pub fn version_for_replacement(&self, stored: &StoredBinding<'_>) -> Option<ResolvedVersion> {
+    pub(crate) fn version_for_replacement(
+        &self,
+        stored: &StoredBinding<'_>,
+    ) -> Option<ResolvedVersion> {
         let (context, lost) = (self.context, stored.record.lost_snapshot.as_ref()?);
         let (versions, placement) = (&context.versions, context.observed.placement.name_any());
         let index = |snapshot: &str| names::master_snapshot_index(&placement, snapshot);
@@ -173,12 +176,12 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// Its apply strategy, with the defaults filled in.
-    pub fn apply_strategy(&self) -> ApplyStrategy {
+    pub(super) fn apply_strategy(&self) -> ApplyStrategy {
         EffectiveApply::of(self.version.apply.as_ref()).written()
     }
 
     /// The override snapshots for a cluster.
-    pub fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
+    pub(super) fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
         match &self.overrides {
             None => self.context.observed.overrides.lists(spec),
             Some(earlier) => self
@@ -188,7 +191,7 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// The version for a cluster.
-    pub fn version_for_cluster(&self, spec: &BindingSpec) -> ResolvedVersion {
+    pub(crate) fn version_for_cluster(&self, spec: &BindingSpec) -> ResolvedVersion {
         let lists = self.override_snapshots(spec);
         let assignment = Assignment::new(
             &self.snapshot,
@@ -203,7 +206,7 @@ impl<'a> LastSucceededVersion<'a> {
 
     /// The clusters of a catch-up run: those that have other content, and the first ones of a stage. A cluster
     /// that is paused, or catches up with a run that has passed over it, needs none.
-    pub fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+    pub(crate) fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let is_free = |it: &&StoredBinding<'_>| {
             it.record.paused_since.is_none() && !self.context.is_cluster_paused(it.cluster)
         };
@@ -218,7 +221,7 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// Those of [`Self::bindings_needing_catch_up`] that a run may take without a user's retry.
-    pub fn bindings_for_next_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+    pub(crate) fn bindings_for_next_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let failed = self.failed_stages();
         self.bindings_needing_catch_up().filter(move |it| {
             let is_elsewhere = || {
@@ -260,12 +263,14 @@ impl<'a> LastSucceededVersion<'a> {
     }
 
     /// The clusters that have this content under the names of other snapshots. They need no run.
-    pub fn bindings_needing_snapshot_swap(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+    pub(crate) fn bindings_needing_snapshot_swap(
+        &self,
+    ) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         self.bindings_for_runs()
             .filter(|it| self.is_outdated(it) && self.has_same_content(it))
     }
 
-    pub fn has_same_content(&self, stored: &StoredBinding<'_>) -> bool {
+    pub(crate) fn has_same_content(&self, stored: &StoredBinding<'_>) -> bool {
         let has = stored.version.as_ref();
         has.is_some_and(|it| it.has_content_of(&self.version_for_cluster(&stored.binding.spec)))
     }

@@ -19,8 +19,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::is_container;
-use windlass_scheduler::ExistingBinding;
-use windlass_scheduler::Schedule;
+use windlass_scheduler::{ExistingBinding, Schedule};
 use windlass_status::conditions::{find, status};
 
 use super::choice::{ChosenUnder, CurrentPolicy};
@@ -84,7 +83,11 @@ pub(super) struct Contender<'a> {
 
 impl<'a> Contender<'a> {
     /// `leader` is the binding that the scheduler sees.
-    pub fn of(policy: &CurrentPolicy<'_>, leader: &'a Binding, followers: &[&'a Binding]) -> Self {
+    pub(super) fn of(
+        policy: &CurrentPolicy<'_>,
+        leader: &'a Binding,
+        followers: &[&'a Binding],
+    ) -> Self {
         let all = followers.iter().copied().chain([leader]);
         let mut staying = all.filter(|it| !EVICTING.is_set(it));
         let seniority = staying.clone().map(|it| Seniority::of(it, &policy.choice));
@@ -135,7 +138,7 @@ pub(super) struct Surplus {
 }
 
 impl Surplus {
-    pub fn explain(&self, observed: &ObservedState, schedule: &mut Schedule) {
+    pub(super) fn explain(&self, observed: &ObservedState, schedule: &mut Schedule) {
         let Self { copies, cause } = self;
         // A ResourcePlacement can't be evicted.
         let evict = match observed.placement.metadata.namespace {

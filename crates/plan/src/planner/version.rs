@@ -37,24 +37,24 @@ pub(crate) struct ResolvedVersion {
 }
 
 impl ResolvedVersion {
-    pub fn assignment(&self) -> Assignment<'_> {
+    pub(crate) fn assignment(&self) -> Assignment<'_> {
         let mut assignment = Assignment::new(&self.snapshot, self.overrides.as_snapshots(), None);
         assignment.apply = self.apply;
         assignment
     }
 
     /// Whether a cluster gets the same objects in the same way, whatever the snapshots are called.
-    pub fn has_content_of(&self, other: &Self) -> bool {
+    pub(crate) fn has_content_of(&self, other: &Self) -> bool {
         self.content.is_some() && self.content == other.content
     }
 
     /// As [`Self::has_content_of`], but a changed label that waits for its rollout makes no difference.
-    pub fn matches_ignoring_labels(&self, other: &Self) -> bool {
+    pub(crate) fn matches_ignoring_labels(&self, other: &Self) -> bool {
         self.has_content_of(other) || self.assignment() == other.assignment()
     }
 
     /// The stored form. It omits the default apply strategy.
-    pub fn to_record(&self) -> ClusterVersion {
+    pub(crate) fn to_record(&self) -> ClusterVersion {
         self.assignment().to_record(&Default::default())
     }
 }
@@ -69,7 +69,7 @@ pub(crate) struct VersionResolver<'a> {
 }
 
 impl<'a> VersionResolver<'a> {
-    pub fn new(
+    pub(crate) fn new(
         observed: &'a ObservedState,
         latest: &'a LatestSnapshot,
         earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
@@ -83,7 +83,7 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// The version that a binding asks for; none until its first rollout.
-    pub fn resolve_binding(&self, binding: &Binding) -> Option<ResolvedVersion> {
+    pub(crate) fn resolve_binding(&self, binding: &Binding) -> Option<ResolvedVersion> {
         let assignment =
             Some(Assignment::of(&binding.spec)).filter(|it| !it.snapshot.is_empty())?;
         let mut version = self.with_effect(assignment, self.observed.overrides.effect_of(binding));
@@ -94,12 +94,12 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// See [`snapshot_with_recorded_content`].
-    pub fn renumbered_snapshot(&self, binding: &Binding) -> Option<String> {
+    pub(crate) fn renumbered_snapshot(&self, binding: &Binding) -> Option<String> {
         snapshot_with_recorded_content(self.observed, self.latest, binding)
     }
 
     /// What a binding records about the snapshot that it gets.
-    pub fn snapshot_hash(&self, name: &str) -> Option<SnapshotHash> {
+    pub(crate) fn snapshot_hash(&self, name: &str) -> Option<SnapshotHash> {
         let hash = match name == self.latest.name {
             true => self.latest.hash.as_str(),
             false => self.observed.groups.by_name(name)?.1.hash()?,
@@ -108,7 +108,7 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// The inverse of [`ResolvedVersion::to_record`].
-    pub fn resolve_record(
+    pub(crate) fn resolve_record(
         &self,
         cluster: &str,
         record: &ClusterVersion,
@@ -120,12 +120,16 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// The version that is on the hub now, for the cluster of a binding.
-    pub fn latest(&self, spec: &BindingSpec) -> ResolvedVersion {
+    pub(crate) fn latest(&self, spec: &BindingSpec) -> ResolvedVersion {
         self.with_current_settings(&self.latest.name, spec)
     }
 
     /// As [`Self::latest`], with the resources of another snapshot.
-    pub fn with_current_settings(&self, snapshot: &str, spec: &BindingSpec) -> ResolvedVersion {
+    pub(crate) fn with_current_settings(
+        &self,
+        snapshot: &str,
+        spec: &BindingSpec,
+    ) -> ResolvedVersion {
         let lists = self.observed.overrides.lists(spec);
         let assignment = Assignment::new(
             snapshot,
@@ -136,7 +140,7 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// The version whose overrides see the current labels of a cluster.
-    pub fn with_current_labels(
+    pub(crate) fn with_current_labels(
         &self,
         cluster: &str,
         assignment: Assignment<'_>,
@@ -144,7 +148,7 @@ impl<'a> VersionResolver<'a> {
         self.with_labels(cluster, assignment, self.observed.overrides.labels(cluster))
     }
 
-    pub fn with_labels(
+    pub(crate) fn with_labels(
         &self,
         cluster: &str,
         assignment: Assignment<'_>,
@@ -173,7 +177,7 @@ impl<'a> VersionResolver<'a> {
     }
 
     /// The content of a version's objects with any apply strategy; none if the version only reports differences.
-    pub fn content_with_apply(
+    pub(crate) fn content_with_apply(
         &self,
         version: &ResolvedVersion,
         apply: EffectiveApply,
@@ -184,7 +188,7 @@ impl<'a> VersionResolver<'a> {
         content.filter(|_| !version.apply.reports_diff())
     }
 
-    pub fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
+    pub(crate) fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
         let known = self.observed.overrides.version(key.clone()).ok();
         known.or_else(|| self.earlier.get(key).cloned())
     }

@@ -381,7 +381,7 @@ impl AnnotationValue for ParsedShares {
 }
 
 /// The labels of a cluster.
-pub type Labels = BTreeMap<String, String>;
+pub(crate) type Labels = BTreeMap<String, String>;
 
 /// The labels that the overrides of a version see.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -416,7 +416,7 @@ impl PinnedLabels {
     }
 
     #[must_use]
-    pub fn is_for_version(&self, version: Assignment<'_>) -> bool {
+    pub(crate) fn is_for_version(&self, version: Assignment<'_>) -> bool {
         self.version == Self::version_key(version)
     }
 

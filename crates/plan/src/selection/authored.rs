@@ -91,7 +91,7 @@ pub fn enveloped(object: &mut Value) {
 
 /// The fields of an envelope's objects that are not placed. There are none if the manifest is no envelope.
 #[must_use]
-pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
+pub(crate) fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
     let mut left_out = Vec::new();
     for written in envelope_manifests(envelope) {
         let mut placed = written.clone();

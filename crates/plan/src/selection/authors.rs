@@ -86,7 +86,7 @@ pub fn record_entry(uid: &str, generation: Option<i64>) -> String {
 
 /// The privilege that the policy checks for a manifest. It knows these kinds by exactly these words.
 #[must_use]
-pub fn privilege_for(object: &Value) -> Option<Privilege> {
+pub(crate) fn privilege_for(object: &Value) -> Option<Privilege> {
     match (object["apiVersion"].as_str()?, object["kind"].as_str()?) {
         ("rbac.authorization.k8s.io/v1", "Role" | "RoleBinding") => Some(Privilege::Rbac),
         ("v1", "ResourceQuota" | "LimitRange") => Some(Privilege::Quota),
@@ -104,7 +104,7 @@ pub fn needs_author_check(manifest: &Manifest) -> bool {
 }
 
 #[must_use]
-pub fn is_checked(envelope: &Value) -> bool {
+pub(crate) fn is_checked(envelope: &Value) -> bool {
     annotation(envelope, keys::AUTHOR_CHECKED).is_some()
 }
 

@@ -72,7 +72,7 @@ impl AppEnvelopeList {
     }
 
     /// The listed envelopes among some objects, with their digests.
-    pub fn find_envelopes<'a>(
+    pub(crate) fn find_envelopes<'a>(
         &'a self,
         objects: &'a [Arc<Manifest>],
     ) -> impl Iterator<Item = (String, &'a Arc<Manifest>)> {

@@ -37,13 +37,13 @@ const RANCHER: [&str; 3] = [
 pub const CERTIFICATE: &str = added::CERTIFICATE;
 
 /// Whether an object may contain cluster-specific data from cert-manager, OpenShift or Rancher.
-pub fn has_any(object: &Value, written: &Written) -> bool {
+pub(crate) fn has_any(object: &Value, written: &Written) -> bool {
     let asks = ASK_FOR_CA.iter().any(|name| has_annotation(object, name));
     asks || !written.by_others.is_empty() || (is_namespace(object) && has_rancher_metadata(object))
 }
 
 /// Removes the cluster-specific data of cert-manager, OpenShift and Rancher.
-pub fn forget(object: &mut Value, written: &Written) {
+pub(crate) fn forget(object: &mut Value, written: &Written) {
     if ASK_FOR_CA.iter().any(|name| has_annotation(object, name)) {
         strip_injected_ca(object);
     }

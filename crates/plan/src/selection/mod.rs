@@ -9,7 +9,7 @@ pub mod authors;
 pub mod chosen;
 pub mod counts;
 pub mod emptied;
-pub mod enveloped;
+pub(crate) mod enveloped;
 pub mod error;
 pub mod forms;
 pub mod held;

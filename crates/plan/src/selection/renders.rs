@@ -30,7 +30,7 @@ use super::error::SelectError;
 /// Finalizer of an object that is deleted only after the objects it owns.
 const FOREGROUND: &str = "foregroundDeletion";
 /// Annotation on an envelope from when it is read until it is checked: an Addon owns it.
-pub const OWNED: &str = keys::ADDON_OWNED;
+pub(crate) const OWNED: &str = keys::ADDON_OWNED;
 
 /// What the status of an Addon lists about its render.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -300,7 +300,7 @@ fn normalize_rendered_envelope(manifest: &Manifest, addon: &str, identity: &Dige
 /// The Addons whose renders are among the objects of a snapshot, each with its [`identity`], in the form of the
 /// annotation of its master.
 #[must_use]
-pub fn named<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> Option<String> {
+pub(crate) fn named<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> Option<String> {
     let renders: BTreeSet<String> = manifests
         .filter_map(|manifest| {
             let annotations = manifest.object.pointer("/metadata/annotations")?;

@@ -194,7 +194,7 @@ impl ApiFilter {
 
 /// Whether an object is a Secret that requests a service account token. Each cluster fills in its own token.
 #[must_use]
-pub fn asks_for_token(object: &Value) -> bool {
+pub(crate) fn asks_for_token(object: &Value) -> bool {
     object["apiVersion"] == "v1"
         && object["kind"] == "Secret"
         && object["type"] == "kubernetes.io/service-account-token"

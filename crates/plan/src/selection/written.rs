@@ -310,7 +310,7 @@ fn strip_volume_annotations(metadata: &mut Map<String, Value>) {
 }
 
 /// Removes fields from an object. The content of lists stays.
-pub fn take_off(map: &mut Map<String, Value>, fields: &Fields) {
+pub(crate) fn take_off(map: &mut Map<String, Value>, fields: &Fields) {
     for (element, below) in fields {
         let Some(field) = element.strip_prefix("f:") else {
             continue;

@@ -33,7 +33,7 @@ pub(crate) struct WorkloadDisruptionBudget {
 
 impl WorkloadDisruptionBudget {
     /// Whether it allows no disruption of so many replicas. Kubernetes rounds a percentage up.
-    pub fn blocks_all_disruptions(&self, replicas: u32) -> bool {
+    pub(crate) fn blocks_all_disruptions(&self, replicas: u32) -> bool {
         let replicas = u64::from(replicas);
         let needed = match self.least {
             MinAvailable::Pods(pods) => pods,

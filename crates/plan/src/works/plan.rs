@@ -291,7 +291,7 @@ fn short_hash(value: &serde_json::Value) -> String {
 
 /// The envelope that a Work contains, according to its labels.
 #[must_use]
-pub fn envelope_of(work: &WorkMeta) -> Option<EnvelopeIdentifier> {
+pub(crate) fn envelope_of(work: &WorkMeta) -> Option<EnvelopeIdentifier> {
     let kind: EnvelopeType =
         serde_json::from_value(json!(work.mark(labels::ENVELOPE_KIND)?)).ok()?;
     Some(EnvelopeIdentifier {

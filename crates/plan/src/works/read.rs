@@ -280,7 +280,7 @@ impl Reading {
 
     /// Keeps the earlier time if only the time of the observation has changed. Agents observe objects again and
     /// again, and an unchanged result is not worth a write. `before`: the current status of the binding.
-    pub fn keep_times(&mut self, before: &BindingStatus) {
+    pub(crate) fn keep_times(&mut self, before: &BindingStatus) {
         for new in &mut self.drifted {
             let mut old = before.drifted_placements.iter().flatten();
             if let Some(old) = old.find(|old| old.identifier == new.identifier) {

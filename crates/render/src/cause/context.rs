@@ -21,11 +21,11 @@ pub(super) struct DiagnosisContext<'a> {
 
 impl DiagnosisContext<'_> {
     /// Returns the seconds elapsed since `time`.
-    pub fn seconds_since(&self, time: Option<Timestamp>) -> Option<i64> {
+    pub(crate) fn seconds_since(&self, time: Option<Timestamp>) -> Option<i64> {
         time.map(|time| self.now.duration_since(time).as_secs())
     }
 
-    pub fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
+    pub(super) fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
         let age = self.seconds_since(pod.metadata.creation_timestamp);
         age.is_none_or(|age| age >= seconds)
     }

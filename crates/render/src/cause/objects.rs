@@ -174,7 +174,7 @@ fn deserialize_timestamp<'de, D: Deserializer<'de>>(
 }
 
 impl Metadata {
-    pub fn controller_uid(&self) -> Option<&str> {
+    pub(crate) fn controller_uid(&self) -> Option<&str> {
         let mut owners = self.owner_references.iter();
         let owner = owners.find(|owner| owner.controller == Some(true))?;
         Some(&owner.uid)
@@ -183,35 +183,35 @@ impl Metadata {
 
 impl Revision {
     /// Returns the revision number. A rollback gives an old ControllerRevision or ReplicaSet the highest number.
-    pub fn number(&self) -> Option<i64> {
+    pub(super) fn number(&self) -> Option<i64> {
         let annotated = || self.metadata.annotations.revision.parse().ok();
         self.revision.or_else(annotated)
     }
 }
 
 impl Pod {
-    pub fn condition(&self, type_: &str) -> Option<&Condition> {
+    pub(super) fn condition(&self, type_: &str) -> Option<&Condition> {
         let mut conditions = self.status.conditions.iter();
         conditions.find(|condition| condition.type_ == type_)
     }
 
-    pub fn is_condition_true(&self, type_: &str) -> bool {
+    pub(crate) fn is_condition_true(&self, type_: &str) -> bool {
         self.condition(type_)
             .is_some_and(|condition| condition.status == "True")
     }
 
-    pub fn is_scheduled(&self) -> bool {
+    pub(super) fn is_scheduled(&self) -> bool {
         !self.spec.node_name.is_empty()
             || self.is_condition_true("PodScheduled")
             || self.all_container_statuses().next().is_some()
     }
 
-    pub fn all_container_statuses(&self) -> impl Iterator<Item = &ContainerStatus> {
+    pub(crate) fn all_container_statuses(&self) -> impl Iterator<Item = &ContainerStatus> {
         let init = self.status.init_container_statuses.iter();
         init.chain(&self.status.container_statuses)
     }
 
-    pub fn claims(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn claims(&self) -> impl Iterator<Item = &str> {
         let volumes = self.spec.volumes.iter();
         let sources = volumes.filter_map(|volume| volume.persistent_volume_claim.as_ref());
         sources.map(|source| source.claim_name.as_str())
@@ -220,26 +220,26 @@ impl Pod {
 
 impl Probe {
     /// The number of consecutive failures after which the kubelet considers the probe failed.
-    pub fn threshold(&self) -> i64 {
+    pub(super) fn threshold(&self) -> i64 {
         self.failure_threshold.unwrap_or(3).into()
     }
 
     /// Seconds from the container's start until an always failing probe reaches its threshold.
-    pub fn failure_window(&self) -> i64 {
+    pub(crate) fn failure_window(&self) -> i64 {
         let period = i64::from(self.period_seconds.unwrap_or(10));
         i64::from(self.initial_delay_seconds) + period * self.threshold()
     }
 }
 
 impl Event {
-    pub fn last_seen(&self) -> Option<Timestamp> {
+    pub(super) fn last_seen(&self) -> Option<Timestamp> {
         let in_series = self.series.as_ref().and_then(|it| it.last_observed_time);
         let times = [in_series, self.last_timestamp, self.event_time];
         let latest = times.into_iter().flatten().max();
         latest.or(self.metadata.creation_timestamp)
     }
 
-    pub fn occurrences(&self) -> i64 {
+    pub(crate) fn occurrences(&self) -> i64 {
         let in_series = self.series.as_ref().map(|series| series.count);
         in_series.or(self.count).unwrap_or(1).max(1).into()
     }

@@ -52,7 +52,7 @@ impl NamedPort {
         })
     }
 
-    pub fn has_address_of(&self, other: &Self) -> bool {
+    pub(crate) fn has_address_of(&self, other: &Self) -> bool {
         self.number == other.number && self.protocol == other.protocol
     }
 }
@@ -89,7 +89,7 @@ impl ServicePort {
     }
 
     /// Its target among the ports of a Pod.
-    pub fn resolve<'p>(&self, ports: &'p [NamedPort]) -> Option<&'p NamedPort> {
+    pub(super) fn resolve<'p>(&self, ports: &'p [NamedPort]) -> Option<&'p NamedPort> {
         let mut usable = ports
             .iter()
             .filter(|it| it.protocol == self.exposed.protocol);
@@ -110,7 +110,7 @@ pub(super) struct ServiceSpec {
 
 impl ServiceSpec {
     /// The port that continues one of an earlier version.
-    pub fn successor_of(&self, old: &ServicePort) -> Option<ServicePort> {
+    pub(crate) fn successor_of(&self, old: &ServicePort) -> Option<ServicePort> {
         if self
             .ports
             .iter()
@@ -132,7 +132,7 @@ impl ServiceSpec {
     }
 
     /// Whether `new` removes a port. Another port that was there before doesn't continue it.
-    pub fn loses_port(&self, new: &Self, port: &ServicePort) -> bool {
+    pub(crate) fn loses_port(&self, new: &Self, port: &ServicePort) -> bool {
         new.successor_of(port)
             .is_none_or(|next| next != *port && self.ports.contains(&next))
     }
@@ -149,12 +149,12 @@ pub(super) struct PodShape {
 
 impl PodShape {
     /// As in a Service, an empty selector matches nothing.
-    pub fn matches(&self, selector: &Labels) -> bool {
+    pub(super) fn matches(&self, selector: &Labels) -> bool {
         !selector.is_empty() && has_labels(selector, |key| self.labels.get(key).map(String::as_str))
     }
 
     /// Whether these Pods have a label of the selector that the next ones lack.
-    pub fn loses_label(&self, next: &Self, selector: &Labels) -> bool {
+    pub(crate) fn loses_label(&self, next: &Self, selector: &Labels) -> bool {
         selector.iter().any(|(key, value)| {
             self.labels.get(key) == Some(value) && next.labels.get(key) != Some(value)
         })
@@ -205,12 +205,12 @@ impl<'a> PodSource<'a> {
     }
 
     /// False for a custom resource that only has labels for its Pods.
-    pub fn has_containers(&self) -> bool {
+    pub(crate) fn has_containers(&self) -> bool {
         self.spec["containers"].is_array()
     }
 
     /// The image of the first container, without registry and version.
-    pub fn program(&self) -> Option<&str> {
+    pub(super) fn program(&self) -> Option<&str> {
         let image = self.spec["containers"][0]["image"].as_str()?;
         image.rsplit('/').next()?.split([':', '@']).next()
     }

@@ -21,7 +21,11 @@ use super::view::{RunBinding, RunPlan, has_no_version, is_bound_to};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection};
 
 /// Records the start of the rollback.
-pub fn start_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus, why: &str) {
+pub(crate) fn start_rollback(
+    reconcile: &RunReconcile<'_>,
+    status: &mut UpdateRunStatus,
+    why: &str,
+) {
     let stages = status.stages_status.as_deref().unwrap_or_default();
     let goes_back = |it: &&ClusterStatus| {
         it.previous.is_some() || reconcile.clusters.get(&it.cluster_name).is_left_behind
@@ -71,7 +75,10 @@ fn kept_clusters_message<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Op
     })
 }
 
-pub fn rollback_entry(reconcile: &RunReconcile<'_>, cluster: &ClusterStatus) -> ClusterStatus {
+pub(crate) fn rollback_entry(
+    reconcile: &RunReconcile<'_>,
+    cluster: &ClusterStatus,
+) -> ClusterStatus {
     let own = reconcile.clusters.get(&cluster.cluster_name);
     let ran = own.rollback_version.as_deref();
     let previous = ran
@@ -153,7 +160,7 @@ impl UpdateDirection for RollbackDirection<'_> {
 }
 
 /// The next step of the rollback.
-pub fn advance_rollback(
+pub(crate) fn advance_rollback(
     reconcile: &RunReconcile<'_>,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
@@ -265,7 +272,7 @@ fn rollback_summary(status: &UpdateRunStatus) -> String {
 }
 
 /// Ends an unfinished rollback, because the run ends.
-pub fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: &str) {
+pub(crate) fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: &str) {
     let list = &mut status.conditions;
     let Some(open) = windlass_status::runs::find(list, RunCondition::RolledBack)
         .filter(|condition| condition.status == Status::Unknown.as_str())

@@ -6,11 +6,10 @@ use windlass_api::binding::BindingState;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::StageStatus;
 
-use super::stamp;
 use super::view::{RunBinding, RunCluster, RunInput, RunView, has_no_version};
 
 /// The clusters of a placement, for a run.
-pub struct RunClusters<'a> {
+pub(crate) struct RunClusters<'a> {
     bindings: BTreeMap<&'a str, &'a RunBinding<'a>>,
     members: BTreeSet<&'a str>,
     selected: &'a BTreeSet<&'a str>,
@@ -19,7 +18,7 @@ pub struct RunClusters<'a> {
 }
 
 /// Whether a cluster takes part in a run, and with which binding.
-pub enum RunParticipation<'a> {
+pub(crate) enum RunParticipation<'a> {
     /// The cluster has a binding.
     Bound(&'a RunBinding<'a>),
     /// The cluster will get a binding.
@@ -30,7 +29,7 @@ pub enum RunParticipation<'a> {
 
 impl<'a> RunClusters<'a> {
     /// Reads a view. If a cluster has two bindings, the one that is rolled out counts, whatever their order.
-    pub fn new(view: &RunView<'a>, input: &'a RunInput<'a>) -> Self {
+    pub(super) fn new(view: &RunView<'a>, input: &'a RunInput<'a>) -> Self {
         let mut bindings: BTreeMap<&str, &RunBinding<'a>> = BTreeMap::new();
         let live = view
             .bindings
@@ -58,13 +57,13 @@ impl<'a> RunClusters<'a> {
     }
 
     /// The value of a cluster.
-    pub fn get(&self, cluster: &str) -> &'a RunCluster {
+    pub(super) fn get(&self, cluster: &str) -> &'a RunCluster {
         static ORDINARY: RunCluster = RunCluster::ORDINARY;
         self.input.clusters.get(cluster).unwrap_or(&ORDINARY)
     }
 
     /// Whether any cluster is known to be unavailable.
-    pub fn has_unavailable(&self) -> bool {
+    pub(crate) fn has_unavailable(&self) -> bool {
         self.input
             .clusters
             .values()
@@ -72,7 +71,7 @@ impl<'a> RunClusters<'a> {
     }
 
     /// Whether a stage has a finished cluster that is not paused. Its paused ones then say nothing about the version.
-    pub fn has_unpaused_witness(&self, stage: &StageStatus) -> bool {
+    pub(crate) fn has_unpaused_witness(&self, stage: &StageStatus) -> bool {
         stage.clusters.iter().any(|it| {
             windlass_status::runs::is(&it.conditions, RunCondition::Succeeded)
                 && self.get(&it.cluster_name).paused.is_none()
@@ -80,7 +79,7 @@ impl<'a> RunClusters<'a> {
     }
 
     /// Looks up whether a cluster takes part in the run.
-    pub fn participation(&self, cluster: &str) -> RunParticipation<'a> {
+    pub(crate) fn participation(&self, cluster: &str) -> RunParticipation<'a> {
         if !self.is_member(cluster) {
             return RunParticipation::Out(
                 RunReason::ClusterLeft,
@@ -105,18 +104,18 @@ impl<'a> RunClusters<'a> {
     }
 
     /// Whether a cluster is in the fleet and not leaving.
-    pub fn is_member(&self, cluster: &str) -> bool {
+    pub(crate) fn is_member(&self, cluster: &str) -> bool {
         self.members.contains(cluster)
     }
 
     /// The binding of a cluster, if it does not ask for a version yet.
-    pub fn binding_without_version(&self, cluster: &str) -> Option<&'a RunBinding<'a>> {
+    pub(crate) fn binding_without_version(&self, cluster: &str) -> Option<&'a RunBinding<'a>> {
         let binding = self.bindings.get(cluster).copied();
         binding.filter(|binding| has_no_version(binding.spec))
     }
 
     /// Whether a cluster has a binding that will stay.
-    pub fn is_bound(&self, cluster: &str) -> bool {
+    pub(super) fn is_bound(&self, cluster: &str) -> bool {
         self.bindings.contains_key(cluster)
     }
 }

@@ -6,7 +6,7 @@ use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_status::runs::stages;
 
-use super::{is_initialized, is_over, stamp};
+use super::{is_initialized, is_over};
 
 /// The runs of one placement that were taken over, each with the name of the run that took over: (name, other name).
 ///

@@ -53,7 +53,7 @@ pub struct InitView<'a> {
 }
 
 /// ClusterResourceOverride snapshots, and ResourceOverride snapshots.
-pub type Overrides = (Option<Vec<String>>, Option<Vec<NamespacedName>>);
+pub(crate) type Overrides = (Option<Vec<String>>, Option<Vec<NamespacedName>>);
 
 /// The resource snapshot that a run should roll out.
 #[derive(Clone, Copy, Debug)]

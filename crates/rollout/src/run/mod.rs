@@ -34,11 +34,11 @@ pub use advance::{fail, hold, is_initialized, is_over, next_step};
 pub use back::has_nothing_to_go_back_to;
 pub use gates::{RunGates, Wait, available_since, first_change_available_at, measured_stages};
 pub use holder::{holder, superseded};
-pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
+pub use init::{Init, InitView, Snapshot, init, refuse, wait};
 pub use paused::PausedCluster;
 pub use stage::concurrency_limit;
 pub use stamp::ConditionStamp;
 pub use view::{
     Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, RunAbortReason, RunBinding,
-    RunCluster, RunInput, RunPlan, RunView, Stability, Target, version_of,
+    RunCluster, RunInput, RunPlan, RunView, Stability, Target,
 };

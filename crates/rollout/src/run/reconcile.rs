@@ -55,13 +55,16 @@ pub(super) struct RunReconcile<'a> {
 
 impl RunReconcile<'_> {
     /// The thresholds for the whole run: its own, and that of the class.
-    pub fn thresholds(&self) -> impl Iterator<Item = &FailureThreshold> {
+    pub(crate) fn thresholds(&self) -> impl Iterator<Item = &FailureThreshold> {
         let own = self.view.run.spec.failure_threshold.iter();
         own.chain(&self.clusters.input.threshold)
     }
 
     /// The threshold that says what counts as a failure in a stage.
-    pub fn threshold_of<'a>(&'a self, config: &'a StageConfig) -> Option<&'a FailureThreshold> {
+    pub(crate) fn threshold_of<'a>(
+        &'a self,
+        config: &'a StageConfig,
+    ) -> Option<&'a FailureThreshold> {
         config
             .failure_threshold
             .iter()
@@ -70,7 +73,7 @@ impl RunReconcile<'_> {
     }
 
     /// What the run rolls out to a cluster.
-    pub fn assignment<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
+    pub(super) fn assignment<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
         Assignment::new(&self.snapshot, cluster.into(), Some(&self.apply))
     }
 }

@@ -7,14 +7,13 @@ use windlass_api::run::{ClusterStatus, StageStatus};
 
 use super::reconcile::{RunReconcile, RunVerdict};
 use super::stage::{advance_unfinished_stage, finish_stage, mark_stopped};
-use super::stamp;
 use super::view::{RunBinding, RunPlan};
 use super::walk::{
     StageReconcileResult, is_started, is_unfinished, mark_started, report_stuck_or_requeue,
 };
 
 /// The next step of the deletion stage. If the run is stopped before the stage begins, the stop is complete at once.
-pub fn advance_deletion_stage(
+pub(crate) fn advance_deletion_stage(
     reconcile: &RunReconcile<'_>,
     stage: &mut StageStatus,
     plan: &mut RunPlan,

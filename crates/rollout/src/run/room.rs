@@ -31,13 +31,13 @@ const VARIETY: usize = 24;
 const SMALL: usize = 100_000;
 
 /// Maximum length of a message about one cluster in a run with `total` clusters, in bytes of JSON.
-pub fn max_cluster_message_size(total: usize) -> usize {
+pub(crate) fn max_cluster_message_size(total: usize) -> usize {
     (MESSAGES / total.max(1)).clamp(32, 256)
 }
 
 /// Whether a run's status has room for all possible results of its clusters. `has` returns what the cluster of that
 /// name asks for now.
-pub fn fits_in_one_object(
+pub(crate) fn fits_in_one_object(
     run: &UpdateRun,
     status: &UpdateRunStatus,
     has: &BTreeMap<&str, &BindingSpec>,

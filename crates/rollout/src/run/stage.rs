@@ -10,7 +10,7 @@ use windlass_status::runs::{is_changed_by_run, is_skipped_for_pause};
 use super::clusters::RunParticipation;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
-use super::stamp::{self, ConditionStamp};
+use super::stamp::ConditionStamp;
 use super::threshold::{action_if_exceeded, resolve_int_or_percent};
 use super::view::{RunBinding, RunPlan, Stability, has_no_version, is_bound_to, version_of};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection, finished_at};

@@ -6,10 +6,10 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_status::conditions::{self, NewCondition};
-use windlass_status::runs::{find, is};
+use windlass_status::runs::find;
 
 /// A list of conditions, as in the API.
-pub type RunConditionList = Option<Vec<Condition>>;
+pub(super) type RunConditionList = Option<Vec<Condition>>;
 
 /// The generation and time for conditions.
 #[derive(Clone, Copy)]
@@ -82,7 +82,7 @@ impl ConditionStamp {
     }
 
     /// Every condition gets the current generation, because a change of the run's state undoes nothing.
-    pub fn update_observed_generations(self, status: &mut UpdateRunStatus) {
+    pub(crate) fn update_observed_generations(self, status: &mut UpdateRunStatus) {
         let renew = |list: &mut RunConditionList| {
             for condition in list.iter_mut().flatten() {
                 condition.observed_generation = self.generation;
@@ -103,25 +103,25 @@ impl ConditionStamp {
 }
 
 /// All stages, including the deletion stage and those of a rollback.
-pub fn all_stages(status: &mut UpdateRunStatus) -> impl Iterator<Item = &mut StageStatus> {
+pub(crate) fn all_stages(status: &mut UpdateRunStatus) -> impl Iterator<Item = &mut StageStatus> {
     let stages = status.stages_status.iter_mut().flatten();
     let back = status.rollback_status.iter_mut().flatten();
     stages.chain(&mut status.deletion_stage_status).chain(back)
 }
 
 /// Removes a condition.
-pub fn remove_condition(list: &mut RunConditionList, type_: RunCondition) {
+pub(crate) fn remove_condition(list: &mut RunConditionList, type_: RunCondition) {
     if let Some(list) = list {
         conditions::remove(list, type_.as_str());
     }
 }
 
 /// The status of the condition of a type.
-pub fn condition_status(list: &RunConditionList, type_: RunCondition) -> Option<Status> {
+pub(crate) fn condition_status(list: &RunConditionList, type_: RunCondition) -> Option<Status> {
     find(list, type_).map(conditions::status)
 }
 
 /// When the condition of a type last changed its status.
-pub fn transition_time(list: &RunConditionList, type_: RunCondition) -> Option<Timestamp> {
+pub(crate) fn transition_time(list: &RunConditionList, type_: RunCondition) -> Option<Timestamp> {
     find(list, type_).map(|condition| condition.last_transition_time.0)
 }

@@ -15,7 +15,7 @@ use super::walk::{finished_at, is_done};
 
 /// Why a rollback skips all its tasks; none unless a user has asked for that, and an approver has agreed. An approval
 /// request lets the API server check the rights.
-pub fn reason_to_skip_all(
+pub(crate) fn reason_to_skip_all(
     view: &RunView<'_>,
     stamp: ConditionStamp,
     status: &mut UpdateRunStatus,
@@ -52,7 +52,7 @@ pub fn reason_to_skip_all(
 }
 
 /// Marks the tasks that are not done as skipped.
-pub fn skip_unfinished_tasks(
+pub(crate) fn skip_unfinished_tasks(
     stamp: ConditionStamp,
     tasks: &mut Option<Vec<TaskStatus>>,
     why: &str,
@@ -73,7 +73,7 @@ pub fn skip_unfinished_tasks(
 }
 
 /// Checks the tasks before a stage. Returns what the stage still waits for; empty if nothing.
-pub fn check_before_stage_tasks(
+pub(crate) fn check_before_stage_tasks(
     view: &RunView<'_>,
     stamp: ConditionStamp,
     stage: &mut StageStatus,
@@ -88,14 +88,14 @@ pub fn check_before_stage_tasks(
 }
 
 /// The clusters of a stage, after the last one has finished.
-pub struct FinishedClusters {
+pub(crate) struct FinishedClusters {
     pub at: Timestamp,
     /// The updated cluster that has been available for the shortest time.
     pub least_stable: Option<(Stability, String)>,
 }
 
 /// Checks the tasks after a stage.
-pub fn check_after_stage_tasks(
+pub(crate) fn check_after_stage_tasks(
     view: &RunView<'_>,
     stamp: ConditionStamp,
     config: &StageConfig,

@@ -20,7 +20,7 @@ pub(super) const SETTLES: SignedDuration = SignedDuration::from_secs(5);
 
 /// The state of a cluster with the run's version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClusterUpdateState {
+pub(crate) enum ClusterUpdateState {
     /// The cluster is ready with the run's version.
     Done,
     /// The cluster has failed, for the given reason.
@@ -46,7 +46,7 @@ impl RunBinding<'_> {
 
 /// Assesses a cluster that has had the run's version since `since` and was reachable. Without a threshold, nothing
 /// counts as failed.
-pub fn assess_cluster_update(
+pub(crate) fn assess_cluster_update(
     binding: &RunBinding<'_>,
     threshold: Option<&FailureThreshold>,
     since: Timestamp,
@@ -107,19 +107,19 @@ pub fn assess_cluster_update(
 }
 
 /// Whether a threshold counts failures of a kind.
-pub fn counts_failure_kind(threshold: &FailureThreshold, kind: FailureKind) -> bool {
+pub(crate) fn counts_failure_kind(threshold: &FailureThreshold, kind: FailureKind) -> bool {
     let listed = threshold.count.as_ref();
     listed.is_none_or(|listed| listed.contains(&kind))
 }
 
 /// How long a cluster may be unavailable.
-pub fn unavailability_timeout(threshold: &FailureThreshold) -> SignedDuration {
+pub(crate) fn unavailability_timeout(threshold: &FailureThreshold) -> SignedDuration {
     let text = threshold.unavailable_after.as_deref();
     text.and_then(duration::parse).unwrap_or(UNAVAILABLE_AFTER)
 }
 
 /// Whether a health rule reports a failure from which the object will not recover.
-pub fn is_terminal_failure(why: &Condition) -> bool {
+pub(crate) fn is_terminal_failure(why: &Condition) -> bool {
     why.type_ == health_rules::FAILED && why.reason == reasons::FINAL_FAILURE
 }
 
@@ -149,7 +149,7 @@ pub(super) fn apply_object_grace_period(
 }
 
 /// The message in the conditions of a cluster that has not finished.
-pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
+pub(crate) fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
     if binding.readiness == Readiness::Unreachable {
         return "the cluster is not reachable";
     }
@@ -161,7 +161,7 @@ pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
 }
 
 /// The action to take if `failed` of `total` clusters have failed; none if the threshold allows that many.
-pub fn action_if_exceeded(
+pub(crate) fn action_if_exceeded(
     threshold: &FailureThreshold,
     failed: usize,
     total: usize,
@@ -171,12 +171,12 @@ pub fn action_if_exceeded(
 }
 
 /// How many of `total` may fail. A percentage is rounded down.
-pub fn allowed_failures(field: &IntOrString, total: usize) -> usize {
+pub(crate) fn allowed_failures(field: &IntOrString, total: usize) -> usize {
     resolve_int_or_percent(field, total).unwrap_or(0)
 }
 
 /// A number, or a percentage of `total` rounded down; none if it is neither, or a number as text.
-pub fn resolve_int_or_percent(field: &IntOrString, total: usize) -> Option<usize> {
+pub(crate) fn resolve_int_or_percent(field: &IntOrString, total: usize) -> Option<usize> {
     if matches!(field, IntOrString::String(text) if !text.ends_with('%')) {
         return None;
     }

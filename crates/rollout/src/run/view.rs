@@ -248,7 +248,7 @@ pub(super) fn has_no_version(spec: &BindingSpec) -> bool {
 
 /// The version that a binding asks for, for a later rollback. `apply` is the apply strategy of the run.
 #[must_use]
-pub fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
+pub(crate) fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
     Assignment::of(spec).to_record(apply)
 }
 

@@ -28,7 +28,7 @@ const TRIED_AGAIN: SignedDuration = SignedDuration::from_secs(65);
 
 /// The parameters of one pass over the clusters of a stage.
 #[derive(Clone, Copy)]
-pub struct StageReconcile<'a> {
+pub(crate) struct StageReconcile<'a> {
     /// The clusters of the placement.
     pub clusters: &'a RunClusters<'a>,
     /// The generation and time for conditions.
@@ -109,7 +109,7 @@ impl<'a> StageReconcile<'a> {
 }
 
 /// The direction in which clusters are updated: forward, or back in a rollback.
-pub trait UpdateDirection {
+pub(crate) trait UpdateDirection {
     /// The version that a cluster should get.
     fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a>;
     /// Starts a cluster whose binding currently has the spec `has`. Returns the reason if that is not allowed.
@@ -121,7 +121,7 @@ pub trait UpdateDirection {
 
 /// The result of one pass over the clusters of a stage.
 #[derive(Debug, Default)]
-pub struct StageReconcileResult {
+pub(crate) struct StageReconcileResult {
     /// Clusters that have neither finished nor failed, and were not skipped.
     pub unfinished: usize,
     /// Unfinished clusters that were started.
@@ -144,7 +144,7 @@ pub struct StageReconcileResult {
 
 /// Records in the status which started clusters have an unwritten binding. The checks of earlier stages apply until a
 /// binding is written, so call this before you look them up.
-pub fn mark_unwritten_bindings(
+pub(crate) fn mark_unwritten_bindings(
     walk: &StageReconcile<'_>,
     way: &dyn UpdateDirection,
     stage: &mut StageStatus,
@@ -177,7 +177,7 @@ fn lacks_version(
 }
 
 /// Checks the clusters of a stage that were started.
-pub fn check_started_clusters(
+pub(crate) fn check_started_clusters(
     walk: &StageReconcile<'_>,
     way: &dyn UpdateDirection,
     stage: &mut StageStatus,
@@ -196,7 +196,7 @@ pub fn check_started_clusters(
 
 /// Starts as many other clusters as may be in progress, in order. Call it after [`check_started_clusters`]: every
 /// started cluster uses a place, wherever it is in the order, and its result may end the run.
-pub fn start_next_clusters(
+pub(crate) fn start_next_clusters(
     walk: &StageReconcile<'_>,
     way: &dyn UpdateDirection,
     stage: &mut StageStatus,
@@ -404,7 +404,7 @@ fn start_cluster(
 }
 
 /// Reports a cluster as stuck, or schedules a check for when it would be.
-pub fn report_stuck_or_requeue(
+pub(crate) fn report_stuck_or_requeue(
     stamp: ConditionStamp,
     cluster: &ClusterStatus,
     why: &str,
@@ -433,44 +433,44 @@ fn report_stuck_after(
     }
 }
 
-pub fn stuck_at(since: Timestamp) -> Timestamp {
+pub(crate) fn stuck_at(since: Timestamp) -> Timestamp {
     since.checked_add(STUCK_AFTER).unwrap_or(Timestamp::MAX)
 }
 
 /// Whether a cluster was started.
-pub fn is_started(cluster: &ClusterStatus) -> bool {
+pub(crate) fn is_started(cluster: &ClusterStatus) -> bool {
     windlass_status::runs::is(&cluster.conditions, RunCondition::Started)
 }
 
 /// Whether a cluster has neither finished nor failed, and was not skipped.
-pub fn is_unfinished(cluster: &ClusterStatus) -> bool {
+pub(crate) fn is_unfinished(cluster: &ClusterStatus) -> bool {
     windlass_status::runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
         && !is_skipped(cluster)
 }
 
 /// Whether a cluster was skipped.
-pub fn is_skipped(cluster: &ClusterStatus) -> bool {
+pub(crate) fn is_skipped(cluster: &ClusterStatus) -> bool {
     windlass_status::runs::is(&cluster.conditions, RunCondition::Skipped)
 }
 
 /// Whether a cluster has the run's version.
-pub fn is_done(cluster: &ClusterStatus) -> bool {
+pub(crate) fn is_done(cluster: &ClusterStatus) -> bool {
     windlass_status::runs::is(&cluster.conditions, RunCondition::Succeeded)
 }
 
 /// Whether a cluster has failed.
-pub fn has_failed(cluster: &ClusterStatus) -> bool {
+pub(crate) fn has_failed(cluster: &ClusterStatus) -> bool {
     stamp::condition_status(&cluster.conditions, RunCondition::Succeeded) == Some(Status::False)
 }
 
 /// When a cluster finished, failed or was skipped.
-pub fn finished_at(cluster: &ClusterStatus) -> Option<Timestamp> {
+pub(crate) fn finished_at(cluster: &ClusterStatus) -> Option<Timestamp> {
     stamp::transition_time(&cluster.conditions, RunCondition::Succeeded).max(
         stamp::transition_time(&cluster.conditions, RunCondition::Skipped),
     )
 }
 
-pub fn mark_started(stamp: ConditionStamp, cluster: &mut ClusterStatus) {
+pub(crate) fn mark_started(stamp: ConditionStamp, cluster: &mut ClusterStatus) {
     let reason = RunReason::ClusterUpdatingStarted;
     stamp.set_true(&mut cluster.conditions, RunCondition::Started, reason, "");
 }
@@ -488,7 +488,7 @@ fn mark_succeeded(walk: &StageReconcile<'_>, cluster: &mut ClusterStatus) {
 }
 
 /// Records the failure of a cluster, with a message of at most `longest` bytes.
-pub fn fail(stamp: ConditionStamp, longest: usize, cluster: &mut ClusterStatus, why: &str) {
+pub(super) fn fail(stamp: ConditionStamp, longest: usize, cluster: &mut ClusterStatus, why: &str) {
     stamp::remove_condition(&mut cluster.conditions, RunCondition::InReach);
     stamp.set(
         &mut cluster.conditions,

@@ -16,13 +16,13 @@ const METADATA: [&str; 2] = [
 ];
 
 /// One step of `requests.txt`: the request line, and an optional body.
-pub struct Step {
+pub(crate) struct Step {
     pub line: String,
     pub body: String,
 }
 
 /// Parses steps that are separated by blank lines. Lines that start with `#` are comments.
-pub fn steps(text: &str) -> Vec<Step> {
+pub(crate) fn steps(text: &str) -> Vec<Step> {
     let blocks = text
         .split("\n\n")
         .map(|block| block.lines().filter(|line| !line.starts_with('#')));
@@ -45,7 +45,7 @@ struct Last {
 }
 
 /// Runs the steps, and returns the normalized responses in order. WAIT and GONE steps have no response.
-pub async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
+pub(crate) async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
     let mut last = Last::default();
     let mut answers = Vec::new();
     for step in steps {

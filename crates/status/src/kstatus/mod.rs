@@ -36,7 +36,7 @@ use std::fmt;
 use jiff::Timestamp;
 use serde_json::Value;
 
-pub use reason::Reason;
+pub(crate) use reason::Reason;
 
 pub(crate) use field::{Conditions, integer_at, text_at};
 use field::{FieldTypeError, nested_integer, nested_text};

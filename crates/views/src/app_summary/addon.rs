@@ -78,7 +78,7 @@ pub(crate) fn addon_fault(addon: &Addon) -> Option<&Condition> {
 }
 
 impl AppState {
-    pub fn of_addon(addon: &Addon, now: Timestamp) -> Self {
+    pub(crate) fn of_addon(addon: &Addon, now: Timestamp) -> Self {
         Self {
             badge: addon_badge(addon),
             since: since(addon),
@@ -88,7 +88,7 @@ impl AppState {
 
     /// Combines a placement's state with that of its Addon. The placement knows more about the rollout, but nothing
     /// about a newer chart or the Addon's timeout.
-    pub fn with_addon(self, addon: &Addon, now: Timestamp) -> Self {
+    pub(crate) fn with_addon(self, addon: &Addon, now: Timestamp) -> Self {
         let mut own = Self::of_addon(addon, now);
         let is_worse = match self.badge.0 {
             Tone::Bad => false,

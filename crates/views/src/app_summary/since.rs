@@ -19,7 +19,7 @@ pub(crate) enum Since {
 }
 
 impl Since {
-    pub fn of(metadata: &ObjectMeta, badge: Badge, ready: Option<&Condition>) -> Self {
+    pub(crate) fn of(metadata: &ObjectMeta, badge: Badge, ready: Option<&Condition>) -> Self {
         if let Some(deleted) = &metadata.deletion_timestamp {
             return Self::State(deleted.0);
         }
@@ -34,7 +34,7 @@ impl Since {
     }
 
     /// What follows the state in a sentence.
-    pub fn words(self, now: Timestamp) -> String {
+    pub(crate) fn words(self, now: Timestamp) -> String {
         match self {
             Self::State(time) => format!(" for {}", age(time, now)),
             Self::NotReady(time) => format!(", not ready for {}", age(time, now)),
@@ -42,7 +42,7 @@ impl Since {
         }
     }
 
-    pub fn cell(self, now: Timestamp) -> String {
+    pub(crate) fn cell(self, now: Timestamp) -> String {
         match self {
             Self::State(time) | Self::NotReady(time) => age(time, now),
             Self::Unknown => "-".to_owned(),

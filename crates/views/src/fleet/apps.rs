@@ -22,7 +22,7 @@ pub(super) struct AppIdentity {
 }
 
 impl AppIdentity {
-    pub fn of_key(key: &ObjectKey) -> Self {
+    pub(crate) fn of_key(key: &ObjectKey) -> Self {
         Self {
             kind: Placement::kind(&Scope::of_namespace(Some(&key.namespace))).into_owned(),
             name: key.name.clone(),
@@ -30,7 +30,7 @@ impl AppIdentity {
         }
     }
 
-    pub fn of_addon(name: String) -> Self {
+    pub(super) fn of_addon(name: String) -> Self {
         Self {
             kind: Addon::kind(&()).into_owned(),
             name,
@@ -39,7 +39,7 @@ impl AppIdentity {
     }
 
     /// A placement that the hub has created for an Addon stands for that Addon.
-    pub fn of(placement: &Placement) -> Self {
+    pub(super) fn of(placement: &Placement) -> Self {
         match naming::owning_addon(placement) {
             Some(addon) => Self::of_addon(addon.clone()),
             None => Self::of_key(&ObjectKey::of(placement)),
@@ -47,18 +47,18 @@ impl AppIdentity {
     }
 
     /// The name that commands accept.
-    pub fn word(&self, names: &AppNames) -> String {
+    pub(super) fn word(&self, names: &AppNames) -> String {
         match self.kind == Addon::kind(&()) {
             true => names.of_addon(&self.name),
             false => self.key().to_string(),
         }
     }
 
-    pub fn key(&self) -> ObjectKey {
+    pub(super) fn key(&self) -> ObjectKey {
         ObjectKey::namespaced(&self.namespace, &self.name)
     }
 
-    pub fn object_name(&self) -> String {
+    pub(crate) fn object_name(&self) -> String {
         match self.kind == Addon::kind(&()) {
             true => naming::name(&self.kind, addon::GROUP, &self.name),
             false => naming::fleet_name(&self.kind, &self.name),

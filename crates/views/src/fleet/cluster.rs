@@ -80,7 +80,7 @@ pub(super) struct ClusterSummary {
 }
 
 impl ClusterSummary {
-    pub fn named(name: &str, objects: &FleetObjects, now: Timestamp) -> Self {
+    pub(super) fn named(name: &str, objects: &FleetObjects, now: Timestamp) -> Self {
         match objects.clusters.iter().find(|it| it.name_any() == name) {
             Some(cluster) => Self::of(cluster, objects, now),
             None => Self {
@@ -90,7 +90,7 @@ impl ClusterSummary {
         }
     }
 
-    pub fn of(cluster: &MemberCluster, objects: &FleetObjects, now: Timestamp) -> Self {
+    pub(super) fn of(cluster: &MemberCluster, objects: &FleetObjects, now: Timestamp) -> Self {
         let (state, since) = health(cluster);
         let mut own = cluster.labels().clone();
         own.remove(labels::MEMBER_NAME);
@@ -131,11 +131,11 @@ impl ClusterSummary {
     }
 
     /// Whether a user keeps changes or new apps off the cluster.
-    pub const fn is_held(&self) -> bool {
+    pub(crate) const fn is_held(&self) -> bool {
         self.paused.is_some() || self.cordoned || self.draining
     }
 
-    pub fn object_name(&self) -> String {
+    pub(crate) fn object_name(&self) -> String {
         naming::name("MemberCluster", CLUSTER_GROUP, &self.cluster)
     }
 }

@@ -65,7 +65,7 @@ fn serialize_revision<S: Serializer>(name: &VersionName, to: S) -> Result<S::Ok,
 }
 
 impl AppCopy {
-    pub const fn is_unhealthy(&self) -> bool {
+    pub(crate) const fn is_unhealthy(&self) -> bool {
         matches!(self.state, CopyState::Failed | CopyState::Unreachable)
     }
 

@@ -21,7 +21,7 @@ pub(super) fn condition(placement: &Placement) -> Option<&Condition> {
 
 /// `RollingBack`, `RolledBack` or `RollbackFailed`.
 #[must_use]
-pub fn state(placement: &Placement) -> Option<&str> {
+pub(crate) fn state(placement: &Placement) -> Option<&str> {
     Some(match &*condition(placement)?.reason {
         READY_WHERE_REACHABLE => reasons::ROLLING_BACK,
         reason => reason,

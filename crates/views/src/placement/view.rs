@@ -3,17 +3,16 @@
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::conditions::{Stage, placement_scheduled};
-use windlass_api::placement::PerClusterPlacementStatus;
-use windlass_api::placement::VersionStatus;
+use windlass_api::placement::{PerClusterPlacementStatus, VersionStatus};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, Time};
 
 use super::gates::{Gates, has_pending_rollout};
 use super::replicas::Replicas;
-use super::retained;
 use super::{
     cluster_summary_condition, conditions, count_available_and_selected, entries,
-    has_failing_workload, not_ready_condition, observed_index, of_placement, sorted_entries,
+    has_failing_workload, not_ready_condition, observed_index, of_placement, retained,
+    sorted_entries,
 };
 use crate::running::{ClusterRunning, RunningByCluster};
 use crate::timeouts::{Clocks, Ends, Running};
@@ -213,7 +212,7 @@ pub fn is_complete(placement: &Placement) -> bool {
 
 /// Whether the placement's index is available, or compared, on every cluster according to their last reports. The
 /// status must be about the current generation.
-pub fn is_reported_complete(placement: &Placement) -> bool {
+pub(crate) fn is_reported_complete(placement: &Placement) -> bool {
     let generation = placement.metadata.generation;
     let scope = Scope::of(placement);
     let holds = |type_: &str| {

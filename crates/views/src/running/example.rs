@@ -3,14 +3,13 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use windlass_api::labels;
-use windlass_api::scoped::Binding;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Binding, Placement};
 
-pub fn now() -> Timestamp {
+pub(crate) fn now() -> Timestamp {
     "2026-01-01T00:05:00Z".parse().unwrap()
 }
 
-pub fn placement() -> Placement {
+pub(crate) fn placement() -> Placement {
     let status = serde_json::from_value(json!({"versions": [
         {"index": 0, "revision": "v1.0", "clusters": 3, "started": 3, "remaining": 1, "imageSets": [
             {"id": "a", "images": ["db:1", "web:1"]},
@@ -40,7 +39,7 @@ fn binding(cluster: &str, index: u64, running: &Value) -> Binding {
     binding
 }
 
-pub fn bindings() -> Vec<Binding> {
+pub(crate) fn bindings() -> Vec<Binding> {
     let since = "2026-01-01T00:00:00Z";
     let started = |set| json!({"index": 0, "imageSet": set, "since": since, "started": true});
     let failing = json!({"index": 1, "imageSet": "c", "since": since, "earlier": [{"index": 0, "imageSet": "a", "started": true}]});

@@ -20,7 +20,7 @@ const ROWS_PER_VERSION: usize = 3;
 /// Clusters with the same version, images and state.
 #[derive(Serialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-pub struct RunningGroup {
+pub(crate) struct RunningGroup {
     #[serde(flatten)]
     pub version: VersionOnCluster,
     pub state: PodState,
@@ -47,7 +47,7 @@ fn entries(running: &RunningByCluster) -> Vec<RunningGroup> {
 
 /// Groups the clusters, oldest version first.
 #[must_use]
-pub fn groups(running: &RunningByCluster) -> Vec<RunningGroup> {
+pub(crate) fn groups(running: &RunningByCluster) -> Vec<RunningGroup> {
     let (mut all, mut positions) = (Vec::<RunningGroup>::new(), BTreeMap::new());
     for entry in entries(running) {
         let key = (
@@ -70,7 +70,7 @@ pub fn groups(running: &RunningByCluster) -> Vec<RunningGroup> {
 impl RunningGroup {
     /// Names up to `most` images.
     #[must_use]
-    pub fn images_text(&self, most: usize) -> String {
+    pub(crate) fn images_text(&self, most: usize) -> String {
         match self.version.images.as_deref() {
             None => "(unknown)".to_owned(),
             Some([]) => "-".to_owned(),

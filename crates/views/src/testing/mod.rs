@@ -1,4 +1,4 @@
 //! Objects for tests. The tests of the CLI include this module, too.
 
-pub mod placements;
-pub mod runs;
+pub(crate) mod placements;
+pub(crate) mod runs;

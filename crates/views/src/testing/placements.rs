@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
 
-pub fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
+pub(crate) fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
     json!({ "type": type_, "status": status, "reason": reason, "message": message,
                 "lastTransitionTime": "2026-01-01T00:00:00Z" })
 }
 
-pub fn placement(name: &str, status: &Value) -> Placement {
+pub(crate) fn placement(name: &str, status: &Value) -> Placement {
     serde_json::from_value(json!({
         "metadata": { "name": name }, "spec": { "resourceSelectors": [] }, "status": status,
     }))
@@ -16,7 +16,7 @@ pub fn placement(name: &str, status: &Value) -> Placement {
 }
 
 /// One cluster fails on the new version, and one still runs the old version.
-pub fn rolling() -> Placement {
+pub(crate) fn rolling() -> Placement {
     placement(
         "web",
         &json!({

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use windlass_api::scoped::UpdateRun;
 
-pub fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
+pub(crate) fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
     json!({ "type": type_, "status": status, "reason": reason, "message": message,
             "observedGeneration": 1, "lastTransitionTime": "2026-01-01T00:00:00Z" })
 }
 
-pub fn run(state: &str, status: &Value) -> UpdateRun {
+pub(crate) fn run(state: &str, status: &Value) -> UpdateRun {
     serde_json::from_value(json!({
         "metadata": { "name": "web-3", "uid": "u", "generation": 1 },
         "spec": { "placementName": "web", "stagedRolloutStrategyName": "careful",
@@ -19,7 +19,7 @@ pub fn run(state: &str, status: &Value) -> UpdateRun {
 }
 
 /// The status of a run whose first stage waits for a timed wait and an approval.
-pub fn asks() -> Value {
+pub(crate) fn asks() -> Value {
     let cluster =
         |name: &str, conditions: Value| json!({ "clusterName": name, "conditions": conditions });
     json!({

@@ -7,7 +7,7 @@ use windlass_api::LabelSelector;
 use windlass_scheduler::selector::syntax;
 
 /// The selector as the API has it, with `matchLabels` where that is possible.
-pub fn parse_selector(text: &str) -> Result<Value, String> {
+pub(crate) fn parse_selector(text: &str) -> Result<Value, String> {
     // An unset variable in a script must not select more clusters.
     if syntax::split_terms(text).any(str::is_empty) {
         return Err(USAGE.to_owned());

@@ -27,7 +27,7 @@ const LISTED: usize = 10;
 
 /// The mistakes in some files, each with its file and line.
 #[derive(Default)]
-pub struct Mistakes {
+pub(crate) struct Mistakes {
     refusals: Vec<String>,
     warnings: Vec<String>,
 }
@@ -58,7 +58,10 @@ impl FieldMistake {
 
 impl Mistakes {
     /// `malformed_reason` says why a document without a wrong field is refused nonetheless.
-    pub fn find(all: &[LocatedManifest], malformed_reason: fn(&Value) -> Option<String>) -> Self {
+    pub(crate) fn find(
+        all: &[LocatedManifest],
+        malformed_reason: fn(&Value) -> Option<String>,
+    ) -> Self {
         let (context, mut found) = (OtherManifests::of(all), Self::default());
         for LocatedManifest { at, value } in all {
             let before = found.refusals.len();
@@ -73,7 +76,7 @@ impl Mistakes {
     }
 
     /// Adds the warnings about the repeated keys of an object that is checked elsewhere.
-    pub fn add_repeated_keys(&mut self, at: &DocumentPosition, object: &Value) {
+    pub(crate) fn add_repeated_keys(&mut self, at: &DocumentPosition, object: &Value) {
         self.add(at, object, Vec::new());
     }
 
@@ -101,7 +104,7 @@ impl Mistakes {
     }
 
     /// Fails if something is refused. The error then has the warnings, too, so that one edit can correct all.
-    pub fn into_warnings(self) -> Result<Vec<String>, String> {
+    pub(crate) fn into_warnings(self) -> Result<Vec<String>, String> {
         let warnings = first_few(self.warnings, "warning");
         if self.refusals.is_empty() {
             return Ok(warnings);
@@ -124,19 +127,19 @@ pub(super) fn fail_on_problems<'a>(
 }
 
 /// Prints warnings on standard error.
-pub fn warn(warnings: &[String]) {
+pub(crate) fn warn(warnings: &[String]) {
     for warning in warnings {
         stdio::print_line_to_stderr(&format!("warning: {}", line(warning)));
     }
 }
 
 /// A message with its file and line.
-pub fn located(at: &DocumentPosition, why: &str) -> String {
+pub(crate) fn located(at: &DocumentPosition, why: &str) -> String {
     line(&format!("{at}: {why}"))
 }
 
 /// Limits a list of messages, and says how many it leaves out.
-pub fn first_few(mut all: Vec<String>, noun: &str) -> Vec<String> {
+pub(crate) fn first_few(mut all: Vec<String>, noun: &str) -> Vec<String> {
     let more = all.len().saturating_sub(LISTED);
     all.truncate(LISTED);
     all.extend((more > 0).then(|| format!("and {}", text::count(more, &format!("more {noun}")))));

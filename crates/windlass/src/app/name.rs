@@ -22,7 +22,7 @@ use windlass_plan::planner::resource_snapshots::naming::place_stamp;
 use windlass_render::fields::{annotate, unannotate};
 
 #[derive(clap::Args, Clone, Default)]
-pub struct NameFlags {
+pub(crate) struct NameFlags {
     /// The commit or tag of the files. Default, except with --print: their last commit in Git, with its author, message
     /// and link.
     #[arg(long, value_parser = |it: &str| parse_line(it, LONGEST_REVISION))]
@@ -73,7 +73,7 @@ fn parse_link(text: &str) -> Result<String, String> {
 
 /// All that can name a version, except for the placement's manifest.
 #[derive(Default)]
-pub struct NameSources {
+pub(crate) struct NameSources {
     flags: NameFlags,
     /// Only a run that writes to the hub has this.
     run: Option<PlaceRun>,
@@ -86,12 +86,12 @@ struct PlaceRun {
 }
 
 impl NameSources {
-    pub const fn of(flags: NameFlags) -> Self {
+    pub(crate) const fn of(flags: NameFlags) -> Self {
         Self { flags, run: None }
     }
 
     /// Adds what Git knows about the files, and who places them. Returns a warning.
-    pub fn add_run(&mut self, paths: &[PathBuf], user: String) -> Option<String> {
+    pub(crate) fn add_run(&mut self, paths: &[PathBuf], user: String) -> Option<String> {
         let commit = match self.flags.revision {
             Some(_) => Ok(VersionName::default()),
             None => git::name_of_files(paths),

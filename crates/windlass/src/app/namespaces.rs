@@ -15,7 +15,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 const NAMED: usize = 5;
 
 #[derive(Clone, Default)]
-pub struct MissingNamespaces {
+pub(crate) struct MissingNamespaces {
     /// The new version lacks these, so the clusters must have them.
     pub lacking: BTreeSet<String>,
     /// Those of `lacking` that the app has had so far.
@@ -25,12 +25,12 @@ pub struct MissingNamespaces {
 }
 
 /// The Namespace that `--create-namespace` adds.
-pub fn bare_namespace(name: &str) -> Value {
+pub(crate) fn bare_namespace(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
 }
 
 /// The envelopes of one app, or all, that can have a Namespace.
-pub async fn read_envelopes(
+pub(crate) async fn read_envelopes(
     hub: &Client,
     app: Option<&str>,
 ) -> Result<Vec<DynamicObject>, ApiError> {
@@ -39,13 +39,13 @@ pub async fn read_envelopes(
     objects::list(&api, app.map(|it| format!("{APP}={it}")).as_deref()).await
 }
 
-pub fn find_namespace<'a>(envelope: &'a DynamicObject, name: &str) -> Option<&'a Value> {
+pub(crate) fn find_namespace<'a>(envelope: &'a DynamicObject, name: &str) -> Option<&'a Value> {
     let mut all = envelope.data["data"].as_object()?.values();
     all.find(|it| it["kind"] == "Namespace" && it["metadata"]["name"] == name)
 }
 
 impl MissingNamespaces {
-    pub fn of(lacking: BTreeSet<String>) -> Self {
+    pub(crate) fn of(lacking: BTreeSet<String>) -> Self {
         Self {
             lacking,
             ..Self::default()
@@ -53,7 +53,7 @@ impl MissingNamespaces {
     }
 
     /// Compares with the app on the hub, and returns the Namespaces that stay. With `prunes`, none does.
-    pub async fn keep_stored(
+    pub(crate) async fn keep_stored(
         &mut self,
         hub: &Client,
         app: &str,
@@ -85,7 +85,7 @@ impl MissingNamespaces {
         Ok(self.kept.iter().map(|it| bare_namespace(it)).collect())
     }
 
-    pub fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<String> {
         let unknown = Vec::from_iter(self.lacking.difference(&self.dropped));
         let unknown = (!unknown.is_empty()).then(|| {
             format!(
@@ -104,7 +104,7 @@ impl MissingNamespaces {
     }
 
     /// What to do about a version that needs `--prune`. That flag alone would drop Namespaces that are in use.
-    pub fn pruning_advice(&self) -> String {
+    pub(crate) fn pruning_advice(&self) -> String {
         match (self.dropped.is_empty(), self.kept.is_empty()) {
             (true, true) => "if that is what you want, add --prune".to_owned(),
             (true, false) => format!(

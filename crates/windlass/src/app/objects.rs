@@ -33,7 +33,7 @@ const MOST: usize = 10_000;
 
 /// The flags about the namespaces of the objects.
 #[derive(clap::Args, Default)]
-pub struct NamespaceFlags {
+pub(crate) struct NamespaceFlags {
     /// The namespace of objects that have none. Default: default.
     #[arg(long, value_name = "NAMESPACE", conflicts_with = "namespace")]
     pub(super) default_namespace: Option<String>,
@@ -66,7 +66,7 @@ pub struct NamespaceFlags {
     pub(super) namespaced: Vec<String>,
 }
 
-pub struct AppObjects {
+pub(crate) struct AppObjects {
     /// The namespace and name of the placement.
     pub key: ObjectKey,
     /// Each has a namespace if and only if its kind is namespaced.
@@ -86,11 +86,11 @@ pub struct AppObjects {
 
 /// The files that were read. A pipe can be read only once.
 #[derive(Default)]
-pub struct ManifestFiles(BTreeMap<PathBuf, Vec<LocatedManifest>>);
+pub(crate) struct ManifestFiles(BTreeMap<PathBuf, Vec<LocatedManifest>>);
 
 impl ManifestFiles {
     /// The values of a file. They stay for [`Self::into_app_manifests`].
-    pub fn peek(&mut self, file: &Path) -> Result<&[LocatedManifest], String> {
+    pub(crate) fn peek(&mut self, file: &Path) -> Result<&[LocatedManifest], String> {
         Ok(match self.0.entry(file.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => new.insert(located::read(file)?),
@@ -98,7 +98,10 @@ impl ManifestFiles {
     }
 
     /// The values of an app's files and folders. Each of them must have one, because any may be a pipe that failed.
-    pub fn into_app_manifests(mut self, paths: &[PathBuf]) -> Result<Vec<LocatedManifest>, String> {
+    pub(crate) fn into_app_manifests(
+        mut self,
+        paths: &[PathBuf],
+    ) -> Result<Vec<LocatedManifest>, String> {
         let files = located::files(paths)?;
         files
             .iter()
@@ -126,7 +129,7 @@ struct AppObjectRules<'a> {
 }
 
 impl AppObjects {
-    pub fn read(
+    pub(crate) fn read(
         paths: &[PathBuf],
         asked: RequestedApp<'_>,
         flags: &NamespaceFlags,
@@ -136,7 +139,7 @@ impl AppObjects {
         Ok(Self::of(all, asked, flags, filter)?)
     }
 
-    pub fn of(
+    pub(crate) fn of(
         mut all: Vec<LocatedManifest>,
         asked: RequestedApp<'_>,
         flags: &NamespaceFlags,
@@ -196,7 +199,11 @@ impl AppObjects {
     }
 
     /// Adds the Namespaces that `--create-namespace` has given the app earlier, if objects are still in them.
-    pub async fn keep_namespaces(&mut self, hub: &Client, prunes: bool) -> Result<(), Failure> {
+    pub(crate) async fn keep_namespaces(
+        &mut self,
+        hub: &Client,
+        prunes: bool,
+    ) -> Result<(), Failure> {
         let kept = self
             .missing_namespaces
             .keep_stored(hub, &self.key.name, prunes);

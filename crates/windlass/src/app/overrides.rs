@@ -9,7 +9,7 @@ use windlass_render::app_overrides::{AppOverride, is_override};
 const LARGEST_OUTLINES: usize = 64 * 1024;
 
 /// Whether a value is an override that may be for this app.
-pub fn is_override_for(value: &Value, app: &str) -> bool {
+pub(crate) fn is_override_for(value: &Value, app: &str) -> bool {
     let named = value["spec"]["placement"]["name"].as_str();
     is_override(value) && named.is_none_or(|it| it == app)
 }

@@ -17,7 +17,7 @@ const BOUNDING: Option<SelectionScope> = Some(SelectionScope::NamespaceWithResou
 
 /// What the arguments say about an app's placement.
 #[derive(Clone, Copy, Default)]
-pub struct RequestedApp<'a> {
+pub(crate) struct RequestedApp<'a> {
     pub name: Option<&'a str>,
     pub namespace: Option<&'a str>,
 }
@@ -31,14 +31,14 @@ impl<'a> From<&'a ObjectKey> for RequestedApp<'a> {
     }
 }
 
-pub struct PlacementFile {
+pub(crate) struct PlacementFile {
     pub at: DocumentPosition,
     pub manifest: Value,
     terms: Vec<Term>,
 }
 
 /// Whether a placement can only be meant for an app's files. `is_app`: the hub has it as an app already.
-pub fn is_for_files(manifest: &Value, is_app: bool) -> bool {
+pub(crate) fn is_for_files(manifest: &Value, is_app: bool) -> bool {
     let selectors = manifest["spec"]["resourceSelectors"].as_array();
     let selectors = selectors.map_or(&[][..], Vec::as_slice);
     let is_secret = |it: &Value| it["kind"] == "Secret";
@@ -135,7 +135,7 @@ impl PlacementFile {
     }
 
     /// Whether the author has chosen the type of the strategy.
-    pub fn names_strategy(&self) -> bool {
+    pub(crate) fn names_strategy(&self) -> bool {
         let strategy = &self.manifest["spec"]["strategy"];
         !strategy["type"].is_null() || !strategy["rollingUpdate"].is_null()
     }

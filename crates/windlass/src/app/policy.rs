@@ -8,7 +8,7 @@ use super::labels;
 use crate::flags::cluster;
 
 #[derive(clap::Args, Clone, Default)]
-pub struct PolicyFlags {
+pub(crate) struct PolicyFlags {
     /// The labels of the clusters, such as env=prod,tier!=edge. A new placement without this flag uses all clusters.
     #[arg(long, value_name = "SELECTOR", value_parser = labels::parse_selector)]
     pub(super) clusters: Option<Value>,
@@ -39,7 +39,7 @@ pub struct PolicyFlags {
 
 impl PolicyFlags {
     /// Whether the user has chosen the type of the strategy.
-    pub fn names_strategy(&self) -> bool {
+    pub(crate) fn names_strategy(&self) -> bool {
         self.strategy.is_some()
             || self
                 .set
@@ -48,7 +48,7 @@ impl PolicyFlags {
     }
 
     /// These flags, and `--strategy External`.
-    pub fn with_external(&self) -> Self {
+    pub(crate) fn with_external(&self) -> Self {
         Self {
             strategy: Some("External".to_owned()),
             ..self.clone()
@@ -68,7 +68,7 @@ impl PolicyFlags {
     }
 
     /// Writes the flags, except for `--set`, into the manifest of a placement.
-    pub fn apply(&self, placement: &mut Value) {
+    pub(crate) fn apply(&self, placement: &mut Value) {
         let spec = &mut placement["spec"];
         self.drop_other_way_to_pick(spec);
         if let Some(selector) = &self.clusters {

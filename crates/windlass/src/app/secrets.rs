@@ -17,7 +17,7 @@ pub(super) const ADVICE: &str = "let SOPS, Sealed Secrets or External Secrets cr
                                  it in the placement among the app's files: {group: \"\", version: v1, kind: Secret, name: NAME}";
 
 /// Whether SOPS has encrypted an object.
-pub fn is_encrypted(object: &Value) -> bool {
+pub(crate) fn is_encrypted(object: &Value) -> bool {
     !object["sops"].is_null()
 }
 
@@ -164,7 +164,7 @@ pub(super) fn misplaced_reason(
 }
 
 /// A warning if any of the objects is a Secret with values, or an override that sets some.
-pub fn plain_text_warning<'a>(objects: impl Iterator<Item = &'a Value>) -> Option<String> {
+pub(crate) fn plain_text_warning<'a>(objects: impl Iterator<Item = &'a Value>) -> Option<String> {
     let has_values = |secret: &Value| {
         let mut maps = ["data", "stringData"]
             .iter()

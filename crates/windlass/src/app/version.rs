@@ -25,7 +25,7 @@ use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
 use super::secrets::{is_encrypted, label_source};
 
-pub struct AppVersion {
+pub(crate) struct AppVersion {
     /// The namespace and name of the placement.
     pub key: ObjectKey,
     pub envelopes: Vec<Value>,
@@ -39,7 +39,7 @@ pub struct AppVersion {
 }
 
 /// The list of an app's placement; none if `windlass place` has not written it.
-pub fn envelope_list_of(placement: &Placement) -> Option<AppEnvelopeList> {
+pub(crate) fn envelope_list_of(placement: &Placement) -> Option<AppEnvelopeList> {
     let mut lists = placement
         .spec
         .resource_selectors
@@ -49,7 +49,7 @@ pub fn envelope_list_of(placement: &Placement) -> Option<AppEnvelopeList> {
 }
 
 impl AppVersion {
-    pub fn of(mut app: AppObjects) -> Result<Self, Failure> {
+    pub(crate) fn of(mut app: AppObjects) -> Result<Self, Failure> {
         let secret_sources = app
             .secret_sources
             .iter_mut()
@@ -92,36 +92,36 @@ impl AppVersion {
     }
 
     /// Only Flux applies an encrypted Secret with its label. One that the user decrypts and applies has none.
-    pub fn unlist_encrypted_secrets(&mut self) {
+    pub(crate) fn unlist_encrypted_secrets(&mut self) {
         let encrypted = self.secret_sources.iter().filter(|it| is_encrypted(it));
         for listed in encrypted.filter_map(|it| label(it, keys::SECRET_SOURCE)) {
             self.list.secret_sources.remove(listed);
         }
     }
 
-    pub fn namespace(&self) -> Option<&str> {
+    pub(crate) fn namespace(&self) -> Option<&str> {
         Some(self.key.namespace.as_str()).filter(|it| !it.is_empty())
     }
 
     /// The Namespace that the placement needs on the hub.
-    pub fn hub_namespace(&self) -> Option<Value> {
+    pub(crate) fn hub_namespace(&self) -> Option<Value> {
         let name = self.namespace().or(self.hub_namespace.as_deref())?;
         Some(bare_namespace(name))
     }
 
     /// As [`Self::hub_namespace`], but none for a tenant, who may not write its Namespace.
-    pub fn printed_namespace(&self) -> Option<Value> {
+    pub(crate) fn printed_namespace(&self) -> Option<Value> {
         self.hub_namespace().filter(|_| self.namespace().is_none())
     }
 
     /// Whether the placement among the files chooses the type of the strategy.
-    pub fn names_strategy(&self) -> bool {
+    pub(crate) fn names_strategy(&self) -> bool {
         self.file
             .as_ref()
             .is_some_and(PlacementFile::names_strategy)
     }
 
-    pub fn envelope_kind(&self) -> ApiResource {
+    pub(crate) fn envelope_kind(&self) -> ApiResource {
         let kind = self
             .namespace()
             .map_or("ClusterResourceEnvelope", |_| "ResourceEnvelope");
@@ -132,25 +132,25 @@ impl AppVersion {
         ))
     }
 
-    pub fn objects(&self) -> impl Iterator<Item = &Value> {
+    pub(crate) fn objects(&self) -> impl Iterator<Item = &Value> {
         self.envelopes.iter().flat_map(manifests_or_self)
     }
 
     /// What a preview treats as applied. It can't predict a Secret from its source, so it needs none of those.
-    pub fn objects_to_preview(&self, placement: Value) -> impl Iterator<Item = Value> {
+    pub(crate) fn objects_to_preview(&self, placement: Value) -> impl Iterator<Item = Value> {
         let namespace = self.printed_namespace();
         let envelopes = self.envelopes.iter().cloned();
         namespace.into_iter().chain(envelopes).chain([placement])
     }
 
-    pub fn preview_warning(&self) -> Option<String> {
+    pub(crate) fn preview_warning(&self) -> Option<String> {
         (!self.secret_sources.is_empty()).then(|| {
             let sources = text::some_of(self.secret_sources.iter().map(ObjectId::of), 5);
             format!("this preview can't show a new value from {sources}; that would roll out, too")
         })
     }
 
-    pub fn is_listed_by(&self, placement: &Placement) -> bool {
+    pub(crate) fn is_listed_by(&self, placement: &Placement) -> bool {
         envelope_list_of(placement).as_ref() == Some(&self.list)
     }
 
@@ -164,7 +164,7 @@ impl AppVersion {
 
     /// The manifest of the placement, and the placement as it would be stored. Its spec is that of the files, or else
     /// the existing one, with the flags applied.
-    pub fn build_placement(
+    pub(crate) fn build_placement(
         &self,
         existing: Option<&Placement>,
         policy: &PolicyFlags,

@@ -19,7 +19,7 @@ use crate::serve::log::{self, LogFlags};
 const THREADS: usize = 2;
 
 #[derive(Parser)]
-pub struct AgentArgs {
+pub(crate) struct AgentArgs {
     /// The cluster's name in the fleet.
     #[arg(long, env = "WINDLASS_NAME", value_parser = parse_name)]
     name: String,
@@ -45,7 +45,7 @@ pub struct AgentArgs {
 impl AgentArgs {
     /// Parses `windlass agent …` without building the parsers of the other commands, whose code would stay in memory.
     /// Returns `None` for other commands, for help and for invalid flags: the complete parser handles those.
-    pub fn parse_if_agent_command(words: impl Iterator<Item = OsString>) -> Option<Self> {
+    pub(crate) fn parse_if_agent_command(words: impl Iterator<Item = OsString>) -> Option<Self> {
         let mut words = words.skip(1).peekable();
         words.peek().filter(|command| *command == "agent")?;
         Self::try_parse_from(words).ok()
@@ -63,7 +63,7 @@ fn parse_name(text: &str) -> Result<String, String> {
 
 /// Keeps the process small on nodes of any size. Each thread has its own heap, and huge pages would more than double
 /// the memory of an idle agent.
-pub fn runtime() -> std::io::Result<Runtime> {
+pub(crate) fn runtime() -> std::io::Result<Runtime> {
     // The agent also works if the kernel refuses.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -73,13 +73,16 @@ pub fn runtime() -> std::io::Result<Runtime> {
         .build()
 }
 
-pub async fn run(args: AgentArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: AgentArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     serve(args, shutdown_signal()?.boxed()).await
 }
 
 /// Runs the agent until `shutdown` is done.
-pub async fn serve(args: AgentArgs, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
+pub(crate) async fn serve(
+    args: AgentArgs,
+    shutdown: BoxFuture<'static, ()>,
+) -> Result<(), Failure> {
     let mut options = AgentOptions::new(args.name, args.hub_kubeconfig);
     options.kubeconfig = args.kubeconfig;
     options.context = args.context;

@@ -51,7 +51,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
   source <(windlass completion bash)
   source <(windlass completion zsh)
   windlass completion fish | source")]
-pub struct CompletionArgs {
+pub(crate) struct CompletionArgs {
     /// Your shell.
     shell: Shell,
 }
@@ -63,7 +63,7 @@ enum Shell {
     Fish,
 }
 
-pub fn run(args: &CompletionArgs) -> Result<(), Failure> {
+pub(crate) fn run(args: &CompletionArgs) -> Result<(), Failure> {
     let shell: &dyn EnvCompleter = match args.shell {
         Shell::Bash => return stdio::print(&BASH.replace("PROGRAM", &stdio::program_name())),
         Shell::Zsh => &Zsh,
@@ -75,7 +75,7 @@ pub fn run(args: &CompletionArgs) -> Result<(), Failure> {
 }
 
 /// If a shell or kubectl asks for candidates, prints them and exits.
-pub fn complete_if_requested(command: fn() -> Command) {
+pub(crate) fn complete_if_requested(command: fn() -> Command) {
     // Accept the global flags, which may come before the command.
     let flag = |name: &'static str| Arg::new(name).long(name);
     let command = || {

@@ -10,7 +10,7 @@ use windlass_client::{Failure, stdio};
 use windlass_cluster::files;
 
 #[derive(clap::Args)]
-pub struct ConvertArgs {
+pub(crate) struct ConvertArgs {
     /// Manifests in YAML or JSON; - reads standard input. Objects of other kinds are printed unchanged.
     #[arg(long, short, env = "WINDLASS_FILE", value_name = "FILE")]
     file: PathBuf,
@@ -23,7 +23,7 @@ struct ConvertedObject {
     left_out: Vec<String>,
 }
 
-pub fn run(args: &ConvertArgs) -> Result<(), Failure> {
+pub(crate) fn run(args: &ConvertArgs) -> Result<(), Failure> {
     let mut text = String::new();
     let crds = crd::all_crds()?;
     for object in files::read(&args.file)? {

@@ -9,7 +9,7 @@ use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
-pub struct CordonArgs {
+pub(crate) struct CordonArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
@@ -17,7 +17,7 @@ pub struct CordonArgs {
     hub: HubConnectionFlags,
 }
 
-pub async fn run(args: CordonArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: CordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-cordon").await?;
     cordon(&hub, &args.name, "cordoned").await?;
     print_line(&format!(

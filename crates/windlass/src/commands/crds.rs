@@ -7,13 +7,13 @@ use windlass_client::{Failure, stdio};
 use crate::crds::files;
 
 #[derive(clap::Args)]
-pub struct CrdsArgs {
+pub(crate) struct CrdsArgs {
     /// Write one file per CRD to this directory instead of printing them.
     #[arg(long, env = "WINDLASS_DIR")]
     dir: Option<PathBuf>,
 }
 
-pub fn run(args: &CrdsArgs) -> Result<(), Failure> {
+pub(crate) fn run(args: &CrdsArgs) -> Result<(), Failure> {
     let files = files()?;
     if let Some(dir) = &args.dir {
         std::fs::create_dir_all(dir)?;

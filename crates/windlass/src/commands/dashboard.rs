@@ -15,7 +15,7 @@ use crate::flags::selection::SelectionFlags;
 use crate::serve::dashboard::bind;
 
 #[derive(clap::Args)]
-pub struct DashboardArgs {
+pub(crate) struct DashboardArgs {
     /// Port on 127.0.0.1; 0 picks a free one. Default: 8082, or a free one if that is in use.
     #[arg(long, short, env = "WINDLASS_DASHBOARD_PORT")]
     port: Option<u16>,
@@ -36,7 +36,7 @@ pub struct DashboardArgs {
     selection: SelectionFlags,
 }
 
-pub async fn run(args: DashboardArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: DashboardArgs) -> Result<(), Failure> {
     let namespace = args.namespace.unwrap_or_default();
     if !namespace.is_empty() && !windlass_dashboard::is_namespace(&namespace) {
         return Err(

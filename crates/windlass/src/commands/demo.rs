@@ -26,7 +26,7 @@ use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise
 const FIELD_MANAGER: &str = "kubectl";
 
 #[derive(clap::Args)]
-pub struct DemoArgs {
+pub(crate) struct DemoArgs {
     /// Number of clusters to start, from 2 to 1000.
     #[arg(long, env = "WINDLASS_CLUSTERS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(2..=1000))]
     clusters: u16,
@@ -44,7 +44,7 @@ struct DemoHubCli {
     args: hub::HubArgs,
 }
 
-pub async fn run(args: DemoArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     log::start(LogFormat::Text, "error")?;
     let end = shutdown_signal()?;
     let folder = create_kubeconfig_folder(args.dir)?;

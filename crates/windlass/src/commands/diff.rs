@@ -30,11 +30,10 @@ use windlass_views::table::line;
 use self::report::DiffReport;
 use crate::exit::ExitError;
 use crate::flags::app::{self, AppName};
-use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::values;
+use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
@@ -47,7 +46,7 @@ use crate::flags::values;
 Lines with - are on the cluster or in FROM, and lines with + are on the hub or in TO. The command changes nothing.
 
 Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
-pub struct DiffArgs {
+pub(crate) struct DiffArgs {
     #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
     /// Instead of the clusters, compare this version with TO, before overrides. windlass history lists the numbers.
@@ -93,7 +92,7 @@ impl DiffArgs {
     }
 }
 
-pub async fn run(args: DiffArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     match print_differences(&args).await {
         Ok(false) => Ok(()),
         Ok(true) => Err(ExitError::failure(1, None)),

@@ -27,7 +27,7 @@ use crate::terminal::output::Output;
 const LONGEST_ID: usize = 40;
 
 #[derive(clap::Args)]
-pub struct DiscoverArgs {
+pub(crate) struct DiscoverArgs {
     /// With --once, import only the objects or contexts with these names; * stands for any text.
     #[arg(value_name = "SOURCE", requires = "once")]
     patterns: Vec<String>,
@@ -126,7 +126,7 @@ fn parse_id(text: &str) -> Result<String, String> {
 }
 
 impl DiscoverArgs {
-    pub fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         let has_object_flags = !self.namespaces.is_empty()
             || !self.copied.is_empty()
             || !self.copied_values.is_empty()
@@ -190,7 +190,7 @@ impl DiscoverArgs {
     }
 }
 
-pub async fn run(args: DiscoverArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: DiscoverArgs) -> Result<(), Failure> {
     let join = args.join.options();
     join.check_files()?;
     args.join.check_hub_server()?;

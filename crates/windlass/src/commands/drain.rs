@@ -5,12 +5,11 @@ use std::time::Duration;
 use windlass_client::Failure;
 use windlass_lifecycle::drain::{self, DrainOptions};
 
-use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
-use crate::flags::values;
+use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
-pub struct DrainArgs {
+pub(crate) struct DrainArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
@@ -34,7 +33,7 @@ pub struct DrainArgs {
     timeout: Duration,
 }
 
-pub async fn run(args: DrainArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: DrainArgs) -> Result<(), Failure> {
     let options = DrainOptions {
         name: args.name,
         dry_run: args.dry_run,

@@ -16,7 +16,7 @@ use crate::terminal::output::Output;
 const FIELD_MANAGER: &str = "windlass-history";
 
 #[derive(clap::Args)]
-pub struct HistoryArgs {
+pub(crate) struct HistoryArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
     /// Output format.
@@ -24,7 +24,7 @@ pub struct HistoryArgs {
     output: Output,
 }
 
-pub async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
     let (hub, placement) = match args.of.read(FIELD_MANAGER).await {
         Ok(found) => found,
         Err(missing) => {

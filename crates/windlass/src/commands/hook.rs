@@ -26,7 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(clap::Args)]
-pub struct HookArgs {
+pub(crate) struct HookArgs {
     #[command(subcommand)]
     command: HookCommand,
 }
@@ -50,7 +50,7 @@ enum HookCommand {
     Uninstall(ConnectionFlags),
 }
 
-pub async fn run(args: HookArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: HookArgs) -> Result<(), Failure> {
     let (HookCommand::TakeOver { connection, .. }
     | HookCommand::Test(connection)
     | HookCommand::Uninstall(connection)) = &args.command;

@@ -6,17 +6,17 @@ use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 
-pub use crate::serve::hub::HubArgs;
+pub(crate) use crate::serve::hub::HubArgs;
 use crate::serve::hub::options;
 use crate::serve::{log, otlp};
 
-pub async fn run(args: HubArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: HubArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     serve(args, shutdown_signal()?.boxed()).await
 }
 
 /// Runs the hub until `shutdown` is done.
-pub async fn serve(args: HubArgs, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
+pub(crate) async fn serve(args: HubArgs, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }

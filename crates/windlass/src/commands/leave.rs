@@ -7,12 +7,11 @@ use clap::builder::NonEmptyStringValueParser;
 use windlass_client::Failure;
 use windlass_lifecycle::leave::{self, LeaveOptions};
 
-use crate::flags::cluster;
 use crate::flags::connection::{self, HubConnectionFlags};
-use crate::flags::values;
+use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
-pub struct LeaveArgs {
+pub(crate) struct LeaveArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
@@ -39,7 +38,7 @@ pub struct LeaveArgs {
     timeout: Duration,
 }
 
-pub async fn run(args: LeaveArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: LeaveArgs) -> Result<(), Failure> {
     values::warn_if_env_var_set("purge", args.purge);
     values::warn_if_env_var_set("force", args.force);
     let (path, context) = (

@@ -6,15 +6,14 @@ use windlass_api::member::Identity;
 use windlass_client::Failure;
 use windlass_lifecycle::migrate::{self, MigrateOptions, MigrationMode};
 
-use crate::flags::cluster;
 use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};
 use crate::flags::join::address::AddressFlags;
 use crate::flags::join::agent::AgentFlags;
 use crate::flags::join::method::AuthMethodFlags;
-use crate::flags::values;
+use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
-pub struct MigrateArgs {
+pub(crate) struct MigrateArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
@@ -50,7 +49,7 @@ pub struct MigrateArgs {
 }
 
 impl MigrateArgs {
-    pub fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         match self.to {
             ModeFlag::Push => self.method.check_for_push()?,
             ModeFlag::Pull => self.method.check_for_pull()?,
@@ -99,7 +98,7 @@ fn parse_identity(text: &str) -> Result<Identity, String> {
     })
 }
 
-pub async fn run(args: MigrateArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: MigrateArgs) -> Result<(), Failure> {
     values::warn_if_env_var_set("take-over", args.take_over);
     values::warn_if_env_var_set("replace", args.replace);
     let member = (args.to == ModeFlag::Push || args.installs_agent() && !args.install.print)

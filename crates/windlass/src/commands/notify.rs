@@ -12,7 +12,7 @@ use crate::flags::connection::HubConnectionFlags;
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
-pub struct NotifyArgs {
+pub(crate) struct NotifyArgs {
     #[command(subcommand)]
     command: NotifyCommand,
 }
@@ -34,7 +34,7 @@ struct TestArgs {
     output: Output,
 }
 
-pub async fn run(args: NotifyArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: NotifyArgs) -> Result<(), Failure> {
     let NotifyCommand::Test(args) = args.command;
     let (name, flags) = (&args.class, suggest::flags());
     let hub = connect::hub(args.hub.files(), "windlass-notify").await?;

@@ -14,7 +14,7 @@ use crate::serve::log::{self, LogFlags};
 const NAMESPACE: &str = "runtime-operator";
 
 #[derive(clap::Args)]
-pub struct OperatorArgs {
+pub(crate) struct OperatorArgs {
     /// Kubeconfig of the cluster. Default: the Pod's ServiceAccount; outside of a Pod, KUBECONFIG or ~/.kube/config.
     #[arg(long, env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
@@ -37,7 +37,7 @@ pub struct OperatorArgs {
     log: LogFlags,
 }
 
-pub async fn run(args: OperatorArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: OperatorArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     let lease_in = args
         .leader_election_namespace

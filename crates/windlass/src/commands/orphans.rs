@@ -18,11 +18,10 @@ use windlass_lifecycle::orphans::{
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use crate::flags::cluster;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::values;
+use crate::flags::{cluster, values};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
@@ -35,7 +34,7 @@ use crate::terminal::output::Output;
   windlass orphans adopt web-work --cluster east        bring the objects back to the hub, with a placement
   windlass orphans delete web-work --cluster east       delete the objects and their data on the cluster"
 )]
-pub struct OrphansArgs {
+pub(crate) struct OrphansArgs {
     #[command(subcommand)]
     command: Option<OrphansCommand>,
     #[command(flatten)]
@@ -110,7 +109,7 @@ impl OrphanRefArgs {
     }
 }
 
-pub async fn run(args: OrphansArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: OrphansArgs) -> Result<(), Failure> {
     match args.command {
         None => list(args.list).await,
         Some(OrphansCommand::Delete { which, yes }) => {

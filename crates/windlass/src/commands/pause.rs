@@ -15,7 +15,7 @@ use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 #[derive(clap::Args)]
 #[command(mut_arg("placement", |it| it.help(pausable::HELP).value_name("APP|cluster/NAME")))]
-pub struct PauseArgs {
+pub(crate) struct PauseArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
     /// Why it is paused. The status shows this.
@@ -23,7 +23,7 @@ pub struct PauseArgs {
     reason: Option<String>,
 }
 
-pub async fn run(mut args: PauseArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: PauseArgs) -> Result<(), Failure> {
     let reason = args.reason.unwrap_or_default();
     let (hub, placement) = match Pausable::read(&mut args.of, "pause", "windlass-pause").await? {
         (hub, Pausable::App(placement)) => (hub, *placement),

@@ -62,7 +62,7 @@ Run it again to change the app. To remove the app, delete its placement: kubectl
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
 succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that
 data would be deleted."))]
-pub struct PlaceArgs {
+pub(crate) struct PlaceArgs {
     /// The app: NAME, NAMESPACE/NAME, crp/NAME or rp/NAME. Default: the name of the placement among the files.
     #[arg(value_name = "APP")]
     placement: Option<String>,
@@ -102,7 +102,7 @@ pub struct PlaceArgs {
     selection: SelectionFlags,
 }
 
-pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: PlaceArgs) -> Result<(), Failure> {
     let (name, chosen) = (args.placement.as_deref(), args.namespace.as_deref());
     let qualified = target::parse_qualified(name, chosen.unwrap_or_default(), &args.connection)?;
     let namespace = chosen.filter(|it| !it.is_empty());

@@ -48,7 +48,7 @@ use crate::plans::{Format, PlanPrintOptions};
 
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
-pub struct PlanArgs {
+pub(crate) struct PlanArgs {
     /// The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon. Without it, the plan is about the apps that
     /// --file has or changes.
     #[arg(value_name = "APP")]
@@ -105,7 +105,7 @@ pub struct PlanArgs {
 }
 
 impl PlanArgs {
-    pub fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         match (&self.placement, &self.file[..]) {
             (None, []) if self.without.is_empty() => Err(proposal::UNNAMED.into()),
             (None, _) if !self.without.is_empty() && !self.set.is_empty() => {
@@ -354,7 +354,7 @@ async fn compute_plans(
         .await
 }
 
-pub async fn run(mut args: PlanArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: PlanArgs) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, mut review) = args.read_files_and_connect(&filter, &registry).await?;
     let has_several = review.has_app_objects() && args.placement.is_none() && args.set.is_empty();

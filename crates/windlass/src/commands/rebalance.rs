@@ -40,7 +40,7 @@ const FIELD_MANAGER: &str = "windlass-rebalance";
   windlass rebalance web              request them, and wait
 
 The hub removes a copy only after the new one is available, and within the placement's disruption budget.")]
-pub struct RebalanceArgs {
+pub(crate) struct RebalanceArgs {
     #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
     /// Namespace of a ResourcePlacement.
@@ -89,7 +89,7 @@ enum RebalanceWaitOutcome {
     TimedOut,
 }
 
-pub async fn run(args: RebalanceArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: RebalanceArgs) -> Result<(), Failure> {
     let chosen = args.namespace.as_deref().unwrap_or_default();
     let name = AppName::parse(&args.placement, chosen, &args.connection)?;
     let hub = args.connection.writer(FIELD_MANAGER).await?;

@@ -25,7 +25,7 @@ use crate::terminal::output::Output;
   windlass recover web --accept hub         deliver the hub's version of app web
   windlass recover web --accept cluster     bring the cluster's version back to the hub
   windlass recover --member-context '{cluster}'     read clusters with an agent through your own contexts")]
-pub struct RecoverArgs {
+pub(crate) struct RecoverArgs {
     #[arg(value_name = "APP", help = format!("{}. Default: all apps", app::HELP))]
     placement: Option<String>,
     /// Namespace of ResourcePlacements.
@@ -98,7 +98,7 @@ impl RecoverArgs {
     }
 }
 
-pub async fn run(args: RecoverArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: RecoverArgs) -> Result<(), Failure> {
     let name = args.placement.as_deref();
     let name = name.map(|word| AppName::parse(word, &args.namespace, &args.connection));
     let name = name.transpose()?;

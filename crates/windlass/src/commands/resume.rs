@@ -17,7 +17,7 @@ use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 #[derive(clap::Args)]
 #[command(mut_arg("placement", |it| it.help(pausable::HELP).value_name("APP|cluster/NAME")))]
-pub struct ResumeArgs {
+pub(crate) struct ResumeArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
     /// Why it is resumed. An app's log shows this.
@@ -25,7 +25,7 @@ pub struct ResumeArgs {
     reason: Option<String>,
 }
 
-pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
     let reason = args.reason.unwrap_or_default();
     let (hub, placement) = match Pausable::read(&mut args.of, "resume", "windlass-resume").await? {
         (hub, Pausable::App(placement)) => (hub, *placement),

@@ -29,7 +29,7 @@ const FIELD_MANAGER: &str = "windlass-rollback";
 const NAMED: usize = 3;
 
 #[derive(clap::Args)]
-pub struct RollbackArgs {
+pub(crate) struct RollbackArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
     /// Number of the version to go back to. Default: that of a rollback in progress, or else the version that the
@@ -54,7 +54,7 @@ pub struct RollbackArgs {
     patience: RollbackWaitFlags,
 }
 
-pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read(FIELD_MANAGER).await?;
     start(&hub, &placement, &args).await?;
     if args.patience.wait {

@@ -29,7 +29,7 @@ const FIELD_MANAGER: &str = "windlass-run";
 const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
-pub struct RunArgs {
+pub(crate) struct RunArgs {
     #[command(subcommand)]
     command: RunCommand,
 }
@@ -115,7 +115,7 @@ enum RunCommand {
     Start(RunRefArgs),
 }
 
-pub async fn run(args: RunArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     match args.command {
         RunCommand::List {
             mut at,

@@ -20,7 +20,7 @@ use windlass_sim::Certificate;
 use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise_open_file_limit};
 
 #[derive(clap::Args)]
-pub struct SimulateFleetArgs {
+pub(crate) struct SimulateFleetArgs {
     /// Number of clusters to start.
     #[arg(long)]
     clusters: u16,
@@ -33,7 +33,7 @@ const fn is_flaky(position: usize) -> bool {
     position % 10 == 9
 }
 
-pub async fn run(args: SimulateFleetArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: SimulateFleetArgs) -> Result<(), Failure> {
     let folder = create_kubeconfig_folder(Some(args.dir))?;
     raise_open_file_limit();
     let fleet = SimulatedFleet::start(

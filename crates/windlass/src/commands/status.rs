@@ -46,7 +46,7 @@ use crate::terminal::list_watch::{self, ObjectRow, WatchedList};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
-pub struct StatusArgs {
+pub(crate) struct StatusArgs {
     /// What to show: an app (`web`, `team/app`, `crp/web`, `rp/app`, `addon/web`), a cluster with its apps
     /// (`cluster/east`), all clusters (`clusters`), all Addons (`addons`), or an object of any kind
     /// (`runtimes.workloads.windlass.dev/web`). Default: all placements.
@@ -98,7 +98,7 @@ pub struct StatusArgs {
     selection: SelectionFlags,
 }
 
-pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     let target = StatusTarget::parse(args.what.as_deref(), args.name.as_deref())
         .map_err(|why| ExitError::usage(&why))?;
     if args.all_namespaces {

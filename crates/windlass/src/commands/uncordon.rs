@@ -8,7 +8,7 @@ use crate::flags::cluster;
 use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
-pub struct UncordonArgs {
+pub(crate) struct UncordonArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
@@ -16,7 +16,7 @@ pub struct UncordonArgs {
     hub: HubConnectionFlags,
 }
 
-pub async fn run(args: UncordonArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: UncordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-uncordon").await?;
     uncordon(&hub, &args.name).await
 }

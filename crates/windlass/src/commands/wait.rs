@@ -18,7 +18,7 @@ After a rollback, it waits until the clusters are back, unless the hub has a new
 
 Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled or
 can't succeed without a change.")]
-pub struct WaitArgs {
+pub(crate) struct WaitArgs {
     /// The apps: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon.
     #[arg(required = true, value_name = "APP")]
     placement: Vec<String>,
@@ -33,7 +33,7 @@ pub struct WaitArgs {
     selection: SelectionFlags,
 }
 
-pub async fn run(args: WaitArgs) -> Result<(), Failure> {
+pub(crate) async fn run(args: WaitArgs) -> Result<(), Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
     let names = args.placement.iter();
     let names = names.map(|word| AppName::parse(word, namespace, &args.connection));

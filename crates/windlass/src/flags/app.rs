@@ -29,7 +29,7 @@ use super::{cluster, reference};
 use crate::exit::ExitError;
 
 /// The help of an argument that names an app.
-pub const HELP: &str = "The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon";
+pub(crate) const HELP: &str = "The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon";
 
 /// How many apps an error suggests.
 const SUGGESTED: usize = 3;
@@ -38,7 +38,7 @@ const ADDON: &str = "addon";
 
 /// The name of an app, before the hub is asked what has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AppName {
+pub(crate) enum AppName {
     /// A name alone, without a namespace.
     Bare(String),
     Placement(ObjectKey),
@@ -51,7 +51,7 @@ pub enum AppName {
 
 /// A placement or an Addon.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct App {
+pub(crate) struct App {
     /// The placement that rolls the app out. It may not exist.
     pub placement: ObjectKey,
     /// The name of the Addon, if the app is one.
@@ -62,7 +62,7 @@ pub struct App {
 
 impl AppName {
     /// `chosen` is the value of `-n`, or empty. A mistake in the name needs no connection.
-    pub fn parse(
+    pub(crate) fn parse(
         word: &str,
         chosen: &str,
         connection: &ConnectionFlags,
@@ -79,7 +79,7 @@ impl AppName {
     }
 
     /// Whether rights in one namespace can be enough for the app.
-    pub fn may_be_namespaced(&self) -> bool {
+    pub(crate) fn may_be_namespaced(&self) -> bool {
         match self {
             Self::Bare(_) => false,
             Self::Placement(key) => !key.namespace.is_empty(),
@@ -91,12 +91,12 @@ impl AppName {
     ///
     /// # Errors
     /// The hub doesn't answer, or `addon/NAME` names nothing.
-    pub async fn resolve(&self, hub: &Client) -> Result<App, Failure> {
+    pub(crate) async fn resolve(&self, hub: &Client) -> Result<App, Failure> {
         self.require(self.find(hub).await)
     }
 
     /// The first half of [`Self::resolve`], for a caller that outlasts outages.
-    pub async fn find(&self, hub: &Client) -> Result<Option<App>, ApiError> {
+    pub(crate) async fn find(&self, hub: &Client) -> Result<Option<App>, ApiError> {
         match self {
             Self::Placement(key) => Ok(Some(App::of_placement(key.clone()))),
             Self::Bare(name) => {
@@ -122,7 +122,7 @@ impl AppName {
     }
 
     /// The second half of [`Self::resolve`].
-    pub fn require(&self, found: Result<Option<App>, ApiError>) -> Result<App, Failure> {
+    pub(crate) fn require(&self, found: Result<Option<App>, ApiError>) -> Result<App, Failure> {
         let found = found.map_err(|error| api_failure(&format!("reading app {self}"), &error))?;
         found.ok_or_else(|| {
             format!("there is no Addon {self}; to list all Addons: windlass status addons").into()
@@ -130,7 +130,10 @@ impl AppName {
     }
 
     /// As [`Self::find`]. But if an Addon refers to a placement with its own name, that name means the Addon.
-    pub async fn find_preferring_addon(&self, hub: &Client) -> Result<Option<App>, ApiError> {
+    pub(crate) async fn find_preferring_addon(
+        &self,
+        hub: &Client,
+    ) -> Result<Option<App>, ApiError> {
         let found = self.find(hub).await?;
         let (Self::Bare(name), Some(App { addon: None, .. })) = (self, &found) else {
             return Ok(found);
@@ -160,7 +163,7 @@ impl App {
     }
 
     /// `word` is what the user has called the Addon.
-    pub fn of_addon(addon: &Addon, word: &str) -> Self {
+    pub(crate) fn of_addon(addon: &Addon, word: &str) -> Self {
         Self {
             placement: ObjectKey::cluster(addon_placement_name(addon)),
             addon: addon.metadata.name.clone(),
@@ -169,7 +172,7 @@ impl App {
     }
 
     /// A word that means only the app's placement.
-    pub fn placement_word(&self) -> String {
+    pub(crate) fn placement_word(&self) -> String {
         let key = &self.placement;
         let kind = if key.namespace.is_empty() {
             "crp"
@@ -182,7 +185,7 @@ impl App {
 
 /// Says that the placement `key`, which the user has called `word`, doesn't exist. If that is the name of a cluster, it
 /// suggests `command` for the cluster, and otherwise an app with a similar name.
-pub async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: &str) -> String {
+pub(crate) async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: &str) -> String {
     let (flags, clusters) = (suggest::flags(), Api::<MemberCluster>::all(hub.clone()));
     // A user who may not read clusters gets no such advice.
     if cluster::split_kind(word).is_some()
@@ -249,7 +252,7 @@ fn suggest_app(key: &ObjectKey, apps: &BTreeSet<ObjectKey>) -> Option<String> {
 }
 
 /// Whether a placement exists, as far as the user may know.
-pub async fn is_visible(hub: &Client, key: &ObjectKey) -> Result<bool, ApiError> {
+pub(crate) async fn is_visible(hub: &Client, key: &ObjectKey) -> Result<bool, ApiError> {
     let api = api_in::<Placement>(hub.clone(), &key.namespace);
     let found = api.get_metadata_opt(&key.name).await;
     let found = none_if_refused_or_missing(found.map_err(ApiError::from_kube))?;

@@ -4,7 +4,7 @@ use clap::builder::{StringValueParser, TypedValueParser};
 use windlass_api::names::is_object_name;
 
 /// The kind and the name in `cluster/NAME`, or in another form that kubectl accepts for a MemberCluster.
-pub fn split_kind(word: &str) -> Option<(&str, &str)> {
+pub(crate) fn split_kind(word: &str) -> Option<(&str, &str)> {
     let (written, name) = word.split_once('/')?;
     let lower = written.to_ascii_lowercase();
     let kind = lower
@@ -15,12 +15,12 @@ pub fn split_kind(word: &str) -> Option<(&str, &str)> {
 }
 
 /// The name without the kind. Any other word stays as it is, so that the command can say what is wrong with it.
-pub fn name_in(word: &str) -> &str {
+pub(crate) fn name_in(word: &str) -> &str {
     split_kind(word).map_or(word, |(_, name)| name)
 }
 
 /// The parser of an argument that can only be a cluster.
-pub fn name_parser() -> impl TypedValueParser<Value = String> {
+pub(crate) fn name_parser() -> impl TypedValueParser<Value = String> {
     StringValueParser::new().map(|word| name_in(&word).to_owned())
 }
 

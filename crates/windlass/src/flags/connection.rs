@@ -12,7 +12,7 @@ use crate::exit::ExitError;
 
 /// The hub, in commands about placements.
 #[derive(Clone, clap::Args)]
-pub struct ConnectionFlags {
+pub(crate) struct ConnectionFlags {
     /// Kubeconfig file. Default: the one that kubectl uses.
     #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
@@ -22,21 +22,21 @@ pub struct ConnectionFlags {
 }
 
 impl ConnectionFlags {
-    pub fn files(&self) -> Files {
+    pub(crate) fn files(&self) -> Files {
         kubeconfig_files(self.kubeconfig.as_deref(), self.context.as_deref())
     }
 
-    pub async fn client(&self) -> Result<Client, Failure> {
+    pub(crate) async fn client(&self) -> Result<Client, Failure> {
         windlass_client::connect(self.files().read()?).await
     }
 
     /// Connects without checking that the server is a hub, because the user may lack the rights for that check.
-    pub async fn writer(&self, field_manager: &'static str) -> Result<Writer, Failure> {
+    pub(crate) async fn writer(&self, field_manager: &'static str) -> Result<Writer, Failure> {
         Ok(Writer::new(self.client().await?, field_manager))
     }
 
     /// The namespace that the context sets, if it sets one.
-    pub fn namespace(&self) -> Option<String> {
+    pub(crate) fn namespace(&self) -> Option<String> {
         let config = self.files().read().ok()?;
         let mut contexts = config.contexts.into_iter();
         let current =
@@ -50,7 +50,7 @@ impl ConnectionFlags {
 
 /// The hub, in commands about member clusters.
 #[derive(Default, clap::Args)]
-pub struct HubConnectionFlags {
+pub(crate) struct HubConnectionFlags {
     /// Kubeconfig of the hub. Default: the one that kubectl uses.
     #[arg(long, visible_alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
     hub_kubeconfig: Option<PathBuf>,
@@ -60,7 +60,7 @@ pub struct HubConnectionFlags {
 }
 
 impl HubConnectionFlags {
-    pub fn files(&self) -> Files {
+    pub(crate) fn files(&self) -> Files {
         // `WINDLASS_KUBECONFIG` selects the hub for `status`, so users expect `leave` to honour it, too.
         let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
         kubeconfig_files(
@@ -72,7 +72,7 @@ impl HubConnectionFlags {
 
 /// A member that gives the hub credentials.
 #[derive(Default, clap::Args)]
-pub struct MemberConnectionFlags {
+pub(crate) struct MemberConnectionFlags {
     /// Kubeconfig of the member, with administrator rights. Its credentials are not stored.
     #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG")]
     member_kubeconfig: Option<PathBuf>,
@@ -83,14 +83,14 @@ pub struct MemberConnectionFlags {
 
 impl MemberConnectionFlags {
     /// Requires a flag that selects the member. There is no default, because the current context is usually the hub.
-    pub fn require(&self) -> Result<(), Failure> {
+    pub(crate) fn require(&self) -> Result<(), Failure> {
         match (&self.member_kubeconfig, &self.member_context) {
             (None, None) => Err(missing_member_flag_error()),
             _ => Ok(()),
         }
     }
 
-    pub fn files(&self, hub: &Files) -> Result<Files, Failure> {
+    pub(crate) fn files(&self, hub: &Files) -> Result<Files, Failure> {
         let chosen = member_kubeconfig_files(
             hub,
             self.member_kubeconfig.as_deref(),
@@ -108,13 +108,13 @@ fn missing_member_flag_error() -> Failure {
 }
 
 /// Selects a context in the given kubeconfig file, or in kubectl's default files.
-pub fn kubeconfig_files(path: Option<&Path>, context: Option<&str>) -> Files {
+pub(crate) fn kubeconfig_files(path: Option<&Path>, context: Option<&str>) -> Files {
     path.map_or_else(Files::kubectls, Files::from)
         .with_context(context)
 }
 
 /// The kubeconfig of a member; none if neither flag is set.
-pub fn member_kubeconfig_files(
+pub(crate) fn member_kubeconfig_files(
     hub: &Files,
     path: Option<&Path>,
     context: Option<&str>,

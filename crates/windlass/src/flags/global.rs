@@ -14,7 +14,7 @@ const OTHERS: [&str; 6] = [
 
 /// Moves these flags to after the command. If a context has no command after it, only the program's name is left, so
 /// that the user gets the list of commands. Otherwise, the flags would start a hub on that cluster.
-pub fn move_flags_after_command(
+pub(crate) fn move_flags_after_command(
     mut args: Vec<OsString>,
     is_command: impl Fn(&str) -> bool,
 ) -> Vec<OsString> {

@@ -3,7 +3,7 @@
 use clap::ArgMatches;
 use windlass_client::suggest::set_flags;
 
-pub fn remember(matches: &ArgMatches) {
+pub(crate) fn remember(matches: &ArgMatches) {
     set_flags(format_hub_flags(
         matches,
         std::env::var("WINDLASS_KUBECONFIG").ok(),

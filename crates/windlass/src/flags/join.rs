@@ -1,10 +1,10 @@
 //! The flags of `join`. Simulated fleets use them, too, and `migrate` and `discover` share some.
 
-pub mod address;
-pub mod agent;
-pub mod marks;
-pub mod method;
-pub mod unattended;
+pub(crate) mod address;
+pub(crate) mod agent;
+pub(crate) mod marks;
+pub(crate) mod method;
+pub(crate) mod unattended;
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct JoinArgs {
+pub(crate) struct JoinArgs {
     /// Name of the cluster in the fleet.
     #[arg(value_parser = parse_cluster_name)]
     name: String,
@@ -70,7 +70,7 @@ pub struct JoinArgs {
 }
 
 impl JoinArgs {
-    pub fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
         self.marks.check()?;
         if self.pull {
             self.method.check_for_pull()?;
@@ -117,7 +117,7 @@ fn parse_cluster_name(text: &str) -> Result<String, String> {
     Err("a cluster's name must have 1 to 63 characters (a-z, 0-9, - and .), and begin and end with a letter or digit".into())
 }
 
-pub async fn join(args: JoinArgs) -> Result<(), Failure> {
+pub(crate) async fn join(args: JoinArgs) -> Result<(), Failure> {
     let hub = args.hub.files();
     let member = (!args.agent.print).then(|| args.member.files(&hub));
     join_with_kubeconfigs(&args.options(), &hub, member.transpose()?.as_ref()).await

@@ -12,7 +12,7 @@ use super::hub_flags::shell_quote;
 
 /// The members, in commands that use the hub's credentials for them by default.
 #[derive(clap::Args)]
-pub struct MemberAccessFlags {
+pub(crate) struct MemberAccessFlags {
     /// Kubeconfig of a member, for a cluster with an agent. In the path, {cluster} stands for the name of each
     /// cluster. Default: the credentials that the hub has.
     #[arg(long)]
@@ -25,7 +25,11 @@ pub struct MemberAccessFlags {
 
 impl MemberAccessFlags {
     /// The chosen credentials. `cluster` is the one that the command is about, if it names one.
-    pub fn credentials(&self, hub: &Files, cluster: Option<&str>) -> Result<Credentials, Failure> {
+    pub(crate) fn credentials(
+        &self,
+        hub: &Files,
+        cluster: Option<&str>,
+    ) -> Result<Credentials, Failure> {
         let (path, context) = (
             self.member_kubeconfig.as_deref(),
             self.member_context.as_deref(),
@@ -66,7 +70,7 @@ impl MemberAccessFlags {
     }
 
     /// These flags for a suggested command, each after a space.
-    pub fn flags(&self) -> String {
+    pub(crate) fn flags(&self) -> String {
         let path = self.member_kubeconfig.as_deref().map(Path::to_string_lossy);
         let given = [
             ("kubeconfig", path.as_deref()),

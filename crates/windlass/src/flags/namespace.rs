@@ -6,7 +6,7 @@ use super::connection::ConnectionFlags;
 
 /// Where runs are looked for.
 #[derive(clap::Args)]
-pub struct HubNamespaceFlags {
+pub(crate) struct HubNamespaceFlags {
     /// Namespace of ResourcePlacements and StagedUpdateRuns. Without it, commands use the cluster-scoped kinds, and lists
     /// show both.
     #[arg(
@@ -23,13 +23,13 @@ pub struct HubNamespaceFlags {
 
 impl HubNamespaceFlags {
     /// The flags that a suggested command needs to reach the same hub and namespace.
-    pub fn suggested_flags(&self) -> String {
+    pub(crate) fn suggested_flags(&self) -> String {
         suggested_flags(&self.namespace)
     }
 }
 
 /// Like [`HubNamespaceFlags::suggested_flags`], for commands that have their own namespace flag.
-pub fn suggested_flags(namespace: &str) -> String {
+pub(crate) fn suggested_flags(namespace: &str) -> String {
     let has_default = std::env::var_os("WINDLASS_NAMESPACE").is_some_and(|name| !name.is_empty());
     match namespace {
         "" if has_default => format!(" --namespace={}", suggest::flags()),

@@ -12,9 +12,9 @@ use super::cluster;
 use super::placement::PlacementRefArgs;
 
 /// The help of that argument.
-pub const HELP: &str = "The app, as NAME, NAMESPACE/NAME or KIND/NAME with crp, rp or addon; or a cluster, as cluster/NAME";
+pub(crate) const HELP: &str = "The app, as NAME, NAMESPACE/NAME or KIND/NAME with crp, rp or addon; or a cluster, as cluster/NAME";
 
-pub enum Pausable {
+pub(crate) enum Pausable {
     App(Box<Placement>),
     Cluster(Box<MemberCluster>),
 }
@@ -22,7 +22,7 @@ pub enum Pausable {
 impl Pausable {
     /// Connects to the hub, and reads what the argument names. Without such a cluster, `cluster/NAME` can also be a
     /// ResourcePlacement in the namespace `cluster`. `command` is the one that the user has typed.
-    pub async fn read(
+    pub(crate) async fn read(
         args: &mut PlacementRefArgs,
         command: &str,
         field_manager: &'static str,

@@ -11,12 +11,12 @@ use super::cluster;
 use super::namespace::HubNamespaceFlags;
 
 /// What a command says if the hub has not confirmed a decision.
-pub const UNCONFIRMED: &str =
+pub(crate) const UNCONFIRMED: &str =
     "The hub has not confirmed this yet. It takes effect when the hub runs";
 
 /// Which app a command is about.
 #[derive(clap::Args)]
-pub struct PlacementRefArgs {
+pub(crate) struct PlacementRefArgs {
     #[arg(value_name = "APP", help = app::HELP)]
     placement: String,
     #[command(flatten)]
@@ -25,12 +25,12 @@ pub struct PlacementRefArgs {
 
 impl PlacementRefArgs {
     /// The argument. After [`Self::read`], it is what suggested commands call the app.
-    pub fn word(&self) -> &str {
+    pub(crate) fn word(&self) -> &str {
         &self.placement
     }
 
     /// Connects to the hub, and reads the app's placement.
-    pub async fn read(
+    pub(crate) async fn read(
         &mut self,
         field_manager: &'static str,
     ) -> Result<(Writer, Placement), Failure> {
@@ -38,7 +38,7 @@ impl PlacementRefArgs {
     }
 
     /// As [`Self::read`]. If the argument is the name of a cluster, the error suggests `command` for it.
-    pub async fn read_suggesting(
+    pub(crate) async fn read_suggesting(
         &mut self,
         command: &str,
         field_manager: &'static str,

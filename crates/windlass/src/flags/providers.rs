@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use windlass_cluster::providers::Providers;
 
 #[derive(clap::Args)]
-pub struct ProvidersFile {
+pub(crate) struct ProvidersFile {
     /// File that maps the names of credential providers to their programs and allowed hosts. It is read at the start.
     #[arg(
         long,
@@ -17,7 +17,7 @@ pub struct ProvidersFile {
 }
 
 impl ProvidersFile {
-    pub fn read(&self) -> Result<Providers, String> {
+    pub(crate) fn read(&self) -> Result<Providers, String> {
         Providers::read(self.credential_providers_file.as_deref())
     }
 }

@@ -6,12 +6,12 @@ use windlass_views::reference::{Kinds, Reference};
 use super::connection::ConnectionFlags;
 use crate::exit::ExitError;
 
-pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, ExitError> {
+pub(crate) fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, ExitError> {
     Reference::parse(word, kinds).map_err(|why| ExitError::usage(&why))
 }
 
 /// Resolves a reference to the object's key. `chosen` is the value of `-n`, or empty.
-pub fn resolve_key(
+pub(crate) fn resolve_key(
     reference: &Reference,
     chosen: &str,
     connection: &ConnectionFlags,

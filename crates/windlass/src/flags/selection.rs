@@ -8,7 +8,7 @@ use windlass_render::Confinement;
 use super::values;
 
 #[derive(clap::Args)]
-pub struct SelectionFlags {
+pub(crate) struct SelectionFlags {
     /// Kinds that are not placed, in addition to those that never are: group, group/version, group/version/Kind,Kind
     /// or v1/Kind, separated by semicolons.
     #[arg(
@@ -57,7 +57,7 @@ pub struct SelectionFlags {
 }
 
 impl SelectionFlags {
-    pub fn filter(&self) -> Result<ApiFilter, Failure> {
+    pub(crate) fn filter(&self) -> Result<ApiFilter, Failure> {
         let filter = ApiFilter::new(
             &self.skipped_propagating_apis,
             &self.allowed_propagating_apis,

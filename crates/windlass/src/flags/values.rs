@@ -8,7 +8,7 @@ use windlass_status::duration;
 
 /// Warns if the user seems to rely on an environment variable for a flag that deletes or forces something. Such flags
 /// have no variable, because an exported one would affect later commands.
-pub fn warn_if_env_var_set(flag: &str, is_given: bool) {
+pub(crate) fn warn_if_env_var_set(flag: &str, is_given: bool) {
     let variable = format!("WINDLASS_{}", flag.to_uppercase().replace('-', "_"));
     if !is_given && std::env::var(&variable).is_ok_and(|value| parse_bool(&value) == Ok(true)) {
         eprintln!("windlass: {variable} is ignored; use --{flag}");
@@ -19,7 +19,7 @@ pub fn warn_if_env_var_set(flag: &str, is_given: bool) {
 ///
 /// # Errors
 /// The text is not a positive duration.
-pub fn parse_positive_duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
     let whole = text
         .parse::<u32>()
         .map(|number| SignedDuration::from_secs(number.into()));
@@ -33,7 +33,7 @@ pub fn parse_positive_duration(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// The text is something else, such as a commit.
-pub fn parse_version(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_version(text: &str) -> Result<u64, String> {
     let number = text.strip_prefix('v').unwrap_or(text).parse();
     number.map_err(|_| {
         "use the number of a version, such as 3 or v3; to list the numbers with their revisions: windlass history APP"
@@ -45,7 +45,7 @@ pub fn parse_version(text: &str) -> Result<u64, String> {
 ///
 /// # Errors
 /// The text is invalid. The message shows valid examples.
-pub fn parse_bool(text: &str) -> Result<bool, String> {
+pub(crate) fn parse_bool(text: &str) -> Result<bool, String> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
@@ -57,7 +57,7 @@ pub fn parse_bool(text: &str) -> Result<bool, String> {
 ///
 /// # Errors
 /// The text is invalid. The message shows valid examples.
-pub fn parse_listen_address(text: &str) -> Result<Option<SocketAddr>, String> {
+pub(crate) fn parse_listen_address(text: &str) -> Result<Option<SocketAddr>, String> {
     let whole = match text {
         "0" | "" => return Ok(None),
         _ if text.starts_with(':') => format!("0.0.0.0{text}"),

@@ -48,7 +48,7 @@ pub(super) struct Assessor<'a> {
 }
 
 impl<'a> Assessor<'a> {
-    pub fn new(
+    pub(super) fn new(
         hub: &'a Client,
         criteria: ReadinessCriteria<'a>,
         notifier: watch::Sender<()>,
@@ -65,7 +65,7 @@ impl<'a> Assessor<'a> {
         }
     }
 
-    pub async fn assess(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
+    pub(super) async fn assess(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
         self.pause = Duration::MAX;
         let rollback = self.follower.readiness(self.hub, placement, self.criteria);
         if let Some(rollback) = rollback.await? {

@@ -31,7 +31,7 @@ pub(super) enum IfMissing {
 
 impl IfMissing {
     /// Whether a dead end with this reason ends the wait.
-    pub fn ends_wait(self, reason: &str) -> bool {
+    pub(crate) fn ends_wait(self, reason: &str) -> bool {
         const MISSING: [&str; 5] = [
             reasons::NO_CLUSTER_SELECTED,
             Reason::SchedulingPolicyUnfulfilled.as_str(),
@@ -56,7 +56,7 @@ pub(super) struct GracePeriod(Option<(String, Instant)>);
 
 impl GracePeriod {
     /// How long to go on waiting in a dead end with this reason. Any other state starts the time again.
-    pub fn remaining(&mut self, reason: Option<&str>, now: Instant) -> Option<Duration> {
+    pub(super) fn remaining(&mut self, reason: Option<&str>, now: Instant) -> Option<Duration> {
         let known = self.0.take().filter(|it| Some(&*it.0) == reason);
         let (_, since) = self.0.insert(known.or(Some((reason?.to_owned(), now)))?);
         Some((*since + GRACE).saturating_duration_since(now))
@@ -65,7 +65,10 @@ impl GracePeriod {
 
 /// Says that the fleet lacks the clusters that a policy asks for. That is for a command that doesn't wait for the hub's
 /// report. None if the user may not read the clusters.
-pub async fn missing_clusters_warning(hub: &Client, placement: &Placement) -> Option<String> {
+pub(crate) async fn missing_clusters_warning(
+    hub: &Client,
+    placement: &Placement,
+) -> Option<String> {
     placement.spec.policy.as_ref()?;
     let api: Api<MemberCluster> = Api::all(hub.clone());
     let clusters = objects::list(&api, None).await.ok()?;

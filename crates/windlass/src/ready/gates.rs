@@ -13,17 +13,17 @@ use windlass_views::placement::gates::auto_run;
 use windlass_views::run::has_ended;
 
 /// Whether the placement waits for a gate, or is stalled by one.
-pub fn is_held_by_gate(found: &Readiness) -> bool {
+pub(crate) fn is_held_by_gate(found: &Readiness) -> bool {
     GateReason::parse(&found.reason).is_some_and(|reason| reason != GateReason::RunInProgress)
 }
 
 /// Whether a gate needs a user's action.
-pub fn is_stalled_by_gate(found: &Readiness) -> bool {
+pub(crate) fn is_stalled_by_gate(found: &Readiness) -> bool {
     found.state == State::Stalled && is_held_by_gate(found)
 }
 
 /// Adds the condition AutoRun to the readiness in a status.
-pub fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Readiness {
+pub(crate) fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Readiness {
     let with = |state, reason: GateReason| {
         let condition = auto_run(placement, reason)?;
         Some(Readiness::new(state, reason.as_str(), &condition.message))
@@ -42,7 +42,10 @@ pub fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Read
 ///
 /// A run can replace a version that was not rolled out. Any other stall holds the run, too, so it counts once the hub
 /// has seen that run. No gate stalls a rollback.
-pub fn readiness_during_run(observed: &ObservedState, reported: &Readiness) -> Option<Readiness> {
+pub(crate) fn readiness_during_run(
+    observed: &ObservedState,
+    reported: &Readiness,
+) -> Option<Readiness> {
     class_of(&*observed.placement)
         .filter(|_| is_ready_everywhere(reported) || is_stalled_by_gate(reported))?;
     let is_held =

@@ -16,7 +16,7 @@ use crate::app::version::AppVersion;
 
 /// The Namespaces that an app expects on its clusters.
 #[derive(Clone)]
-pub struct NeededNamespaces {
+pub(crate) struct NeededNamespaces {
     names: BTreeSet<String>,
     prospect: NamespaceProspect,
 }
@@ -31,7 +31,7 @@ enum NamespaceProspect {
 
 impl NeededNamespaces {
     /// `existing` is the placement from before this version.
-    pub fn of(version: &AppVersion, existing: Option<&Placement>) -> Self {
+    pub(crate) fn of(version: &AppVersion, existing: Option<&Placement>) -> Self {
         let names = version.missing_namespaces.lacking.clone();
         // A Pod or an operator's resource that gets applied may create the Namespace.
         let may_create = version.objects().any(|object| {

@@ -23,13 +23,13 @@ const REPEAT: Duration = Duration::from_secs(30);
 const BURST: usize = 6;
 
 #[derive(Clone, Copy)]
-pub enum Urgency {
+pub(crate) enum Urgency {
     Routine,
     Problem,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum PrintTime {
+pub(crate) enum PrintTime {
     Now,
     After(Duration),
     Never,
@@ -41,7 +41,7 @@ struct PrintedLine {
     cause: String,
 }
 
-pub struct ProgressLog {
+pub(crate) struct ProgressLog {
     recent: Vec<PrintedLine>,
     last_message: String,
     last_at: Instant,
@@ -50,7 +50,7 @@ pub struct ProgressLog {
 }
 
 impl ProgressLog {
-    pub const fn new(now: Instant) -> Self {
+    pub(super) const fn new(now: Instant) -> Self {
         Self {
             recent: Vec::new(),
             last_message: String::new(),
@@ -61,7 +61,7 @@ impl ProgressLog {
     }
 
     /// When to print the state. If that is now, it counts as printed.
-    pub fn offer(&mut self, found: &Readiness, urgency: Urgency, now: Instant) -> PrintTime {
+    pub(crate) fn offer(&mut self, found: &Readiness, urgency: Urgency, now: Instant) -> PrintTime {
         let cause = found.message.replace(|it: char| it.is_ascii_digit(), "");
         if cause != self.cause {
             (self.cause, self.cause_since) = (cause, now);

@@ -10,7 +10,7 @@ use windlass_plan::workloads::{Workload, Workloads};
 use windlass_status::conditions::find;
 
 /// Whether the division needs a user's action.
-pub fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool {
+pub(crate) fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool {
     let conditions = placement
         .status
         .as_ref()
@@ -20,7 +20,7 @@ pub fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool 
 }
 
 /// A workload whose counts don't add up to its total. Unreachable clusters may keep more than their share.
-pub fn find_count_mismatch<'a>(
+pub(crate) fn find_count_mismatch<'a>(
     observed: &ObservedState,
     workloads: &'a Workloads,
 ) -> Option<&'a Workload> {

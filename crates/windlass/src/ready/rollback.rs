@@ -42,7 +42,7 @@ pub(super) const ROLLED_BACK: &str = RunCondition::RolledBack.as_str();
 
 /// Whether `windlass rollback` waits, and how.
 #[derive(clap::Args)]
-pub struct RollbackWaitFlags {
+pub(crate) struct RollbackWaitFlags {
     /// Wait until all clusters are back. Exit codes: 3 after the timeout, 4 if the rollback fails or is called off.
     #[arg(long)]
     pub wait: bool,
@@ -64,7 +64,11 @@ impl RollbackWaitFlags {
     ///
     /// # Errors
     /// The rollback has failed, or has not ended in time; each has its exit code.
-    pub async fn wait_until_back(&self, hub: &Client, key: &ObjectKey) -> Result<String, Failure> {
+    pub(crate) async fn wait_until_back(
+        &self,
+        hub: &Client,
+        key: &ObjectKey,
+    ) -> Result<String, Failure> {
         let criteria = ReadinessCriteria {
             filter: None,
             tolerance: self.max_unreachable,
@@ -79,7 +83,7 @@ impl RollbackWaitFlags {
 
 /// Which complete rollbacks end a wait with success.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum AcceptedRollbacks {
+pub(crate) enum AcceptedRollbacks {
     /// The caller has placed the version on the hub.
     None,
     /// Those of the version on the hub.
@@ -106,7 +110,7 @@ pub(super) enum RollbackFollower {
 
 impl RollbackFollower {
     /// The state of the rollback; none if the wait is for the version on the hub.
-    pub async fn readiness(
+    pub(super) async fn readiness(
         &mut self,
         hub: &Client,
         placement: &Placement,
@@ -305,7 +309,7 @@ async fn is_on_hub(
 
 /// Fails if the version on the hub is one that a user has rolled back. The `windlass wait` that follows a
 /// `windlass place --no-wait` could not tell that somebody has asked for this version again.
-pub async fn refuse_undone_version(
+pub(crate) async fn refuse_undone_version(
     hub: &Client,
     key: &ObjectKey,
     filter: &ApiFilter,

@@ -29,7 +29,7 @@ pub(super) struct RunWatch {
 }
 
 impl RunWatch {
-    pub const fn new(hub: Client, notifier: watch::Sender<()>) -> Self {
+    pub(super) const fn new(hub: Client, notifier: watch::Sender<()>) -> Self {
         Self {
             hub,
             notifier,
@@ -60,14 +60,14 @@ impl RunWatch {
     }
 
     /// What the placement's run waits for.
-    pub fn describe_wait(&mut self, placement: &Placement) -> Option<String> {
+    pub(crate) fn describe_wait(&mut self, placement: &Placement) -> Option<String> {
         let runs = self.runs_of(placement);
         let mut open = newest_first(&runs).into_iter().filter(|it| !has_ended(it));
         open.find_map(|it| run_wait::describe(placement, &it.name_any(), it.status.as_ref()?))
     }
 
     /// The last run, if it has failed and no other one is open. The hub itself reports on automatic runs.
-    pub fn last_failure(&mut self, placement: &Placement) -> Option<UpdateRun> {
+    pub(crate) fn last_failure(&mut self, placement: &Placement) -> Option<UpdateRun> {
         let conditions = placement.status.as_ref()?.conditions.as_deref()?;
         if find(conditions, GateCondition::AutoRun.as_str()).is_some() {
             return None;

@@ -9,7 +9,7 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::placement::PlacementStatus;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MaxUnreachable {
+pub(crate) enum MaxUnreachable {
     Clusters(usize),
     Percent(usize),
 }
@@ -28,18 +28,18 @@ impl FromStr for MaxUnreachable {
 
 /// How many of the selected clusters are unreachable.
 #[derive(Clone, Copy)]
-pub struct UnreachableCount {
+pub(crate) struct UnreachableCount {
     pub unreachable: usize,
     pub total: usize,
 }
 
 impl MaxUnreachable {
-    pub const fn is_zero(self) -> bool {
+    pub(crate) const fn is_zero(self) -> bool {
         matches!(self, Self::Clusters(0) | Self::Percent(0))
     }
 
     /// Reports Ready if the only unfinished clusters are unreachable, and their number is within the limit.
-    pub fn apply(
+    pub(super) fn apply(
         self,
         found: Readiness,
         UnreachableCount { unreachable, total }: UnreachableCount,
@@ -66,7 +66,7 @@ impl MaxUnreachable {
 /// Returns the numbers of unreachable and of selected clusters, assuming that all reachable ones are done. A truncated
 /// status drops finished clusters before unreachable ones. So if it lists no finished cluster, all omitted clusters
 /// count as unreachable.
-pub fn count_unreachable(status: &PlacementStatus) -> UnreachableCount {
+pub(crate) fn count_unreachable(status: &PlacementStatus) -> UnreachableCount {
     let entries = status.placement_statuses.iter().flatten();
     let listed = entries.filter(|entry| entry.cluster_name.is_some());
     let marked = listed.clone().filter_map(mark_of).count();

@@ -21,7 +21,7 @@ const PORT: u16 = 8082;
 
 /// The hub's flags for the dashboard.
 #[derive(Clone, clap::Args)]
-pub struct HubFlags {
+pub(crate) struct HubFlags {
     /// Serve the dashboard. Each user signs in with their own token; the dashboard never uses the hub's permissions.
     #[arg(long, env = "WINDLASS_DASHBOARD", default_value = "false", action = ArgAction::Set, num_args = 0..=1,
         require_equals = true, default_missing_value = "true", value_parser = values::parse_bool)]
@@ -36,7 +36,7 @@ pub struct HubFlags {
 
 impl HubFlags {
     /// Binds the dashboard's address. The dashboard serves until the result is dropped.
-    pub async fn listen(
+    pub(crate) async fn listen(
         self,
         hub: &Files,
         filter: ApiFilter,
@@ -55,7 +55,7 @@ impl HubFlags {
 }
 
 /// Serves the dashboard with the client's credentials, until the future is dropped. Also returns its address.
-pub async fn serve(
+pub(crate) async fn serve(
     client: kube::Client,
     filter: ApiFilter,
 ) -> Result<(String, BoxFuture<'static, Infallible>), Failure> {
@@ -65,7 +65,7 @@ pub async fn serve(
     Ok((url, dashboard.serve(listener, Vec::new(), filter)))
 }
 
-pub async fn bind(port: Option<u16>) -> Result<TcpListener, Failure> {
+pub(crate) async fn bind(port: Option<u16>) -> Result<TcpListener, Failure> {
     let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let address = at(port.unwrap_or(PORT));
     let bound = match TcpListener::bind(address).await {

@@ -8,7 +8,7 @@ use windlass_cluster::lease::step::Timing;
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct LeaderElectionFlags {
+pub(crate) struct LeaderElectionFlags {
     /// Elect a leader: one of several processes is active, and the others stand by. Use false only if there is never
     /// more than one process.
     #[arg(long, env = "WINDLASS_LEADER_ELECT", default_value = "true", action = clap::ArgAction::Set,
@@ -39,7 +39,7 @@ pub struct LeaderElectionFlags {
 
 impl LeaderElectionFlags {
     /// Returns `None` if leader election is off. Rejects inconsistent durations.
-    pub fn timing(&self) -> Result<Option<Timing>, Failure> {
+    pub(crate) fn timing(&self) -> Result<Option<Timing>, Failure> {
         if !self.leader_elect {
             return Ok(None);
         }

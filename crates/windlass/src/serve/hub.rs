@@ -23,7 +23,7 @@ use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct HubArgs {
+pub(crate) struct HubArgs {
     /// Kubeconfig of the hub's API server. Default: the Pod's ServiceAccount; outside of a Pod, KUBECONFIG or
     /// ~/.kube/config.
     #[arg(long, env = "WINDLASS_KUBECONFIG")]
@@ -144,7 +144,7 @@ fn parse_byte_size(text: &str) -> Result<u64, String> {
 }
 
 /// Fails if a hub would not start with these flags.
-pub fn validate_flags(flags: &[String]) -> Result<(), Failure> {
+pub(crate) fn validate_flags(flags: &[String]) -> Result<(), Failure> {
     let words = ["windlass", "hub"]
         .into_iter()
         .chain(flags.iter().map(String::as_str));
@@ -165,7 +165,7 @@ pub fn validate_flags(flags: &[String]) -> Result<(), Failure> {
     options(args.map_err(first_line)?, Providers::default()).map(drop)
 }
 
-pub fn options(args: HubArgs, providers: Providers) -> Result<HubOptions, Failure> {
+pub(crate) fn options(args: HubArgs, providers: Providers) -> Result<HubOptions, Failure> {
     let rate = (args.hub_api_qps > 0.0).then(|| Rate::new(args.hub_api_qps, args.hub_api_burst));
     let rate = rate
         .transpose()

@@ -138,13 +138,13 @@ const ROWS: [IgnoredFlag; 44] = [
 
 /// The KubeFleet flags on the command line that have no effect in Windlass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct IgnoredKubeFleetFlags {
+pub(crate) struct IgnoredKubeFleetFlags {
     given: Vec<(&'static str, String)>,
 }
 
 impl IgnoredKubeFleetFlags {
     /// One warning for each flag whose value differs from Windlass's behaviour.
-    pub fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<String> {
         let warning = |(name, value): &(&'static str, String)| {
             let (.., same, why) = ROWS.iter().find(|(row, ..)| row == name)?;
             let asks = !same.contains(&value.as_str());
@@ -213,7 +213,7 @@ fn invalid_flag_error(name: &str, why: &str) -> clap::Error {
 
 /// Rewrites Go-style arguments for clap. Go accepts one dash as well as two. The hub-agent has no subcommands, so a
 /// command line that starts with a flag runs the hub.
-pub fn normalize_args(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
+pub(crate) fn normalize_args(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut args: Vec<OsString> = args.collect();
     let text = |index: usize| args.get(index).and_then(|arg| arg.to_str());
     let own = ["-h", "--help", "-V", "--version"];

@@ -6,17 +6,17 @@ use crate::flags::values;
 
 /// An address to listen on, or none.
 #[derive(Clone, Copy)]
-pub struct ListenAddress(Option<SocketAddr>);
+pub(crate) struct ListenAddress(Option<SocketAddr>);
 
 impl ListenAddress {
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         values::parse_listen_address(text).map(Self)
     }
 }
 
 /// The given address, or the default. In a Pod, the default is every interface, as in KubeFleet, so that Services and
 /// probes can reach it.
-pub fn address_or_default(
+pub(crate) fn address_or_default(
     asked: Option<ListenAddress>,
     pod: u16,
     outside: Option<u16>,

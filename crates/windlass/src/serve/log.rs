@@ -26,7 +26,7 @@ const HTTP_LIBRARIES: [&str; 6] = [
 
 /// Format of the log.
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
-pub enum LogFormat {
+pub(crate) enum LogFormat {
     /// Human-readable lines.
     Text,
     /// A JSON object per line.
@@ -34,7 +34,7 @@ pub enum LogFormat {
 }
 
 #[derive(clap::Args)]
-pub struct LogFlags {
+pub(crate) struct LogFlags {
     /// Format of the log.
     #[arg(long, env = "WINDLASS_LOG_FORMAT", default_value = "text")]
     pub log_format: LogFormat,
@@ -44,7 +44,7 @@ pub struct LogFlags {
 }
 
 /// Starts logging to stderr.
-pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
+pub(crate) fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     let filter = EnvFilter::try_new(filter_directives(level))
         .map_err(|error| format!("--log-level {level}: {error}"))?;
     let log = tracing_subscriber::fmt()

@@ -8,24 +8,24 @@ use windlass_client::Failure;
 
 /// Exports traces until the result is dropped.
 #[cfg(feature = "otlp")]
-pub fn export(endpoint: &Url) -> Result<exporter::Exporter, Failure> {
+pub(crate) fn export(endpoint: &Url) -> Result<exporter::Exporter, Failure> {
     exporter::Exporter::start(endpoint)
 }
 
 #[cfg(not(feature = "otlp"))]
-pub fn export(_: &Url) -> Result<(), Failure> {
+pub(crate) fn export(_: &Url) -> Result<(), Failure> {
     Err("--otlp-endpoint: this build can't send traces; build it with the feature otlp".into())
 }
 
 /// Whether OpenTelemetry's standard variables turn traces off.
-pub fn is_turned_off(variable: impl Fn(&str) -> Option<String>) -> bool {
+pub(crate) fn is_turned_off(variable: impl Fn(&str) -> Option<String>) -> bool {
     let is =
         |name, word| variable(name).is_some_and(|value| value.trim().eq_ignore_ascii_case(word));
     is("OTEL_SDK_DISABLED", "true") || is("OTEL_TRACES_EXPORTER", "none")
 }
 
 /// Reads the URL of a collector, and adds the path for traces if it is missing.
-pub fn parse_endpoint(text: &str) -> Result<Url, String> {
+pub(crate) fn parse_endpoint(text: &str) -> Result<Url, String> {
     const PATH: &str = "/v1/traces";
     let url = Url::parse(text)
         .ok()

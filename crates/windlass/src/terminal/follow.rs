@@ -11,7 +11,7 @@ use super::screen::Screen;
 const REDRAW: Duration = Duration::from_secs(1);
 
 /// The progress of the operation on the screen.
-pub enum FollowProgress {
+pub(crate) enum FollowProgress {
     Open,
     /// The operation is done if nothing changes for this long.
     Settles(Duration),
@@ -20,7 +20,7 @@ pub enum FollowProgress {
 }
 
 /// Calls `check` to redraw after each change and each second, until the operation is done.
-pub async fn redraw_until_done(
+pub(crate) async fn redraw_until_done(
     mut changes: watch::Receiver<()>,
     mut screen: Screen,
     mut check: impl FnMut(&mut Screen) -> Result<FollowProgress, Failure>,
@@ -42,7 +42,7 @@ pub async fn redraw_until_done(
 }
 
 /// Applies an optional timeout. `late` builds the error message from the timeout in seconds.
-pub async fn with_timeout(
+pub(crate) async fn with_timeout(
     limit: Option<Duration>,
     followed: impl Future<Output = Result<(), Failure>>,
     late: impl FnOnce(u64) -> String,

@@ -14,7 +14,7 @@ use windlass_views::table::line;
 use super::output::Output;
 
 /// An unreadable object in a list.
-pub struct UnreadableEntry {
+pub(crate) struct UnreadableEntry {
     pub kind: ApiResource,
     /// The JSON field that holds the object's name in the readable entries.
     pub name_field: &'static str,
@@ -23,7 +23,7 @@ pub struct UnreadableEntry {
 }
 
 impl UnreadableEntry {
-    pub fn of(kind: ApiResource, name_field: &'static str, object: &Unreadable) -> Self {
+    pub(crate) fn of(kind: ApiResource, name_field: &'static str, object: &Unreadable) -> Self {
         Self {
             kind,
             name_field,
@@ -33,7 +33,7 @@ impl UnreadableEntry {
     }
 
     /// Builds the entries for unreadable objects of a type that exists in both scopes.
-    pub fn from_scoped_objects<K: Resource<DynamicType = Scope>>(
+    pub(crate) fn from_scoped_objects<K: Resource<DynamicType = Scope>>(
         name_field: &'static str,
         objects: &[Unreadable],
     ) -> Vec<Self> {
@@ -44,18 +44,18 @@ impl UnreadableEntry {
         objects.iter().map(entry).collect()
     }
 
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         naming::name(&self.kind.kind, &self.kind.group, &self.key.name)
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         line(&format!(
             "{} {} can't be read: {}",
             self.kind.kind, self.key, self.error
         ))
     }
 
-    pub fn view(&self) -> Value {
+    pub(crate) fn view(&self) -> Value {
         let mut view = json!({ self.name_field: self.key.name, "unreadable": self.error });
         if !self.key.namespace.is_empty() {
             view["namespace"] = json!(self.key.namespace);
@@ -72,7 +72,7 @@ enum PrintedListItem<'a, V> {
 }
 
 /// Prints a list with its unreadable objects. `table` shows the `views`, and `notes` follow it.
-pub fn print_list<V: Serialize>(
+pub(crate) fn print_list<V: Serialize>(
     output: Output,
     table: &str,
     notes: &str,

@@ -27,7 +27,7 @@ use super::output::{self, Output};
 
 /// One object, rendered in every output format.
 #[derive(Clone, PartialEq)]
-pub struct ObjectRow {
+pub(crate) struct ObjectRow {
     pub name: String,
     pub cells: Vec<String>,
     pub view: Value,
@@ -37,7 +37,7 @@ pub struct ObjectRow {
 type RowBuilder<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<ObjectRow>, Failure> + Sync);
 
 /// The objects to watch, and how to print them.
-pub struct WatchedList<'a> {
+pub(crate) struct WatchedList<'a> {
     pub kinds: Vec<ApiResource>,
     /// The namespace to watch. Empty for all namespaces.
     pub namespace: &'a str,
@@ -50,7 +50,9 @@ pub struct WatchedList<'a> {
 }
 
 /// The kinds to watch: the namespaced kind, plus the cluster-scoped kind if no namespace is given.
-pub fn kinds_to_watch<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<ApiResource> {
+pub(crate) fn kinds_to_watch<K: Resource<DynamicType = Scope>>(
+    namespace: &str,
+) -> Vec<ApiResource> {
     let scopes = Scope::BOTH
         .iter()
         .filter(|scope| namespace.is_empty() || **scope == Scope::Namespaced);
@@ -59,7 +61,11 @@ pub fn kinds_to_watch<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<
 
 impl WatchedList<'_> {
     /// Watches and prints the objects until the output is closed.
-    pub async fn watch(&self, client: &Client, limit: Option<Duration>) -> Result<(), Failure> {
+    pub(crate) async fn watch(
+        &self,
+        client: &Client,
+        limit: Option<Duration>,
+    ) -> Result<(), Failure> {
         follow::with_timeout(limit, self.print_changes(client), |seconds| {
             format!("the watch timed out after {seconds} s")
         })
@@ -122,7 +128,7 @@ impl WatchedList<'_> {
 }
 
 /// Decodes an object through JSON text, as the caches do, so that no second decoder is compiled for the type.
-pub fn decode_object<K: DeserializeOwned + 'static>(object: &Value) -> Result<K, String> {
+pub(crate) fn decode_object<K: DeserializeOwned + 'static>(object: &Value) -> Result<K, String> {
     once::decode(&object.to_string())
 }
 

@@ -5,7 +5,7 @@ use windlass_client::{Failure, stdio};
 
 /// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Output {
+pub(crate) enum Output {
     /// Human-readable text.
     Table,
     /// Human-readable text with more details.
@@ -20,16 +20,16 @@ pub enum Output {
 
 impl Output {
     /// Whether the format is human-readable.
-    pub const fn is_text(self) -> bool {
+    pub(crate) const fn is_text(self) -> bool {
         matches!(self, Self::Table | Self::Wide)
     }
 
-    pub const fn is_wide(self) -> bool {
+    pub(crate) const fn is_wide(self) -> bool {
         matches!(self, Self::Wide)
     }
 
     /// Prints a result in this format.
-    pub fn print(
+    pub(crate) fn print(
         self,
         text: &str,
         view: &impl Serialize,
@@ -45,7 +45,7 @@ impl Output {
 }
 
 /// Converts JSON to YAML. Serializing a view directly would turn its enums into YAML tags.
-pub fn json_to_yaml(json: &str) -> Result<String, Failure> {
+pub(crate) fn json_to_yaml(json: &str) -> Result<String, Failure> {
     Ok(yaml_serde::to_string(&serde_json::from_str::<
         yaml_serde::Value,
     >(json)?)?)

@@ -12,10 +12,10 @@ use super::output::{self, Output};
 /// The default height, if the terminal does not report one.
 const HEIGHT: usize = 24;
 /// The maximum number of clusters in a table that is redrawn.
-pub const ROWS: usize = 20;
+pub(crate) const ROWS: usize = 20;
 
 /// The current state of a watched object.
-pub trait ScreenContent {
+pub(crate) trait ScreenContent {
     /// The full text, for a terminal.
     fn whole(&self, output: Output, now: Timestamp) -> String;
     /// A summary in one line.
@@ -29,7 +29,7 @@ pub trait ScreenContent {
     fn json(&self) -> Result<String, Failure>;
 }
 
-pub struct Screen {
+pub(crate) struct Screen {
     output: Output,
     is_terminal: bool,
     /// The text that was shown last.
@@ -40,11 +40,11 @@ pub struct Screen {
 
 impl Screen {
     /// A screen for standard output.
-    pub fn for_stdout(output: Output) -> Self {
+    pub(crate) fn for_stdout(output: Output) -> Self {
         Self::new(output, std::io::stdout().is_terminal())
     }
 
-    pub fn new(output: Output, is_terminal: bool) -> Self {
+    pub(crate) fn new(output: Output, is_terminal: bool) -> Self {
         Self {
             output,
             // Never redraw JSON, YAML or names, even on a terminal.
@@ -58,7 +58,7 @@ impl Screen {
     ///
     /// # Errors
     /// Writing fails for another reason than a closed pipe.
-    pub fn show(
+    pub(crate) fn show(
         &mut self,
         shown: &dyn ScreenContent,
         now: Timestamp,
@@ -70,7 +70,7 @@ impl Screen {
     }
 
     /// The text to write, or `None` if nothing has changed.
-    pub fn next_output(
+    pub(crate) fn next_output(
         &mut self,
         of: &dyn ScreenContent,
         now: Timestamp,

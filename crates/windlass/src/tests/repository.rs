@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 /// The folders that have pages, sources or manifests.
 const FOLDERS: [&str; 7] = ["crates", "crds", "deploy", "docs", "e2e", "hack", "tests"];
 
-pub fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
 /// The paths of the repository's files.
-pub fn files() -> Vec<String> {
+pub(crate) fn files() -> Vec<String> {
     let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(root().join(&folder))
@@ -31,7 +31,7 @@ pub fn files() -> Vec<String> {
 }
 
 /// Fails unless a folder has exactly these pages. With `WINDLASS_RECORD`, which `command` sets, writes them first.
-pub fn assert_generated(folder: &str, pages: &BTreeMap<String, String>, command: &str) {
+pub(crate) fn assert_generated(folder: &str, pages: &BTreeMap<String, String>, command: &str) {
     let path = root().join(folder);
     if std::env::var_os("WINDLASS_RECORD").is_some() {
         drop(std::fs::remove_dir_all(&path));

@@ -69,7 +69,7 @@ fn literal(inside: &str) -> (String, &str) {
 
 /// Splits each suggested command into words. A placeholder, such as `{name}` or `NAME`, stands for a name. At the end
 /// of a word, it stands for optional flags.
-pub fn suggestions(text: &str) -> Vec<Vec<String>> {
+pub(crate) fn suggestions(text: &str) -> Vec<Vec<String>> {
     let ends = [";", ", ", ": ", ". ", ")", "`", "\n", "  ", " |"];
     let one = |(at, _)| {
         let line: &str = &text[at..];

@@ -1,15 +1,15 @@
 //! The manifests that users write for an app.
 
 mod charts;
-pub mod large;
+pub(crate) mod large;
 mod listed;
-pub mod repository;
+pub(crate) mod repository;
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-pub use windlass_fakes::paths::{collection, path};
+pub(crate) use windlass_fakes::paths::{collection, path};
 use windlass_sim::Server;
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
@@ -20,9 +20,9 @@ use crate::oracle::rules::{
 use crate::script::{ClassState, Feature, Quality, Tuning};
 use crate::wish::Wish;
 
-pub const API: &str = "placement.kubernetes-fleet.io/v1beta1";
+pub(crate) const API: &str = "placement.kubernetes-fleet.io/v1beta1";
 const GROUP: &str = "/apis/placement.kubernetes-fleet.io/v1beta1";
-pub const PROMETHEUS: &str = "prometheus";
+pub(crate) const PROMETHEUS: &str = "prometheus";
 
 /// A time zone, and the day and hour there when the simulation begins.
 const ZONES: [(&str, &str, u64); 3] = [
@@ -31,12 +31,12 @@ const ZONES: [(&str, &str, u64); 3] = [
     ("America/New_York", "Tue", 19),
 ];
 
-pub fn path_of(resource: &str, name: &str) -> String {
+pub(crate) fn path_of(resource: &str, name: &str) -> String {
     format!("{GROUP}/{resource}/{name}")
 }
 
 /// Writes a placement that selects the namespace with the placement's name.
-pub fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
+pub(crate) fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
     let selector = json!({ "group": "", "version": "v1", "kind": "Namespace", "name": name });
     let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1",
         "kind": "ClusterResourcePlacement", "metadata": { "name": name },
@@ -45,11 +45,11 @@ pub fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
 }
 
 /// A rolling update with this `maxUnavailable`.
-pub fn rolling(unavailable: &Value) -> Value {
+pub(crate) fn rolling(unavailable: &Value) -> Value {
     json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": unavailable, "unavailablePeriodSeconds": 0 } })
 }
 
-pub fn write_class(hub: &Server, name: &str, spec: &Value) {
+pub(crate) fn write_class(hub: &Server, name: &str, spec: &Value) {
     let class = class_object(name, spec);
     apply(hub, &path(&class), &class);
 }
@@ -60,7 +60,7 @@ fn class_object(name: &str, spec: &Value) -> Value {
 }
 
 /// Sets an annotation of an object, or removes it with null.
-pub fn annotate(hub: &Server, path: &str, key: &str, value: &Value) {
+pub(crate) fn annotate(hub: &Server, path: &str, key: &str, value: &Value) {
     merge(
         hub,
         path,
@@ -69,13 +69,13 @@ pub fn annotate(hub: &Server, path: &str, key: &str, value: &Value) {
 }
 
 /// Gives a cluster labels, if it is in the fleet.
-pub fn label(hub: &Server, member: &str, labels: &Value) {
+pub(crate) fn label(hub: &Server, member: &str, labels: &Value) {
     let patch = json!({ "metadata": { "labels": labels } });
     merge(hub, &format!("{MEMBER_CLUSTERS}/{member}"), &patch);
 }
 
 /// An object that users apply if they want it, and otherwise delete.
-pub struct Manifest {
+pub(crate) struct Manifest {
     pub object: Value,
     pub is_wanted: bool,
 }
@@ -84,7 +84,7 @@ const fn when(is_wanted: bool, object: Value) -> Manifest {
     Manifest { object, is_wanted }
 }
 
-pub fn gadget_definition() -> Value {
+pub(crate) fn gadget_definition() -> Value {
     definition("example.com", "Gadget", "gadgets")
 }
 
@@ -111,7 +111,7 @@ impl Wish {
     }
 
     /// An object of the placement's scope.
-    pub fn scoped(&self, kind: &str, name: &str, spec: &Value) -> Value {
+    pub(crate) fn scoped(&self, kind: &str, name: &str, spec: &Value) -> Value {
         match self.has(Feature::Namespaced) {
             true => {
                 json!({ "apiVersion": API, "kind": kind, "metadata": { "name": name, "namespace": self.name }, "spec": spec })
@@ -122,7 +122,7 @@ impl Wish {
         }
     }
 
-    pub fn namespace(&self) -> Value {
+    pub(crate) fn namespace(&self) -> Value {
         json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": self.name, "labels": { "tuning": "0" } } })
     }
 
@@ -135,7 +135,7 @@ impl Wish {
         }
     }
 
-    pub fn deployment(&self) -> Value {
+    pub(crate) fn deployment(&self) -> Value {
         let container = json!({ "name": "c", "image": self.image_name(), "resources": { "requests": { "cpu": "1" } } });
         let spec = json!({ "spec": { "replicas": self.total, "selector": { "matchLabels": { "app": "app" } },
             "template": { "metadata": { "labels": { "app": "app", "tuning": "0" } }, "spec": { "containers": [container] } } } });
@@ -176,7 +176,7 @@ impl Wish {
     }
 
     /// Everything that makes a version.
-    pub fn content(&self) -> Vec<Manifest> {
+    pub(crate) fn content(&self) -> Vec<Manifest> {
         let image = self.image();
         let config = |name| {
             self.object(
@@ -337,7 +337,7 @@ impl Wish {
         selectors
     }
 
-    pub fn placement(&self) -> Value {
+    pub(crate) fn placement(&self) -> Value {
         let mut strategy = match self.app.is_staged() {
             true => json!({ "type": "External" }),
             false => {
@@ -376,7 +376,7 @@ impl Wish {
     }
 
     /// The placement, and the objects that say how it rolls out.
-    pub fn rollout(&self, rules: &Rules) -> Vec<Manifest> {
+    pub(crate) fn rollout(&self, rules: &Rules) -> Vec<Manifest> {
         let budget = json!({ "apiVersion": API, "kind": "ClusterResourcePlacementDisruptionBudget",
             "metadata": { "name": self.name }, "spec": { "maxUnavailable": 1 } });
         let is_staged = self.app.is_staged();

@@ -3,7 +3,7 @@
 
 use crate::oracle::verdicts::{Rule, Situation, Violation};
 
-pub struct Expected {
+pub(crate) struct Expected {
     /// The name of its script, whose comment says what goes wrong.
     pub name: &'static str,
     pub rules: &'static [Rule],
@@ -11,13 +11,13 @@ pub struct Expected {
 }
 
 impl Expected {
-    pub fn covers(&self, violation: &Violation) -> bool {
+    pub(crate) fn covers(&self, violation: &Violation) -> bool {
         self.rules.contains(&violation.rule) && violation.situation == Some(self.situation)
     }
 }
 
-pub fn is_expected(violation: &Violation) -> bool {
+pub(crate) fn is_expected(violation: &Violation) -> bool {
     EXPECTED.iter().any(|it| it.covers(violation))
 }
 
-pub const EXPECTED: &[Expected] = &[];
+pub(crate) const EXPECTED: &[Expected] = &[];

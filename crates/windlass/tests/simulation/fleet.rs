@@ -21,29 +21,29 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
 
-pub const HUB: &str = "hub";
+pub(crate) const HUB: &str = "hub";
 /// A fleet has the first few of these.
-pub const MEMBERS: [&str; 5] = ["member-1", "member-2", "member-3", "member-4", "member-5"];
-pub const MEMBER_CLUSTERS: &str = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters";
+pub(crate) const MEMBERS: [&str; 5] = ["member-1", "member-2", "member-3", "member-4", "member-5"];
+pub(crate) const MEMBER_CLUSTERS: &str = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters";
 /// How long pods take until they are ready.
 const READY_AFTER: Duration = Duration::from_secs(3);
 /// An image that no cluster can pull, in any version.
-pub const MISSING: &str = "missing";
+pub(crate) const MISSING: &str = "missing";
 /// An upper bound on the number of an app's versions.
 const VERSIONS: u64 = 100;
 
 /// A single-threaded runtime, whose clock advances when all tasks are idle.
-pub fn runtime() -> tokio::runtime::Runtime {
+pub(crate) fn runtime() -> tokio::runtime::Runtime {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     builder.enable_time().start_paused(true).build().unwrap()
 }
 
-pub fn address(name: &str) -> String {
+pub(crate) fn address(name: &str) -> String {
     format!("https://{name}.example")
 }
 
 /// The start time of every simulation. It is in the past, so that no file on this machine looks old to a hub.
-pub fn epoch() -> Timestamp {
+pub(crate) fn epoch() -> Timestamp {
     "2020-01-01T00:00:00Z".parse().unwrap()
 }
 
@@ -52,7 +52,7 @@ type Backups = BTreeMap<&'static str, Backup>;
 /// Who applies objects on a member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Delivery {
+pub(crate) enum Delivery {
     #[default]
     Push,
     Agent,
@@ -66,7 +66,7 @@ struct Bare {
 }
 
 /// Creates fleets in their initial state, and has their kubeconfigs.
-pub struct Template {
+pub(crate) struct Template {
     folder: PathBuf,
 }
 
@@ -78,13 +78,19 @@ impl Drop for Template {
 
 /// The servers of one simulation.
 #[derive(Clone)]
-pub struct Fleet {
+pub(crate) struct Fleet {
     servers: Arc<BTreeMap<&'static str, Server>>,
     deliveries: Arc<Mutex<BTreeMap<&'static str, Delivery>>>,
 }
 
 /// Sends a request as an administrator, without injected faults. Returns whether it was rejected, and the response.
-pub fn ask(server: &Server, method: &str, path: &str, type_: &str, body: &Value) -> (bool, Value) {
+pub(crate) fn ask(
+    server: &Server,
+    method: &str,
+    path: &str,
+    type_: &str,
+    body: &Value,
+) -> (bool, Value) {
     let body = if body.is_null() {
         String::new()
     } else {
@@ -107,23 +113,28 @@ pub fn ask(server: &Server, method: &str, path: &str, type_: &str, body: &Value)
 }
 
 /// Sends a merge patch. Returns whether the server has accepted it.
-pub fn merge(server: &Server, path: &str, patch: &Value) -> bool {
+pub(crate) fn merge(server: &Server, path: &str, patch: &Value) -> bool {
     !ask(server, "PATCH", path, "application/merge-patch+json", patch).0
 }
 
 /// Deletes an object, if it is there.
-pub fn delete(server: &Server, path: &str) {
+pub(crate) fn delete(server: &Server, path: &str) {
     let options = json!({ "propagationPolicy": "Background" });
     ask(server, "DELETE", path, "application/json", &options);
 }
 
 /// Applies an object as a user would.
-pub fn apply(server: &Server, path: &str, object: &Value) {
+pub(crate) fn apply(server: &Server, path: &str, object: &Value) {
     apply_as(server, "me", path, object).unwrap();
 }
 
 /// Applies an object server-side. The error has the server's answer.
-pub fn apply_as(server: &Server, manager: &str, path: &str, object: &Value) -> Result<(), String> {
+pub(crate) fn apply_as(
+    server: &Server,
+    manager: &str,
+    path: &str,
+    object: &Value,
+) -> Result<(), String> {
     let path = format!("{path}?fieldManager={manager}&force=true");
     let type_ = "application/apply-patch+yaml";
     let (is_refused, answer) = ask(server, "PATCH", &path, type_, object);
@@ -133,7 +144,7 @@ pub fn apply_as(server: &Server, manager: &str, path: &str, object: &Value) -> R
     }
 }
 
-pub fn new_folder() -> PathBuf {
+pub(crate) fn new_folder() -> PathBuf {
     static MADE: AtomicU64 = AtomicU64::new(0);
     let number = MADE.fetch_add(1, Ordering::Relaxed);
     let name = format!("windlass-simulation-{}-{number}", std::process::id());
@@ -143,7 +154,7 @@ pub fn new_folder() -> PathBuf {
 }
 
 impl Template {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let folder = new_folder();
         for (name, text) in &bare().kubeconfigs {
             std::fs::write(folder.join(name), text).unwrap();
@@ -151,17 +162,17 @@ impl Template {
         Self { folder }
     }
 
-    pub fn kubeconfig(&self) -> PathBuf {
+    pub(crate) fn kubeconfig(&self) -> PathBuf {
         self.folder.join(HUB)
     }
 
     /// A fleet of three members in push mode.
-    pub fn fleet(&self) -> Fleet {
+    pub(crate) fn fleet(&self) -> Fleet {
         self.fleet_with(&[Delivery::Push; 3])
     }
 
     /// A fleet with a member for each delivery. All have joined.
-    pub fn fleet_with(&self, deliveries: &[Delivery]) -> Fleet {
+    pub(crate) fn fleet_with(&self, deliveries: &[Delivery]) -> Fleet {
         let deliveries = BTreeMap::from_iter(MEMBERS.into_iter().zip(deliveries.iter().copied()));
         let joined = apart(async || join_all(&self.folder, &deliveries).await);
         Fleet {
@@ -218,7 +229,7 @@ fn bare() -> &'static Bare {
     BARE.get_or_init(|| apart(create))
 }
 
-pub fn options(kubeconfig: &Path) -> HubOptions {
+pub(crate) fn options(kubeconfig: &Path) -> HubOptions {
     HubOptions {
         kubeconfig: Some(kubeconfig.to_owned()),
         metrics_bind_address: None,
@@ -241,7 +252,7 @@ pub fn options(kubeconfig: &Path) -> HubOptions {
     }
 }
 
-pub fn workloads(name: &str) -> Workloads {
+pub(crate) fn workloads(name: &str) -> Workloads {
     Workloads {
         ready_after: (name != HUB).then_some(READY_AFTER),
         missing_images: (1..VERSIONS)
@@ -251,7 +262,7 @@ pub fn workloads(name: &str) -> Workloads {
 }
 
 /// The API server of a hub, with its CustomResourceDefinitions, and a kubeconfig for it in a folder.
-pub fn new_hub(folder: &Path) -> Server {
+pub(crate) fn new_hub(folder: &Path) -> Server {
     let hub = new_server(HUB, folder);
     for definition in windlass_api::crd::hub_crds().unwrap() {
         let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
@@ -261,13 +272,13 @@ pub fn new_hub(folder: &Path) -> Server {
 }
 
 /// The API server of a cluster with one node, and a kubeconfig for it in a folder.
-pub fn new_member(name: &str, folder: &Path) -> Server {
+pub(crate) fn new_member(name: &str, folder: &Path) -> Server {
     let server = new_server(name, folder);
     add_node(&server);
     server
 }
 
-pub fn add_node(server: &Server) {
+pub(crate) fn add_node(server: &Server) {
     server.add_node(&Node {
         name: "node-1",
         labels: &[],
@@ -285,17 +296,17 @@ fn new_server(name: &str, folder: &Path) -> Server {
 }
 
 /// Runs `windlass join` for a member.
-pub async fn join(name: &str, folder: &Path) {
+pub(crate) async fn join(name: &str, folder: &Path) {
     join_with(name, folder, &[]).await.unwrap();
 }
 
 /// Runs `windlass join --pull` for a member, without waiting for its agent.
-pub async fn join_pull(name: &str, folder: &Path) -> Result<(), String> {
+pub(crate) async fn join_pull(name: &str, folder: &Path) -> Result<(), String> {
     let flags = ["--pull", "--no-wait", "--image", "windlass:1"];
     join_with(name, folder, &flags).await
 }
 
-pub async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), String> {
+pub(crate) async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), String> {
     let path = |name: &str| folder.join(name).display().to_string();
     let (hub, member) = (path(HUB), path(name));
     let mut words = vec!["windlass", "join", name, "--quiet"];
@@ -306,7 +317,7 @@ pub async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), 
 }
 
 /// Adds a member for KubeFleet's agent, as the manual says.
-pub fn join_kubefleet(name: &str, hub: &Server, member: &Server) {
+pub(crate) fn join_kubefleet(name: &str, hub: &Server, member: &Server) {
     let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     member.put(definitions, &windlass_api::crd::applied_work().unwrap());
     let cluster = json!({ "apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",
@@ -342,47 +353,47 @@ async fn join_all(folder: &Path, deliveries: &BTreeMap<&'static str, Delivery>) 
 }
 
 impl Fleet {
-    pub fn members(&self) -> Vec<&'static str> {
+    pub(crate) fn members(&self) -> Vec<&'static str> {
         self.deliveries.lock().keys().copied().collect()
     }
 
     /// The member with this name, if there is one.
-    pub fn member(&self, name: &str) -> Option<&'static str> {
+    pub(crate) fn member(&self, name: &str) -> Option<&'static str> {
         let found = self.servers.get_key_value(name);
         found.map(|(name, _)| *name).filter(|name| *name != HUB)
     }
 
     /// How users last wanted a member to get its objects.
-    pub fn delivery(&self, member: &str) -> Delivery {
+    pub(crate) fn delivery(&self, member: &str) -> Delivery {
         self.deliveries.lock()[member]
     }
 
-    pub fn set_delivery(&self, member: &'static str, delivery: Delivery) {
+    pub(crate) fn set_delivery(&self, member: &'static str, delivery: Delivery) {
         self.deliveries.lock().insert(member, delivery);
     }
 
     /// The members with our agent.
-    pub fn agents(&self) -> Vec<&'static str> {
+    pub(crate) fn agents(&self) -> Vec<&'static str> {
         let mut members = self.members();
         members.retain(|it| self.delivery(it) == Delivery::Agent);
         members
     }
 
-    pub fn server(&self, name: &str) -> &Server {
+    pub(crate) fn server(&self, name: &str) -> &Server {
         &self.servers[name]
     }
 
-    pub fn servers(&self) -> impl Iterator<Item = (&'static str, &Server)> {
+    pub(crate) fn servers(&self) -> impl Iterator<Item = (&'static str, &Server)> {
         self.servers.iter().map(|(name, server)| (*name, server))
     }
 
     /// Applies an object on the hub as a user would.
-    pub fn apply(&self, path: &str, object: &Value) {
+    pub(crate) fn apply(&self, path: &str, object: &Value) {
         apply(self.server(HUB), path, object);
     }
 
     /// Deletes an object on the hub, if it is there.
-    pub fn delete(&self, path: &str) {
+    pub(crate) fn delete(&self, path: &str) {
         delete(self.server(HUB), path);
     }
 }

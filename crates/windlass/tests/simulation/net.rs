@@ -26,16 +26,16 @@ type Error = Box<dyn std::error::Error + Send + Sync>;
 const LATENCY: Duration = Duration::from_millis(5);
 
 /// Returns true with a probability of 1 in `times`.
-pub fn once_in(random: &mut Random, times: u64) -> bool {
+pub(crate) fn once_in(random: &mut Random, times: u64) -> bool {
     random.below(times) == 0
 }
 
-pub fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+pub(crate) fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
     choices[usize::try_from(random.below(choices.len() as u64)).unwrap()]
 }
 
 /// A write that a server has answered.
-pub struct Write<'a> {
+pub(crate) struct Write<'a> {
     pub server: &'static str,
     pub method: &'a Method,
     pub path: &'a str,
@@ -44,7 +44,7 @@ pub struct Write<'a> {
 }
 
 /// Checks a simulation while it runs.
-pub trait Observer: Send + Sync + 'static {
+pub(crate) trait Observer: Send + Sync + 'static {
     fn written(&self, fleet: &Fleet, write: &Write<'_>);
 
     /// Called when a request to a server hits a fault of this duration.
@@ -120,7 +120,7 @@ struct State {
 }
 
 /// The network of one simulation. Its faults depend only on the seed.
-pub struct Net {
+pub(crate) struct Net {
     state: Mutex<State>,
     conduct: Mutex<Conduct>,
     begun: clock::Instant,
@@ -161,7 +161,7 @@ fn with_faults(
 }
 
 impl Net {
-    pub fn new(setting: &Setting, is_loud: bool) -> Self {
+    pub(crate) fn new(setting: &Setting, is_loud: bool) -> Self {
         let random = Random(setting.dice);
         let faults = Some(setting.faults).filter(|it| *it > 0);
         Self {
@@ -195,20 +195,20 @@ impl Net {
         self.state.lock()
     }
 
-    pub fn conduct(&self) -> MutexGuard<'_, Conduct> {
+    pub(crate) fn conduct(&self) -> MutexGuard<'_, Conduct> {
         self.conduct.lock()
     }
 
-    pub fn add_agent(&self, member: &'static str, process: &Process) {
+    pub(crate) fn add_agent(&self, member: &'static str, process: &Process) {
         self.state().agents.push((member, process.clone()));
         self.state().started.insert(member);
     }
 
-    pub fn take_started_agents(&self) -> BTreeSet<&'static str> {
+    pub(crate) fn take_started_agents(&self) -> BTreeSet<&'static str> {
         std::mem::take(&mut self.state().started)
     }
 
-    pub fn sever(&self, member: &'static str, is_severed: bool) {
+    pub(crate) fn sever(&self, member: &'static str, is_severed: bool) {
         match is_severed {
             true => self.state().severed.insert(member),
             false => self.state().severed.remove(member),
@@ -223,19 +223,19 @@ impl Net {
     }
 
     /// Kills all processes of a member's agent.
-    pub fn kill_agent(&self, member: &str) {
+    pub(crate) fn kill_agent(&self, member: &str) {
         let agents = self.state().agents.clone();
         let own = agents.iter().filter(|(of, _)| *of == member);
         own.for_each(|(_, process)| process.kill());
     }
 
     /// Kills a member's agent when it sends a write, after `writes` more writes have passed.
-    pub fn kill_agent_in(&self, member: &'static str, writes: u64) {
+    pub(crate) fn kill_agent_in(&self, member: &'static str, writes: u64) {
         self.state().agent_dies_in.insert(member, writes);
     }
 
     /// Cuts off a member's agent from a server, also after a restart. `None` ends the partition.
-    pub fn cut_agent(&self, member: &'static str, server: Option<&'static str>) {
+    pub(crate) fn cut_agent(&self, member: &'static str, server: Option<&'static str>) {
         match server {
             Some(server) => self.state().cuts.insert(member, server),
             None => self.state().cuts.remove(member),
@@ -243,7 +243,7 @@ impl Net {
     }
 
     /// Stops the faults of single requests, and the crashes.
-    pub fn heal(&self) {
+    pub(crate) fn heal(&self) {
         let mut state = self.state();
         (state.faults, state.dies_in, state.dies_after) = (None, None, None);
         state.agent_dies_in.clear();
@@ -251,13 +251,13 @@ impl Net {
     }
 
     /// Cuts off a single process from a server. `None` ends the partition.
-    pub fn part(&self, server: Option<&'static str>) {
+    pub(crate) fn part(&self, server: Option<&'static str>) {
         let mut state = self.state();
         (state.parts_from, state.apart) = (server, None);
     }
 
     /// Delays what a server's watches report about all objects of a resource. Reads are not delayed.
-    pub fn lag(&self, server: &'static str, resource: &'static str, lasts: Duration) {
+    pub(crate) fn lag(&self, server: &'static str, resource: &'static str, lasts: Duration) {
         let until = clock::monotonic() + lasts;
         self.state().lag = Some(Lag {
             server,
@@ -297,15 +297,15 @@ impl Net {
     }
 
     /// Kills the process that sends a write, after `writes` more writes have passed.
-    pub fn kill_in(&self, writes: u64) {
+    pub(crate) fn kill_in(&self, writes: u64) {
         self.state().dies_in = Some(writes);
     }
 
-    pub fn kill_after(&self, path: &'static str) {
+    pub(crate) fn kill_after(&self, path: &'static str) {
         self.state().dies_after = Some(path);
     }
 
-    pub fn lose_next(&self, path: &'static str, after: Duration) {
+    pub(crate) fn lose_next(&self, path: &'static str, after: Duration) {
         self.state().loses = Some((path, after));
     }
 
@@ -318,39 +318,39 @@ impl Net {
             .is_some()
     }
 
-    pub fn writes(&self) -> u64 {
+    pub(crate) fn writes(&self) -> u64 {
         self.state().writes
     }
 
     /// The number of writes to one object that its server has refused.
-    pub fn refused(&self, server: &'static str, path: String) -> u64 {
+    pub(crate) fn refused(&self, server: &'static str, path: String) -> u64 {
         let state = self.state();
         state.refused.get(&(server, path)).copied().unwrap_or(0)
     }
 
-    pub fn changes(&self) -> u64 {
+    pub(crate) fn changes(&self) -> u64 {
         self.state().changes
     }
 
     /// Counts a write that has not come through this network.
-    pub fn count_change(&self) {
+    pub(crate) fn count_change(&self) {
         let mut state = self.state();
         state.writes += 1;
         state.changes += 1;
     }
 
     /// Lets one in this many requests hit a fault, and returns the setting until now.
-    pub fn set_faults(&self, faults: Option<u64>) -> Option<u64> {
+    pub(crate) fn set_faults(&self, faults: Option<u64>) -> Option<u64> {
         std::mem::replace(&mut self.state().faults, faults)
     }
 
     /// A hash that identifies this sequence of requests.
-    pub fn course(&self) -> u64 {
+    pub(crate) fn course(&self) -> u64 {
         self.state().course
     }
 
     /// Prints an event when a seed is replayed.
-    pub fn note(&self, text: impl FnOnce() -> String) {
+    pub(crate) fn note(&self, text: impl FnOnce() -> String) {
         if self.is_loud {
             println!("{:>9.3} {}", self.begun.elapsed().as_secs_f64(), text());
         }
@@ -399,7 +399,7 @@ impl Net {
     }
 
     /// The connections from the hubs and agents to the servers.
-    pub fn wires(
+    pub(crate) fn wires(
         self: &Arc<Self>,
         fleet: &Fleet,
         observer: &Arc<impl Observer>,

@@ -26,34 +26,34 @@ mod availability;
 mod bake;
 mod brake;
 mod charts;
-pub mod conduct;
-pub mod deletions;
+pub(crate) mod conduct;
+pub(crate) mod deletions;
 mod departures;
 mod gates;
 mod goal;
-pub mod health;
-pub mod history;
+pub(crate) mod health;
+pub(crate) mod history;
 mod listed;
 mod log;
 mod moves;
 mod objects;
-pub mod outages;
+pub(crate) mod outages;
 mod ready;
 mod recorder;
 mod rest;
 mod restarts;
 mod returns;
-pub mod rules;
+pub(crate) mod rules;
 mod scene;
 mod services;
 mod silence;
 mod situations;
 mod status;
-pub mod synced;
+pub(crate) mod synced;
 mod terms;
-pub mod verdicts;
+pub(crate) mod verdicts;
 mod versions;
-pub mod view;
+pub(crate) mod view;
 mod watched;
 
 use std::collections::BTreeMap;
@@ -66,10 +66,10 @@ use windlass_cluster::clock::{self, Instant};
 use self::deletions::Deletions;
 use self::deletions::model::Flags;
 use self::gates::Case;
-pub use self::gates::tests::BROKEN_HISTORIES;
+pub(crate) use self::gates::tests::BROKEN_HISTORIES;
 use self::health::Trouble;
 use self::history::{Cluster, Entry, Event, Past, RACE};
-pub use self::objects::STRANGER;
+pub(crate) use self::objects::STRANGER;
 use self::rules::Rules;
 use self::scene::{Look, Scene, Surroundings};
 use self::synced::Synced;
@@ -84,7 +84,7 @@ use crate::wish::Wish;
 
 /// How the hub's API server was replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Replaced {
+pub(crate) enum Replaced {
     Restored,
     /// Restored, under a hub process that goes on.
     Unnoticed,
@@ -93,7 +93,7 @@ pub enum Replaced {
 
 /// Why the oracle looks at the fleet.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Sight {
+pub(crate) enum Sight {
     /// Only members may have changed.
     Members,
     /// The hub or a command may have written to the hub's API server.
@@ -114,7 +114,7 @@ struct State {
     verdicts: Verdicts,
 }
 
-pub struct Oracle {
+pub(crate) struct Oracle {
     pub deletions: Arc<Deletions>,
     net: Arc<Net>,
     begun: Instant,
@@ -122,7 +122,7 @@ pub struct Oracle {
 }
 
 impl Oracle {
-    pub fn new(net: Arc<Net>) -> Self {
+    pub(crate) fn new(net: Arc<Net>) -> Self {
         Self {
             deletions: Arc::default(),
             net,
@@ -132,7 +132,7 @@ impl Oracle {
     }
 
     /// Returns the flags that users have given the hub that starts.
-    pub fn hub_starts(&self) -> Flags {
+    pub(crate) fn hub_starts(&self) -> Flags {
         let flags = self.deletions.state().model.flags;
         let before = std::mem::replace(&mut self.state.lock().around.hub.flags, flags);
         // A kind that is no longer excluded brings its objects into the version. Excluding one changes nothing.
@@ -142,37 +142,37 @@ impl Oracle {
         flags
     }
 
-    pub fn watch(&self, wish: &Wish, rules: Rules) {
+    pub(crate) fn watch(&self, wish: &Wish, rules: Rules) {
         let watched = Watched::new(wish, rules);
         self.state.lock().apps.insert(wish.name, watched);
     }
 
-    pub fn watch_synced(&self, fleet: &Fleet, app: &SyncedApp) {
+    pub(crate) fn watch_synced(&self, fleet: &Fleet, app: &SyncedApp) {
         self.state.lock().synced = Some(Synced::new(fleet, app));
     }
 
     /// Notes that a user is about to delete the orphans of the synced app on a cluster.
-    pub fn purge_synced(&self, member: Cluster) {
+    pub(crate) fn purge_synced(&self, member: Cluster) {
         self.state.lock().synced.as_mut().unwrap().purge(member);
     }
 
-    pub fn lack_of_synced(&self, fleet: &Fleet) -> Option<String> {
+    pub(crate) fn lack_of_synced(&self, fleet: &Fleet) -> Option<String> {
         let lack = self.state.lock().synced.as_ref()?.lack(fleet)?;
         Some(format!("{SHOP}: {lack}"))
     }
 
     /// What users have last asked for an app.
-    pub fn wish(&self, app: &str) -> Option<Wish> {
+    pub(crate) fn wish(&self, app: &str) -> Option<Wish> {
         self.state.lock().apps.get(app).map(|it| it.wish.clone())
     }
 
-    pub fn wishes(&self) -> Vec<Wish> {
+    pub(crate) fn wishes(&self) -> Vec<Wish> {
         let state = self.state.lock();
         state.apps.values().map(|it| it.wish.clone()).collect()
     }
 
     /// Notes what a user is about to apply.
-    pub fn expect(&self, wish: &Wish) {
+    pub(crate) fn expect(&self, wish: &Wish) {
         self.with(wish.name, |watched| watched.expect(wish));
     }
 
@@ -181,24 +181,24 @@ impl Oracle {
     }
 
     /// Notes that a user is about to delete a binding.
-    pub fn unbind(&self, app: &str, binding: &Bound) {
+    pub(crate) fn unbind(&self, app: &str, binding: &Bound) {
         self.with(app, |it| it.memory.departures.unbind(binding));
     }
 
     /// Notes the cluster on which a user is deleting an app's orphans, if there is one.
-    pub fn purge(&self, fleet: &Fleet, app: &str, member: Option<Cluster>) {
+    pub(crate) fn purge(&self, fleet: &Fleet, app: &str, member: Option<Cluster>) {
         self.with(app, |it| it.memory.departures.purged = member);
         self.look(fleet, Sight::User);
     }
 
     /// Notes that a user lets the hub's version replace what a cluster has.
-    pub fn accept(&self, app: &str, member: Cluster) {
+    pub(crate) fn accept(&self, app: &str, member: Cluster) {
         self.with(app, |it| it.memory.objects.accept(member));
         self.add(app, Event::Accepted(member));
     }
 
     /// Notes that a user lets KubeFleet's agent apply the Works from a backup. Nothing can hold that agent back.
-    pub fn let_loose(&self, member: Cluster) {
+    pub(crate) fn let_loose(&self, member: Cluster) {
         for wish in self.wishes() {
             self.accept(wish.name, member);
             self.with(wish.name, |it| it.memory.availability.excuse(member));
@@ -206,15 +206,15 @@ impl Oracle {
     }
 
     /// Guards somebody else's object in an app's namespace.
-    pub fn guard_stranger(&self, app: &str, member: Cluster, uid: &str) {
+    pub(crate) fn guard_stranger(&self, app: &str, member: Cluster, uid: &str) {
         self.with(app, |it| it.memory.objects.guard(member, uid));
     }
 
-    pub fn add(&self, app: &str, event: Event) {
+    pub(crate) fn add(&self, app: &str, event: Event) {
         self.record(&mut self.state.lock(), app, clock::monotonic(), event);
     }
 
-    pub fn add_to_all(&self, event: &Event) {
+    pub(crate) fn add_to_all(&self, event: &Event) {
         self.record_for_all(&mut self.state.lock(), event);
     }
 
@@ -258,7 +258,7 @@ impl Oracle {
     }
 
     /// Notes that a server fails for at most this long.
-    pub fn fails(&self, server: &'static str, how: Failure, lasts: Duration) {
+    pub(crate) fn fails(&self, server: &'static str, how: Failure, lasts: Duration) {
         if how.is_silent() {
             let lasts = match how {
                 Failure::LockedOut => lasts + lasts.min(health::PROVIDER_BACKOFF),
@@ -274,7 +274,7 @@ impl Oracle {
         });
     }
 
-    pub fn recovers(&self, server: &'static str, how: Failure) {
+    pub(crate) fn recovers(&self, server: &'static str, how: Failure) {
         self.set(server, Trouble::Failure(how), false);
         if server != HUB {
             self.add_to_all(&Event::Failure(server, None));
@@ -282,7 +282,7 @@ impl Oracle {
     }
 
     /// Starts or ends a trouble of a server.
-    pub fn set(&self, server: &'static str, trouble: Trouble, is_there: bool) {
+    pub(crate) fn set(&self, server: &'static str, trouble: Trouble, is_there: bool) {
         self.state
             .lock()
             .around
@@ -294,13 +294,13 @@ impl Oracle {
         self.state.lock().around.health.add(server, trouble, lasts);
     }
 
-    pub fn hub_died(&self) {
+    pub(crate) fn hub_died(&self) {
         self.suffer(HUB, Trouble::Fault, Duration::ZERO);
         self.add_to_all(&Event::HubDied);
     }
 
     /// Whether the hub may have had an outdated view of any server at some moment since a time.
-    pub fn was_disturbed(&self, fleet: &Fleet, since: Instant) -> bool {
+    pub(crate) fn was_disturbed(&self, fleet: &Fleet, since: Instant) -> bool {
         let health = &self.state.lock().around.health;
         fleet
             .members()
@@ -309,7 +309,7 @@ impl Oracle {
     }
 
     /// Whether the hub has had the time to notice all failures, and to fail over.
-    pub fn are_timers_over(&self, fleet: &Fleet) -> bool {
+    pub(crate) fn are_timers_over(&self, fleet: &Fleet) -> bool {
         let (health, now) = (&self.state.lock().around.health, clock::monotonic());
         let is_due = |it: &Cluster| {
             let known = health.known(fleet, it);
@@ -319,7 +319,7 @@ impl Oracle {
     }
 
     /// Whether a fault of a member is so recent that the hub may still feel it.
-    pub fn is_recovering(&self, fleet: &Fleet) -> bool {
+    pub(crate) fn is_recovering(&self, fleet: &Fleet) -> bool {
         let (health, now) = (&self.state.lock().around.health, clock::monotonic());
         fleet
             .members()
@@ -327,14 +327,14 @@ impl Oracle {
             .any(|it| health.is_recovering(it, now))
     }
 
-    pub fn backed_up(&self) {
+    pub(crate) fn backed_up(&self) {
         let mut state = self.state.lock();
         state.around.backed_up = Some(clock::monotonic());
         state.apps.values_mut().for_each(Watched::back_up);
     }
 
     /// Notes that the hub's API server has just been replaced.
-    pub fn hub_is(&self, fleet: &Fleet, replaced: Replaced) {
+    pub(crate) fn hub_is(&self, fleet: &Fleet, replaced: Replaced) {
         let (mut state, now) = (self.state.lock(), Some(clock::monotonic()));
         for watched in state.apps.values_mut() {
             watched.hub_is(fleet, replaced);
@@ -353,12 +353,12 @@ impl Oracle {
         self.look(fleet, Sight::Backup);
     }
 
-    pub fn hub_is_refilled(&self) {
+    pub(crate) fn hub_is_refilled(&self) {
         self.state.lock().around.hub.refilled = Some(clock::now());
     }
 
     /// Notes that a member's API server has just been restored.
-    pub fn member_is_restored(&self, fleet: &Fleet, member: Cluster) {
+    pub(crate) fn member_is_restored(&self, fleet: &Fleet, member: Cluster) {
         for watched in self.state.lock().apps.values_mut() {
             watched.memory.departures.restore_member(member);
             watched.memory.availability.excuse(member);
@@ -369,7 +369,7 @@ impl Oracle {
     }
 
     /// Notes that an empty cluster has just got a member's address. For the apps, that is like a restore.
-    pub fn member_is_replaced(&self, fleet: &Fleet, member: Cluster) {
+    pub(crate) fn member_is_replaced(&self, fleet: &Fleet, member: Cluster) {
         self.set(member, Trouble::Migration, true);
         self.member_is_restored(fleet, member);
         for watched in self.state.lock().apps.values_mut() {
@@ -378,7 +378,7 @@ impl Oracle {
     }
 
     /// Notes that a user has told the hub so.
-    pub fn name_is_taken(&self, member: Cluster) {
+    pub(crate) fn name_is_taken(&self, member: Cluster) {
         self.set(member, Trouble::Migration, false);
         for watched in self.state.lock().apps.values_mut() {
             watched.memory.statuses.announce_replacement(member);
@@ -386,7 +386,7 @@ impl Oracle {
         self.add_to_all(&Event::NameTaken(member));
     }
 
-    pub fn look(&self, fleet: &Fleet, sight: Sight) {
+    pub(crate) fn look(&self, fleet: &Fleet, sight: Sight) {
         self.look_since(fleet, sight, clock::monotonic());
     }
 
@@ -454,7 +454,7 @@ impl Oracle {
     }
 
     /// Judges a fleet in which nothing changes any more.
-    pub fn judge_rest(&self, fleet: &Fleet) {
+    pub(crate) fn judge_rest(&self, fleet: &Fleet) {
         self.look(fleet, Sight::Hub);
         let state = &mut *self.state.lock();
         let known = state.verdicts.violations.len();
@@ -469,13 +469,13 @@ impl Oracle {
     }
 
     /// Describes how an app differs from its desired state, if it does.
-    pub fn lack(&self, fleet: &Fleet, app: &str) -> Option<String> {
+    pub(crate) fn lack(&self, fleet: &Fleet, app: &str) -> Option<String> {
         self.look(fleet, Sight::Hub);
         let state = self.state.lock();
         state.apps[app].lack(&state.around.look(fleet, Sight::Hub, clock::monotonic()))
     }
 
-    pub fn violate(&self, violation: Violation) {
+    pub(crate) fn violate(&self, violation: Violation) {
         let mut verdicts = Verdicts::default();
         verdicts
             .counts
@@ -484,16 +484,16 @@ impl Oracle {
         self.include(&mut self.state.lock().verdicts, verdicts, "the fleet");
     }
 
-    pub fn count(&self, situation: Situation) {
+    pub(crate) fn count(&self, situation: Situation) {
         self.state.lock().verdicts.count(situation, true);
     }
 
     /// Stops watching the apps, so that a last check can edit them on the clusters.
-    pub fn retire(&self) {
+    pub(crate) fn retire(&self) {
         self.state.lock().apps.clear();
     }
 
-    pub fn verdicts(&self) -> Verdicts {
+    pub(crate) fn verdicts(&self) -> Verdicts {
         let mut verdicts = self.state.lock().verdicts.clone();
         for situation in &self.deletions.state().situations {
             verdicts.count(*situation, true);

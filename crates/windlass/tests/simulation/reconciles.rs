@@ -13,7 +13,7 @@ use tracing_subscriber::Registry;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 /// The reconciles by actor, while a future runs.
-pub async fn during(future: impl Future) -> BTreeMap<&'static str, usize> {
+pub(crate) async fn during(future: impl Future) -> BTreeMap<&'static str, usize> {
     // While there is only one subscriber, the first thread that reaches a span decides for all threads whether it is
     // enabled. With a second one, each thread decides for itself.
     let _second = Dispatch::new(Registry::default().with(LevelFilter::OFF));

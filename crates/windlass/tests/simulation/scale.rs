@@ -12,11 +12,10 @@ use windlass_cluster::simulated::{self, Process, Wire};
 use windlass_sim::{Server, text};
 
 use crate::apps::{placement, rolling};
-use crate::fleet::options;
-use crate::fleet::{HUB, address, apply, epoch, new_folder, new_hub, new_member, runtime};
+use crate::fleet::{HUB, address, apply, epoch, new_folder, new_hub, new_member, options, runtime};
 use crate::oracle::view::condition;
 
-pub const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
+pub(crate) const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
 /// The number of clusters that each app is on.
 const EACH: usize = 100;
 /// The timeout of every step, in virtual time.
@@ -73,7 +72,7 @@ fn now() -> Instant {
 }
 
 /// Begins a simulation. Returns a new folder with the kubeconfigs, a hub, and members that have joined it.
-pub async fn joined(
+pub(crate) async fn joined(
     clusters: usize,
     wire: impl Fn(&str, &Server) -> Wire,
 ) -> (PathBuf, Server, Vec<Server>) {
@@ -85,7 +84,7 @@ pub async fn joined(
 }
 
 /// As [`joined`], but the members have not joined.
-pub fn servers(
+pub(crate) fn servers(
     clusters: usize,
     wire: impl Fn(&str, &Server) -> Wire,
 ) -> (PathBuf, Server, Vec<Server>) {
@@ -161,7 +160,7 @@ impl Bench {
 }
 
 /// Writes a version of an app: a Namespace with one ConfigMap.
-pub fn write(hub: &Server, app: &str, version: u64) {
+pub(crate) fn write(hub: &Server, app: &str, version: u64) {
     let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": app } });
     apply(hub, &format!("/api/v1/namespaces/{app}"), &namespace);
     let config = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "app" },
@@ -173,7 +172,7 @@ pub fn write(hub: &Server, app: &str, version: u64) {
     );
 }
 
-pub fn start(kubeconfig: &Path) -> Process {
+pub(crate) fn start(kubeconfig: &Path) -> Process {
     let process = Process::default();
     drop(process.run(windlass_hub::run(
         options(kubeconfig),
@@ -187,13 +186,13 @@ fn all(hub: &Server, resource: &str, count: usize, is_so: impl Fn(&Value) -> boo
     objects.len() == count && objects.iter().all(|object| is_so(object))
 }
 
-pub fn is_available(placement: &Value, index: &str) -> bool {
+pub(crate) fn is_available(placement: &Value, index: &str) -> bool {
     text(placement, "/status/observedResourceIndex") == index
         && condition(&placement["status"], "ClusterResourcePlacementAvailable") == "True"
 }
 
 /// Runs the benchmark.
-pub fn run(clusters: usize, placements: usize) {
+pub(crate) fn run(clusters: usize, placements: usize) {
     runtime().block_on(async {
         println!(
             "| what | time | hub's CPU | requests to the hub's API server | to members | memory |"

@@ -12,7 +12,7 @@ use crate::oracle::view;
 use crate::script::Script;
 use crate::world::World;
 
-pub async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+pub(crate) async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     for _ in 0..60_000 {
         if is_so() {
             return;

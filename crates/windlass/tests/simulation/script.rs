@@ -10,10 +10,10 @@
 //! A step that is not possible, such as one for a cluster that doesn't exist, does nothing. So every part of a script
 //! is a script, too. In the scripts of the folder `scripts`, every step must be possible.
 
-pub mod draw;
-pub mod shrink;
-pub mod synced;
-pub mod text;
+pub(crate) mod draw;
+pub(crate) mod shrink;
+pub(crate) mod synced;
+pub(crate) mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,7 @@ use crate::fleet::Delivery;
 use crate::oracle::verdicts::Situation;
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Script {
+pub(crate) struct Script {
     /// What must occur while it is played. Otherwise it no longer tests what it was written for.
     pub reaches: BTreeSet<Situation>,
     pub fleet: Setting,
@@ -36,7 +36,7 @@ pub struct Script {
 
 impl Script {
     /// Whether it has apps besides those with shared objects, which come to rest in their own way.
-    pub fn has_apps(&self) -> bool {
+    pub(crate) fn has_apps(&self) -> bool {
         !self.apps.is_empty() || self.synced.is_some()
     }
 }
@@ -44,7 +44,7 @@ impl Script {
 /// What concerns the whole fleet.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Setting {
+pub(crate) struct Setting {
     /// Decides the delays and the faults of requests, and small choices of users.
     pub dice: u64,
     /// One in this many requests hits a fault. 0 means none.
@@ -56,7 +56,7 @@ pub struct Setting {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Trait {
+pub(crate) enum Trait {
     /// Two hubs, which elect a leader. So does an agent with two replicas. Leases make a simulation much slower.
     Elections,
     /// Agents are killed and cut off at random.
@@ -71,7 +71,7 @@ pub enum Trait {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Member {
+pub(crate) struct Member {
     pub delivery: Delivery,
     /// Its stage in update runs. 0 is the canary.
     pub stage: usize,
@@ -81,30 +81,30 @@ pub struct Member {
 
 /// The apps that have one placement each, with any features.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Name {
+pub(crate) enum Name {
     Db,
     Web,
 }
 
 impl Name {
-    pub const ALL: [Self; 2] = [Self::Db, Self::Web];
+    pub(crate) const ALL: [Self; 2] = [Self::Db, Self::Web];
 
     /// The name of the app's namespace, placement, class and strategy.
-    pub const fn text(self) -> &'static str {
+    pub(crate) const fn text(self) -> &'static str {
         match self {
             Self::Db => "db",
             Self::Web => "web",
         }
     }
 
-    pub fn of(text: &str) -> Option<Self> {
+    pub(crate) fn of(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.text() == text)
     }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct App {
+pub(crate) struct App {
     pub with: BTreeSet<Feature>,
     /// The N of PickN, which prefers low numbers. Without it, the type is PickAll.
     pub pick: Option<usize>,
@@ -123,32 +123,32 @@ pub struct App {
 }
 
 impl App {
-    pub fn has(&self, feature: Feature) -> bool {
+    pub(crate) fn has(&self, feature: Feature) -> bool {
         self.with.contains(&feature)
     }
 
     /// Whether the strategy is External.
-    pub fn is_staged(&self) -> bool {
+    pub(crate) fn is_staged(&self) -> bool {
         self.has(Feature::ManualRuns) || self.has(Feature::AutoRuns)
     }
 
-    pub fn has_checks(&self) -> bool {
+    pub(crate) fn has_checks(&self) -> bool {
         self.has(Feature::ClusterCheck) || self.has(Feature::StageCheck)
     }
 
-    pub fn has_windows(&self) -> bool {
+    pub(crate) fn has_windows(&self) -> bool {
         self.has(Feature::AllowWindows) || self.has(Feature::DenyWindows)
     }
 
     /// Whether the app has a custom resource, with a health rule.
-    pub fn has_gadget(&self) -> bool {
+    pub(crate) fn has_gadget(&self) -> bool {
         self.has(Feature::SlowOperator) || self.has(Feature::DoubtingOperator)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Feature {
+pub(crate) enum Feature {
     /// A ResourcePlacement.
     Namespaced,
     /// PickFixed, of the clusters that PickN or PickAll would choose.
@@ -204,20 +204,20 @@ pub enum Feature {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OnReturn {
+pub(crate) enum OnReturn {
     Return,
     Stay,
     Both,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OnExceeded {
+pub(crate) enum OnExceeded {
     Stop,
     Rollback,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Step {
+pub(crate) enum Step {
     App(Name, Act),
     Synced(GitAct),
     /// Members have numbers from 1.
@@ -230,7 +230,7 @@ pub enum Step {
 /// What a user does with an app.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "verb", rename_all = "kebab-case")]
-pub enum Act {
+pub(crate) enum Act {
     Place,
     Remove,
     Publish {
@@ -316,7 +316,7 @@ pub enum Act {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Pruned {
+pub(crate) enum Pruned {
     Config,
     Claim,
     Placement,
@@ -324,14 +324,14 @@ pub enum Pruned {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Gate {
+pub(crate) enum Gate {
     Windows,
     Dependencies,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Quality {
+pub(crate) enum Quality {
     Good,
     /// The Pods become ready, but their metrics are bad.
     Bad,
@@ -349,7 +349,7 @@ pub enum Quality {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Tuning {
+pub(crate) enum Tuning {
     /// A ResourceOverride for all clusters.
     All,
     /// The same override, but not for canaries.
@@ -360,7 +360,7 @@ pub enum Tuning {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ClassState {
+pub(crate) enum ClassState {
     Sound,
     /// It has a Deny window without an end in sight.
     Frozen,
@@ -376,7 +376,7 @@ pub enum ClassState {
 /// What happens to a member.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "verb", rename_all = "kebab-case")]
-pub enum Incident {
+pub(crate) enum Incident {
     Fail {
         how: Failure,
         seconds: u64,
@@ -409,7 +409,7 @@ pub enum Incident {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Failure {
+pub(crate) enum Failure {
     Down,
     Hangs,
     /// Its agent, or else one hub process, is cut off.
@@ -425,14 +425,14 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub const fn is_silent(self) -> bool {
+    pub(crate) const fn is_silent(self) -> bool {
         matches!(self, Self::Down | Self::Hangs | Self::Cut | Self::LockedOut)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum MetricFault {
+pub(crate) enum MetricFault {
     Unavailable,
     Refuses,
     Hangs,
@@ -446,7 +446,7 @@ pub enum MetricFault {
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "verb", rename_all = "kebab-case")]
-pub enum Happening {
+pub(crate) enum Happening {
     Wait {
         seconds: u64,
     },
@@ -495,7 +495,7 @@ pub enum Happening {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Delivered {
+pub(crate) enum Delivered {
     /// An AppliedWork's record of what the hub is about to apply.
     Secret,
     Record,
@@ -504,7 +504,7 @@ pub enum Delivered {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum LostWrite {
+pub(crate) enum LostWrite {
     Run,
     Workload,
 }
@@ -512,7 +512,7 @@ pub enum LostWrite {
 /// What a backup of objects contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Saved {
+pub(crate) enum Saved {
     /// What the manual lists.
     Manifests,
     /// Also bindings, snapshots, runs and evictions.
@@ -522,7 +522,7 @@ pub enum Saved {
 /// What a user does with apps whose placements share objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Rearrangement {
+pub(crate) enum Rearrangement {
     ChangeObject,
     AddObject,
     DeleteObject,

@@ -39,7 +39,7 @@ fn played(template: &Arc<Template>, script: &Script, is_loud: bool) -> Played {
 }
 
 /// Plays something in a thread of its own. A panic is a violation.
-pub fn outcome(play: impl AsyncFnOnce() -> Played + Send + 'static) -> Played {
+pub(crate) fn outcome(play: impl AsyncFnOnce() -> Played + Send + 'static) -> Played {
     let played = alone(async move || Ok(play().await));
     played.unwrap_or_else(|why| {
         let mut played = Played::default();
@@ -49,7 +49,7 @@ pub fn outcome(play: impl AsyncFnOnce() -> Played + Send + 'static) -> Played {
 }
 
 /// Triggers the process's one-time initialization first. Otherwise it would change the order of one seed's hash maps.
-pub fn template() -> Arc<Template> {
+pub(crate) fn template() -> Arc<Template> {
     static WARM: OnceLock<()> = OnceLock::new();
     let template = Arc::new(Template::new());
     WARM.get_or_init(|| {
@@ -68,7 +68,10 @@ fn unexpected(played: &Played) -> Option<&Violation> {
 }
 
 /// Calls `work` for each item on all cores, until it returns false.
-pub fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> bool + Sync) {
+pub(crate) fn on_all_cores<T>(
+    items: impl Iterator<Item = T> + Send,
+    work: impl Fn(T) -> bool + Sync,
+) {
     let (items, goes_on) = (Mutex::new(items), AtomicBool::new(true));
     let next = || {
         items

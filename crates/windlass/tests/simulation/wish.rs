@@ -9,19 +9,19 @@ use crate::script::{App, ClassState, Feature, Member, Name, Quality, Script, Tun
 /// What a cluster runs: the tag of the image, and the highest number that an override has set. Both come from one
 /// sequence of numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Version {
+pub(crate) struct Version {
     pub image: u64,
     pub tuning: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Image {
+pub(crate) struct Image {
     pub tag: u64,
     pub quality: Quality,
 }
 
 #[derive(Clone, Debug)]
-pub struct Wish {
+pub(crate) struct Wish {
     pub name: &'static str,
     pub app: App,
     pub members: BTreeMap<&'static str, Member>,
@@ -46,7 +46,7 @@ pub struct Wish {
 }
 
 impl Wish {
-    pub fn new(name: Name, script: &Script) -> Self {
+    pub(crate) fn new(name: Name, script: &Script) -> Self {
         let mut app = script.apps[&name].clone();
         if script
             .members
@@ -81,25 +81,25 @@ impl Wish {
         }
     }
 
-    pub fn has(&self, feature: Feature) -> bool {
+    pub(crate) fn has(&self, feature: Feature) -> bool {
         self.app.has(feature)
     }
 
-    pub const fn is_divided(&self) -> bool {
+    pub(crate) const fn is_divided(&self) -> bool {
         self.app.divide.is_some()
     }
 
-    pub fn image(&self) -> Image {
+    pub(crate) fn image(&self) -> Image {
         self.images[self.images.len() - 1]
     }
 
     /// Whether the current image has been current before.
-    pub fn is_reverted(&self) -> bool {
+    pub(crate) fn is_reverted(&self) -> bool {
         self.images[..self.images.len() - 1].contains(&self.image())
     }
 
     /// The latest version, as a cluster would get it.
-    pub fn version(&self, member: &str) -> Version {
+    pub(crate) fn version(&self, member: &str) -> Version {
         let applies = |kind| kind == Tuning::All || self.members[member].stage > 0;
         let own = self.tuning.filter(|(_, kind)| applies(*kind));
         Version {
@@ -108,29 +108,29 @@ impl Wish {
         }
     }
 
-    pub fn is_bad(&self, version: Version) -> bool {
+    pub(crate) fn is_bad(&self, version: Version) -> bool {
         self.bad.contains(&version.image) || self.bad.contains(&version.tuning)
     }
 
     /// The rules about runs, counts and failovers know only the failures that a step has started.
-    pub fn crashes(&self, tag: u64) -> bool {
+    pub(crate) fn crashes(&self, tag: u64) -> bool {
         let quality = Quality::Crashing;
         self.images.contains(&Image { tag, quality })
             && !(self.app.is_staged() || self.is_divided() || self.app.on_return.is_some())
     }
 
-    pub fn is_cut_off(&self, tag: u64) -> bool {
+    pub(crate) fn is_cut_off(&self, tag: u64) -> bool {
         let quality = Quality::CutOff;
         self.images.contains(&Image { tag, quality })
     }
 
-    pub fn is_missing(&self, tag: u64) -> bool {
+    pub(crate) fn is_missing(&self, tag: u64) -> bool {
         let quality = Quality::Missing;
         self.images.contains(&Image { tag, quality })
     }
 
     /// The clusters that the policy allows, best first.
-    pub fn eligible(&self) -> Vec<&'static str> {
+    pub(crate) fn eligible(&self) -> Vec<&'static str> {
         let all = self.members.iter().filter(|(name, member)| {
             Some(**name) != self.excluded && self.stages.contains(&member.stage)
         });
@@ -140,19 +140,19 @@ impl Wish {
     }
 
     /// The N of a PickN placement.
-    pub fn picks(&self) -> Option<usize> {
+    pub(crate) fn picks(&self) -> Option<usize> {
         self.app.pick.filter(|_| !self.has(Feature::Fixed))
     }
 
     /// On how many clusters the app must be.
-    pub fn copies(&self) -> usize {
+    pub(crate) fn copies(&self) -> usize {
         self.eligible()
             .len()
             .min(self.picks().unwrap_or(usize::MAX))
     }
 
     /// Whether the placement names a class that the hub can use.
-    pub const fn has_class(&self) -> bool {
+    pub(crate) const fn has_class(&self) -> bool {
         matches!(self.class, ClassState::Sound | ClassState::Frozen)
     }
 }

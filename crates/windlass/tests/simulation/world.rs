@@ -12,13 +12,13 @@
 mod clerk;
 mod decisions;
 mod ending;
-pub mod hubs;
+pub(crate) mod hubs;
 mod members;
 mod prometheus;
 mod provider;
 mod restores;
 mod syncs;
-pub mod troubles;
+pub(crate) mod troubles;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,7 +48,7 @@ use crate::sharing::Sharing;
 
 /// What all parts of a simulation share.
 #[derive(Clone)]
-pub struct Stage {
+pub(crate) struct Stage {
     pub fleet: Fleet,
     pub net: Arc<Net>,
     pub oracle: Arc<Oracle>,
@@ -56,7 +56,7 @@ pub struct Stage {
 
 /// The result of a script.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Played {
+pub(crate) struct Played {
     /// A hash of all requests.
     pub course: u64,
     pub verdicts: Verdicts,
@@ -64,7 +64,7 @@ pub struct Played {
     pub idle: Vec<String>,
 }
 
-pub struct World {
+pub(crate) struct World {
     pub stage: Stage,
     script: Script,
     crew: Crew,
@@ -92,7 +92,7 @@ pub struct World {
     migrating: BTreeSet<&'static str>,
 }
 
-pub async fn play(template: &Template, script: &Script, is_loud: bool) -> Played {
+pub(crate) async fn play(template: &Template, script: &Script, is_loud: bool) -> Played {
     let mut world = World::new(template, script, is_loud);
     world.begin().await;
     for step in &script.steps {
@@ -105,7 +105,7 @@ pub async fn play(template: &Template, script: &Script, is_loud: bool) -> Played
 
 impl World {
     /// Creates an idle fleet, before any step.
-    pub fn new(template: &Template, script: &Script, is_loud: bool) -> Self {
+    pub(crate) fn new(template: &Template, script: &Script, is_loud: bool) -> Self {
         let setting = &script.fleet;
         simulated::begin(epoch(), setting.dice, BTreeMap::new());
         let fleet =
@@ -151,7 +151,7 @@ impl World {
     }
 
     /// Starts the agents' faults, and places the apps.
-    pub async fn begin(&mut self) {
+    pub(crate) async fn begin(&mut self) {
         if self.script.fleet.with.contains(&Trait::AgentFaults) {
             self.crew.disturb(&self.stage.oracle);
         }
@@ -193,7 +193,7 @@ impl World {
         self.counter
     }
 
-    pub async fn take(&mut self, step: Step) {
+    pub(crate) async fn take(&mut self, step: Step) {
         self.note(|| format!("STEP {step}"));
         if self.try_to_take(step).await.is_none() {
             self.note(|| format!("IDLE {step}"));
@@ -259,7 +259,7 @@ impl World {
     }
 
     /// Whether a rule is broken in a way that is not expected.
-    pub fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         let oracle = &self.stage.oracle;
         if let Err(why) = self.crew.conduct() {
             oracle.violate(Violation::new(Rule::AgentMisbehaves, why));
@@ -270,7 +270,7 @@ impl World {
         !oracle.verdicts().violations.iter().all(is_expected)
     }
 
-    pub async fn end(mut self) -> Played {
+    pub(crate) async fn end(mut self) -> Played {
         if !self.has_failed()
             && let Err(violation) = self.ending().await
         {
@@ -280,7 +280,7 @@ impl World {
     }
 
     /// Stops without the ending.
-    pub fn abandon(self) -> Played {
+    pub(crate) fn abandon(self) -> Played {
         self.has_failed();
         simulated::end();
         Played {

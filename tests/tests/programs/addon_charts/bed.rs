@@ -8,8 +8,8 @@ use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::pages::run;
 use windlass_tests::{Fleet, eventually, fleets};
 
-pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-pub const DEPLOYMENT: &str = r#"
+pub(crate) const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+pub(crate) const DEPLOYMENT: &str = r#"
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: {{ .Release.Name }}}
@@ -23,7 +23,7 @@ spec:
     spec: {containers: [{name: c, image: "app:{{ .Chart.Version }}"}]}
 "#;
 
-pub struct Bed {
+pub(crate) struct Bed {
     pub fleet: Fleet,
     pub web: Web,
     helm: Helm,
@@ -31,7 +31,7 @@ pub struct Bed {
 
 /// An Addon on all clusters. Its namespace has its name.
 #[derive(Clone, Copy)]
-pub struct Addon<'a> {
+pub(crate) struct Addon<'a> {
     bed: &'a Bed,
     pub name: &'a str,
     chart: &'a str,
@@ -47,16 +47,16 @@ fn common_charts(url: &str) -> Vec<Chart> {
 }
 
 impl Bed {
-    pub fn up() -> Self {
+    pub(crate) fn up() -> Self {
         Self::with_agent("addon-charts", &[], common_charts)
     }
 
     /// A fleet whose repository has only these charts. The function gets the address of the repository's server.
-    pub fn with_charts(suite: &str, charts: fn(&str) -> Vec<Chart>) -> Self {
+    pub(crate) fn with_charts(suite: &str, charts: fn(&str) -> Vec<Chart>) -> Self {
         Self::with_agent(suite, &[], charts)
     }
 
-    pub fn up_in_kubefleets_form() -> Self {
+    pub(crate) fn up_in_kubefleets_form() -> Self {
         Self::with_agent(
             "addon-charts-form",
             &["--status-form=kubefleet"],
@@ -71,11 +71,11 @@ impl Bed {
         bed
     }
 
-    pub fn up_large() -> Self {
+    pub(crate) fn up_large() -> Self {
         Self::start("addon-charts-large", &[], common_charts)
     }
 
-    pub fn start(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
+    pub(crate) fn start(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
         let mut fleet = fleets::with_crds(suite, 2);
         let (helm, web) = (Helm::new(suite), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
@@ -103,7 +103,7 @@ impl Bed {
         });
     }
 
-    pub const fn addon<'a>(&'a self, name: &'a str, chart: &'a str) -> Addon<'a> {
+    pub(crate) const fn addon<'a>(&'a self, name: &'a str, chart: &'a str) -> Addon<'a> {
         Addon {
             bed: self,
             name,
@@ -112,17 +112,17 @@ impl Bed {
     }
 
     /// Replaces the Helm of the running hub.
-    pub fn use_helm(&self, real: &Path) {
+    pub(crate) fn use_helm(&self, real: &Path) {
         write_counter(&self.helm, real);
     }
 
-    pub fn restart_hub(&mut self) {
+    pub(crate) fn restart_hub(&mut self) {
         self.fleet.kill_hub();
         self.fleet.start_hub_with(&[&counter_flag(&self.helm)]);
     }
 
     /// How often Helm has rendered.
-    pub fn helm_runs(&self) -> usize {
+    pub(crate) fn helm_runs(&self) -> usize {
         std::fs::read_to_string(self.helm.path("runs"))
             .unwrap_or_default()
             .matches("template")
@@ -149,7 +149,7 @@ fn counter_flag(helm: &Helm) -> String {
 
 impl Addon<'_> {
     /// The Addon with these fields in its spec.
-    pub fn manifest(self, version: &str, fields: &Value) -> Value {
+    pub(crate) fn manifest(self, version: &str, fields: &Value) -> Value {
         let strategy =
             json!({"rollingUpdate": {"maxUnavailable": 2, "unavailablePeriodSeconds": 0}});
         let mut spec = json!({"chart": {"repository": "charts", "name": self.chart, "version": version},
@@ -161,24 +161,24 @@ impl Addon<'_> {
             "metadata": {"name": self.name}, "spec": spec})
     }
 
-    pub fn apply(self, version: &str, fields: &Value) {
+    pub(crate) fn apply(self, version: &str, fields: &Value) {
         let addon = self.manifest(version, fields);
         self.bed.fleet.apply("hub", &addon.to_string());
     }
 
-    pub fn install(self, version: &str, fields: &Value) {
+    pub(crate) fn install(self, version: &str, fields: &Value) {
         self.apply(version, fields);
         self.says("Available", "");
     }
 
-    pub fn get(self, path: &str) -> String {
+    pub(crate) fn get(self, path: &str) -> String {
         self.bed
             .fleet
             .get("hub", &format!("addon {}", self.name), path)
     }
 
     /// Waits until the condition Ready of the current generation has this reason and these words.
-    pub fn says(self, reason: &str, words: &str) {
+    pub(crate) fn says(self, reason: &str, words: &str) {
         eventually(&format!("addon {}: {reason}: {words}", self.name), || {
             let addon: Value = serde_json::from_str(
                 &self
@@ -204,7 +204,7 @@ impl Addon<'_> {
     }
 
     /// Waits until the status of the placement has these words.
-    pub fn placement_says(self, words: &str) {
+    pub(crate) fn placement_says(self, words: &str) {
         let bindings = format!(
             "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=addon-{}",
             self.name
@@ -217,7 +217,7 @@ impl Addon<'_> {
         });
     }
 
-    pub fn status(self) -> String {
+    pub(crate) fn status(self) -> String {
         run(
             &self.bed.fleet,
             &format!("windlass status addon/{}", self.name),
@@ -225,7 +225,7 @@ impl Addon<'_> {
     }
 
     /// A field of an object on each member.
-    pub fn on_members(self, what: &str, path: &str) -> [String; 2] {
+    pub(crate) fn on_members(self, what: &str, path: &str) -> [String; 2] {
         MEMBERS.map(|member| {
             self.bed
                 .fleet
@@ -233,20 +233,20 @@ impl Addon<'_> {
         })
     }
 
-    pub fn members_get(self, what: &str, path: &str, expected: [&str; 2]) {
+    pub(crate) fn members_get(self, what: &str, path: &str, expected: [&str; 2]) {
         eventually(&format!("{path} of {what} is {expected:?}"), || {
             self.on_members(what, path) == expected
         });
     }
 
-    pub fn roll_back(self) {
+    pub(crate) fn roll_back(self) {
         drop(run(
             &self.bed.fleet,
             &format!("windlass rollback addon/{}", self.name),
         ));
     }
 
-    pub fn delete(self) {
+    pub(crate) fn delete(self) {
         self.bed
             .fleet
             .kubectl("hub", &format!("delete addon {} --timeout=60s", self.name));

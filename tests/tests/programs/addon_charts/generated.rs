@@ -60,7 +60,7 @@ const OWN: &str = "b3duLXBhc3N3b3Jk";
 /// `-----BEGIN OWN` in base64.
 const OWN_PEM: &str = "LS0tLS1CRUdJTiBPV04=";
 
-pub fn charts() -> Vec<Chart> {
+pub(super) fn charts() -> Vec<Chart> {
     let templates = [
         ("db", PASSWORD.to_owned()),
         ("reader", [PASSWORD, READER].concat()),
@@ -115,7 +115,7 @@ fn preinstall(bed: &Bed, namespace: &str, name: &str, data: &serde_json::Value) 
         .apply(MEMBERS[0], &format!("{namespace}\n---\n{secret}"));
 }
 
-pub fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
+pub(super) fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
     let addon = bed.addon("stays", "db");
     addon.apply("1.0.0", &json!({}));
     addon.says("Available", "all new clusters get the same");
@@ -137,7 +137,7 @@ pub fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
     assert_eq!(passwords(addon), first);
 }
 
-pub fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
+pub(super) fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
     preinstall(bed, "restarts", "db", &json!({"password": OWN}));
     let addon = bed.addon("restarts", "reader");
     let templates = || addon.on_members("deployment reader", "{.spec.template}");
@@ -158,7 +158,7 @@ pub fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
     }
 }
 
-pub fn takeover_keeps_the_clusters_own_values_together(bed: &Bed) {
+pub(super) fn takeover_keeps_the_clusters_own_values_together(bed: &Bed) {
     preinstall(bed, "own", "db", &json!({"password": OWN}));
     let addon = bed.addon("own", "db");
     for host in ["one", "two"] {
@@ -183,7 +183,7 @@ pub fn takeover_keeps_the_clusters_own_values_together(bed: &Bed) {
     }
 }
 
-pub fn cluster_whose_certificates_would_not_match_is_held(bed: &Bed) {
+pub(super) fn cluster_whose_certificates_would_not_match_is_held(bed: &Bed) {
     preinstall(bed, "half", "tls", &json!({"ca.crt": OWN_PEM}));
     let addon = bed.addon("half", "webhook");
     addon.apply("1.0.0", &json!({}));
@@ -194,7 +194,7 @@ pub fn cluster_whose_certificates_would_not_match_is_held(bed: &Bed) {
     assert_ne!(authorities(addon)[0], OWN_PEM);
 }
 
-pub fn value_that_only_an_install_generates_stays(bed: &Bed) {
+pub(super) fn value_that_only_an_install_generates_stays(bed: &Bed) {
     let addon = bed.addon("once", "on-install");
     let [first, second] = ["1.0.0", "2.0.0"].map(|version| {
         addon.install(version, &json!({}));
@@ -203,7 +203,7 @@ pub fn value_that_only_an_install_generates_stays(bed: &Bed) {
     assert!(first == second && !first[0].is_empty());
 }
 
-pub fn setting_beside_a_password_can_change(bed: &Bed) {
+pub(super) fn setting_beside_a_password_can_change(bed: &Bed) {
     let addon = bed.addon("url", "in-url");
     let [first, second] = ["one", "two"].map(|host| {
         addon.install("1.0.0", &json!({"values": {"host": host}}));
@@ -213,7 +213,7 @@ pub fn setting_beside_a_password_can_change(bed: &Bed) {
     assert_eq!(first.map(|it| it.replace("@one", "@two")), second);
 }
 
-pub fn rotation_replaces_a_value_once(bed: &Bed) {
+pub(super) fn rotation_replaces_a_value_once(bed: &Bed) {
     preinstall(bed, "rotated", "db", &json!({"password": OWN}));
     let addon = bed.addon("rotated", "db");
     addon.apply("1.0.0", &json!({"rotations": {"typo": 1}}));
@@ -227,7 +227,7 @@ pub fn rotation_replaces_a_value_once(bed: &Bed) {
     assert_eq!(passwords(addon), new);
 }
 
-pub fn hub_that_has_lost_everything_keeps_the_clusters_values(bed: &Bed) {
+pub(super) fn hub_that_has_lost_everything_keeps_the_clusters_values(bed: &Bed) {
     let (addon, hub) = (bed.addon("lost", "db"), |args: &str| {
         bed.fleet.kubectl("hub", args)
     });
@@ -245,7 +245,7 @@ pub fn hub_that_has_lost_everything_keeps_the_clusters_values(bed: &Bed) {
 }
 
 /// argo-cd#9830.
-pub fn secret_of_an_install_hook_matches_its_webhook(bed: &Bed) {
+pub(super) fn secret_of_an_install_hook_matches_its_webhook(bed: &Bed) {
     let addon = bed.addon("in-hook", "hooked-webhook");
     addon.install("1.0.0", &json!({"hooks": "Run"}));
     let first = authorities(addon);
@@ -257,7 +257,7 @@ pub fn secret_of_an_install_hook_matches_its_webhook(bed: &Bed) {
     assert_eq!(authorities(addon), first);
 }
 
-pub fn password_stays_with_the_data_when_a_tool_deletes_the_addon(bed: &Bed) {
+pub(super) fn password_stays_with_the_data_when_a_tool_deletes_the_addon(bed: &Bed) {
     prune_and_install_again(bed, "pruned", &json!({}));
     bed.fleet.apply("hub", &Placement::new("pruned-ref").yaml());
     let fields = json!({"placement": {"ref": {"name": "pruned-ref"}}});

@@ -75,7 +75,7 @@ const NEEDS_STATUS: &str = r#"
 {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: ExternalName, externalName: {{ $name }}}}
 "#;
 
-pub fn bed() -> Bed {
+pub(super) fn bed() -> Bed {
     Bed::with_charts("addon-charts-helms", |_| charts())
 }
 
@@ -103,7 +103,7 @@ fn with_rule(round: u8) -> Value {
     json!({"values": {"round": round}, "clusterValues": [rule]})
 }
 
-pub fn another_helm_applies_only_at_the_next_change(bed: &mut Bed) {
+pub(super) fn another_helm_applies_only_at_the_next_change(bed: &mut Bed) {
     bed.use_helm(&built("helm3"));
     bed.addon("moved", "ident").install("1.0.0", &with_rule(1));
     let versions = |addon: Addon<'_>| {
@@ -136,7 +136,7 @@ pub fn another_helm_applies_only_at_the_next_change(bed: &mut Bed) {
     assert_eq!(ident(addon, "id"), ids);
 }
 
-pub fn values_stay_in_any_kind_with_either_helm(bed: &Bed) {
+pub(super) fn values_stay_in_any_kind_with_either_helm(bed: &Bed) {
     let (addon, [old, new]) = (
         bed.addon("kinds", "kinds"),
         [built("helm3"), Helm::binary()],
@@ -172,7 +172,7 @@ pub fn values_stay_in_any_kind_with_either_helm(bed: &Bed) {
     }
 }
 
-pub fn value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated(bed: &Bed) {
+pub(super) fn value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated(bed: &Bed) {
     let addon = bed.addon("forgotten", "ident");
     let [installed, upgraded, changed, rotated] = [
         ("1.0.0", json!({})),
@@ -188,7 +188,7 @@ pub fn value_that_the_chart_no_longer_looks_up_stays_until_it_is_rotated(bed: &B
     assert!(!installed.contains(&rotated[0]) && rotated[0] == rotated[1]);
 }
 
-pub fn value_that_a_namespace_or_a_skipped_hook_would_keep_stays(bed: &Bed) {
+pub(super) fn value_that_a_namespace_or_a_skipped_hook_would_keep_stays(bed: &Bed) {
     let addon = bed.addon("from-cluster", "from-cluster");
     let [first, second] = [1, 2].map(|round| {
         addon.install("1.0.0", &json!({"values": {"round": round}}));
@@ -205,14 +205,14 @@ pub fn value_that_a_namespace_or_a_skipped_hook_would_keep_stays(bed: &Bed) {
     assert!(first[0][0].len() == 36 && !first[0][0].starts_with("00000000-"));
 }
 
-pub fn chart_whose_crds_the_hub_cannot_read_is_refused(bed: &Bed) {
+pub(super) fn chart_whose_crds_the_hub_cannot_read_is_refused(bed: &Bed) {
     let addon = bed.addon("odd", "odd");
     addon.apply("1.0.0", &json!({}));
     addon.says("ChartRejected", "set spec.crds to Skip");
     addon.install("1.0.0", &json!({"crds": "Skip"}));
 }
 
-pub fn render_that_cannot_keep_a_value_is_refused(bed: &Bed) {
+pub(super) fn render_that_cannot_keep_a_value_is_refused(bed: &Bed) {
     let addon = bed.addon("needs-status", "needs-status");
     addon.apply("1.0.0", &json!({}));
     addon.says(

@@ -31,7 +31,7 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 ";
 
-pub fn charts(url: &str) -> Vec<Chart> {
+pub(super) fn charts(url: &str) -> Vec<Chart> {
     let chart = |name| Chart::new(name, "1.0.0").file("templates/a.yaml", DEPLOYMENT);
     let schema = json!({"$schema": format!("{url}/meta.json"), "$defs": {"count": {"type": "integer"}},
         "properties": {"replicas": {"$ref": "#/$defs/count"}, "other": {"$ref": format!("{url}/other.json")}}});
@@ -52,7 +52,7 @@ pub fn charts(url: &str) -> Vec<Chart> {
     ]
 }
 
-pub fn hooks_are_skipped_and_reported_until_the_addon_runs_them(bed: &Bed) {
+pub(super) fn hooks_are_skipped_and_reported_until_the_addon_runs_them(bed: &Bed) {
     let names = "{.items[*].metadata.name}";
     let skipped = bed.addon("skipped", "hooks");
     skipped.apply("1.0.0", &json!({}));
@@ -89,7 +89,7 @@ pub fn hooks_are_skipped_and_reported_until_the_addon_runs_them(bed: &Bed) {
     run.members_get("deployment run", "{.kind}", ["", ""]);
 }
 
-pub fn addon_is_not_ready_while_its_tool_syncs(bed: &Bed) {
+pub(super) fn addon_is_not_ready_while_its_tool_syncs(bed: &Bed) {
     let addon = bed.addon("synced", "plain");
     addon.install("1.0.0", &json!({}));
     let changed = addon
@@ -105,7 +105,7 @@ pub fn addon_is_not_ready_while_its_tool_syncs(bed: &Bed) {
     );
 }
 
-pub fn addon_can_live_in_kube_system(bed: &Bed) {
+pub(super) fn addon_can_live_in_kube_system(bed: &Bed) {
     let addon = bed.addon("system", "plain");
     let on_members =
         |what| MEMBERS.map(|it| bed.fleet.get(it, what, "{.metadata.resourceVersion}"));
@@ -122,7 +122,7 @@ pub fn addon_can_live_in_kube_system(bed: &Bed) {
     assert_eq!(on_members("namespace kube-system"), namespaces);
 }
 
-pub fn addons_share_or_skip_a_crd(bed: &Bed) {
+pub(super) fn addons_share_or_skip_a_crd(bed: &Bed) {
     let [first, second, third] = ["crd-a", "crd-b", "crd-c"].map(|name| bed.addon(name, "crd"));
     let uids = || {
         first.on_members(
@@ -140,7 +140,7 @@ pub fn addons_share_or_skip_a_crd(bed: &Bed) {
     assert!(uids() == created && !created.contains(&String::new()));
 }
 
-pub fn schema_is_checked_without_leaving_the_chart(bed: &Bed) {
+pub(super) fn schema_is_checked_without_leaving_the_chart(bed: &Bed) {
     let addon = bed.addon("schema", "schema");
     addon.apply("1.0.0", &json!({"values": {"replicas": "2", "other": 1}}));
     addon.says("ChartRejected", "replicas");
@@ -156,7 +156,7 @@ pub fn schema_is_checked_without_leaving_the_chart(bed: &Bed) {
     );
 }
 
-pub fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
+pub(super) fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": "mine"},
         "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "by-ref"}],
@@ -177,7 +177,7 @@ pub fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
     }
 }
 
-pub fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
+pub(super) fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": "slow"},
         "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "slow"}],
@@ -210,7 +210,7 @@ pub fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
     eventually("the Addon is gone", || addon.get("{.kind}").is_empty());
 }
 
-pub fn tools_deletion_does_not_wait_for_a_protected_placement(bed: &Bed) {
+pub(super) fn tools_deletion_does_not_wait_for_a_protected_placement(bed: &Bed) {
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": "guarded", "annotations": {"windlass.dev/deletion-protection": "true"}},
         "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "guarded"}],
@@ -230,7 +230,7 @@ pub fn tools_deletion_does_not_wait_for_a_protected_placement(bed: &Bed) {
     assert_eq!(uids(), before);
 }
 
-pub fn change_of_an_addon_is_previewed(bed: &Bed) {
+pub(super) fn change_of_an_addon_is_previewed(bed: &Bed) {
     let (addon, files) = (
         bed.addon("previewed", "plain"),
         App::new(&bed.fleet, "previewed"),
@@ -266,7 +266,7 @@ pub fn change_of_an_addon_is_previewed(bed: &Bed) {
     );
 }
 
-pub fn addon_names_its_bake_time(bed: &Bed) {
+pub(super) fn addon_names_its_bake_time(bed: &Bed) {
     let addon = bed.addon("baked", "plain");
     let with_defaults = |text: &str| json!({"values": {"text": text}, "placement": {"inline": {}}});
     addon.install("1.0.0", &with_defaults("old"));
@@ -280,7 +280,7 @@ pub fn addon_names_its_bake_time(bed: &Bed) {
     addon.install("1.0.0", &json!({"values": {"text": "new"}}));
 }
 
-pub fn addon_waits_for_the_first_status_of_a_custom_resource(bed: &Bed) {
+pub(super) fn addon_waits_for_the_first_status_of_a_custom_resource(bed: &Bed) {
     let addon = bed.addon("database", "database");
     let strategy = json!({"rollingUpdate": {"unavailablePeriodSeconds": 600}});
     addon.apply(

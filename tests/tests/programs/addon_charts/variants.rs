@@ -32,7 +32,7 @@ data:
 {{- end }}
 "#;
 
-pub fn charts() -> Vec<Chart> {
+pub(super) fn charts() -> Vec<Chart> {
     let chart = Chart::new("varied", "1.0.0").file("values.yaml", "text: none\nmore: {dropped: 1}");
     vec![
         chart
@@ -75,7 +75,7 @@ fn texts_are(addon: Addon<'_>, texts: [&str; 2]) {
     addon.members_get("configmap c", "{.data.text}", texts);
 }
 
-pub fn rules_and_variables_give_each_cluster_its_values(bed: &Bed) {
+pub(super) fn rules_and_variables_give_each_cluster_its_values(bed: &Bed) {
     let addon = bed.addon("both", "varied");
     set_values(bed, addon, ["0999991", "2.4"]);
     let more = json!({"dropped": null, "hosts": [{"name": "app.${MEMBER-CLUSTER-NAME}.example.com"}], "run": "${HOME}"});
@@ -113,7 +113,7 @@ pub fn rules_and_variables_give_each_cluster_its_values(bed: &Bed) {
     assert_eq!(addon.on_members("secret s", "{.data.password}"), passwords);
 }
 
-pub fn one_clusters_problem_stays_there(bed: &Bed) {
+pub(super) fn one_clusters_problem_stays_there(bed: &Bed) {
     let addon = bed.addon("apart", "varied");
     addon.apply("1.0.0", &rules(addon, &json!({"loud": true})));
     addon.says("WaitingForValues", "values.windlass.dev/apart");
@@ -131,7 +131,7 @@ pub fn one_clusters_problem_stays_there(bed: &Bed) {
     texts_are(addon, ["three", "two"]);
 }
 
-pub fn value_that_the_chart_rejects_holds_only_its_cluster(bed: &Bed) {
+pub(super) fn value_that_the_chart_rejects_holds_only_its_cluster(bed: &Bed) {
     let addon = bed.addon("todo", "varied");
     set_values(bed, addon, ["TODO", "fine"]);
     addon.apply("1.0.0", &rules(addon, &json!({})));
@@ -141,7 +141,7 @@ pub fn value_that_the_chart_rejects_holds_only_its_cluster(bed: &Bed) {
     texts_are(addon, ["done", "fine"]);
 }
 
-pub fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
+pub(super) fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
     let addon = bed.addon("claim", "varied");
     set_values(bed, addon, ["a", "b"]);
     MEMBERS
@@ -186,7 +186,7 @@ pub fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
     );
 }
 
-pub fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(bed: &Bed) {
+pub(super) fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(bed: &Bed) {
     let addon = bed.addon("beside", "in-url");
     let rules = |name: &str| {
         json!({"clusterValues": [{"name": name, "values": {"host": "${MEMBER-CLUSTER-VALUE-beside}"}},
@@ -207,7 +207,7 @@ pub fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(bed: &B
     addon.placement_says("has its own generated value in it");
 }
 
-pub fn rollback_restores_each_clusters_values(bed: &Bed) {
+pub(super) fn rollback_restores_each_clusters_values(bed: &Bed) {
     let addon = bed.addon("back", "varied");
     set_values(bed, addon, ["a", "b"]);
     label(bed, addon, MEMBERS[1], "prod");
@@ -223,7 +223,7 @@ pub fn rollback_restores_each_clusters_values(bed: &Bed) {
     addon.members_get("configmap extra", "{.kind}", ["ConfigMap", ""]);
 }
 
-pub fn helm_runs_per_variant_and_not_per_cluster(bed: &Bed) {
+pub(super) fn helm_runs_per_variant_and_not_per_cluster(bed: &Bed) {
     let cluster = |number: usize| {
         let name = format!("c-{number}");
         json!({"apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",

@@ -49,11 +49,11 @@ fn widget(chart: &str, version: &str, spec: &Value) -> String {
     .to_string()
 }
 
-pub fn up() -> Bed {
+pub(super) fn up() -> Bed {
     Bed::with_charts("addon-crds", charts)
 }
 
-pub fn up_without_our_agent() -> Bed {
+pub(super) fn up_without_our_agent() -> Bed {
     Bed::start("addon-crds-pulled", &[], charts)
 }
 
@@ -121,7 +121,7 @@ fn wait_until_nothing_is_kept(addon: Addon<'_>) {
     });
 }
 
-pub fn newer_crd_of_somebody_else_stays_as_it_is(bed: &Bed) {
+pub(super) fn newer_crd_of_somebody_else_stays_as_it_is(bed: &Bed) {
     let addon = bed.addon("foreign", "foreign");
     apply_on_members(bed, &definition_in("foreign", 2).to_string());
     apply_on_members(bed, &widget("foreign", "v1", &json!({"onlyFor": "test"})));
@@ -137,7 +137,7 @@ pub fn newer_crd_of_somebody_else_stays_as_it_is(bed: &Bed) {
     );
 }
 
-pub fn status_says_what_the_crd_of_somebody_else_lacks(bed: &Bed) {
+pub(super) fn status_says_what_the_crd_of_somebody_else_lacks(bed: &Bed) {
     let addon = bed.addon("lacking", "lacking");
     apply_on_members(bed, &definition_in("lacking", 1).to_string());
     go_to(addon, 2);
@@ -161,7 +161,7 @@ pub fn status_says_what_the_crd_of_somebody_else_lacks(bed: &Bed) {
     assert!(members_have_crd_of(bed, "lacking", 2));
 }
 
-pub fn own_crd_follows_the_chart_only_forward(bed: &Bed) {
+pub(super) fn own_crd_follows_the_chart_only_forward(bed: &Bed) {
     let addon = bed.addon("moving", "moving");
     let uids = || addon.on_members(&crd_of("moving"), "{.metadata.uid}");
     go_to(addon, 1);
@@ -186,7 +186,7 @@ pub fn own_crd_follows_the_chart_only_forward(bed: &Bed) {
     assert_eq!(uids(), ["", ""]);
 }
 
-pub fn crd_that_drops_a_stored_version_waits_for_the_advised_steps(bed: &Bed) {
+pub(super) fn crd_that_drops_a_stored_version_waits_for_the_advised_steps(bed: &Bed) {
     let addon = bed.addon("stored", "stored");
     go_to(addon, 2);
     go_to(addon, 4);
@@ -211,7 +211,7 @@ pub fn crd_that_drops_a_stored_version_waits_for_the_advised_steps(bed: &Bed) {
     assert!(members_have_crd_of(bed, "stored", 4));
 }
 
-pub fn field_that_somebody_adds_to_an_own_crd_is_never_removed(bed: &Bed) {
+pub(super) fn field_that_somebody_adds_to_an_own_crd_is_never_removed(bed: &Bed) {
     let addon = bed.addon("edited", "edited");
     go_to(addon, 1);
     apply_on_members(
@@ -235,7 +235,7 @@ pub fn field_that_somebody_adds_to_an_own_crd_is_never_removed(bed: &Bed) {
     assert!(members_have_crd_of(bed, "edited", 3));
 }
 
-pub fn resource_in_a_version_that_the_kept_crd_lacks_names_the_cause(bed: &Bed) {
+pub(super) fn resource_in_a_version_that_the_kept_crd_lacks_names_the_cause(bed: &Bed) {
     let addon = bed.addon("unserved", "unserved");
     apply_on_members(bed, &definition_in("unserved", 1).to_string());
     addon.apply("3.0.0", &json!({}));
@@ -245,7 +245,7 @@ pub fn resource_in_a_version_that_the_kept_crd_lacks_names_the_cause(bed: &Bed) 
     addon.says("Available", "");
 }
 
-pub fn addons_with_different_forms_of_a_crd_both_become_ready(bed: &Bed) {
+pub(super) fn addons_with_different_forms_of_a_crd_both_become_ready(bed: &Bed) {
     let [first, second] = ["shared-a", "shared-b"].map(|name| bed.addon(name, "shared"));
     go_to(first, 2);
     go_to(second, 1);
@@ -257,7 +257,7 @@ pub fn addons_with_different_forms_of_a_crd_both_become_ready(bed: &Bed) {
     assert!(members_have_crd_of(bed, "shared", 3));
 }
 
-pub fn kept_crd_is_read_once(bed: &Bed) {
+pub(super) fn kept_crd_is_read_once(bed: &Bed) {
     let addon = bed.addon("rested", "rested");
     apply_on_members(bed, &definition_in("rested", 1).to_string());
     go_to(addon, 2);
@@ -275,7 +275,7 @@ pub fn kept_crd_is_read_once(bed: &Bed) {
     assert_eq!(reads(), before);
 }
 
-pub fn kubefleets_agent_gets_no_older_crd_and_takes_over_only_equal_objects(bed: &Bed) {
+pub(super) fn kubefleets_agent_gets_no_older_crd_and_takes_over_only_equal_objects(bed: &Bed) {
     let (fleet, addon) = (&bed.fleet, bed.addon("pulled", "pulled"));
     let _agents = Agents::start(fleet);
     let cluster = json!({"apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",

@@ -19,7 +19,7 @@ fn definitions(chart: &str) -> String {
     format!("{}\n---\n{door}", gate.replace("Namespaced", "Cluster"))
 }
 
-pub fn up() -> Bed {
+pub(super) fn up() -> Bed {
     Bed::with_charts("addon-scopes", |_| {
         let chart = |name, version| Chart::new(name, version).file("templates/a.yaml", OBJECTS);
         let other = "{apiVersion: v1, kind: ConfigMap, metadata: {name: other}}";
@@ -33,7 +33,7 @@ pub fn up() -> Bed {
     })
 }
 
-pub fn object_stays_when_the_chart_drops_its_crd(bed: &Bed) {
+pub(super) fn object_stays_when_the_chart_drops_its_crd(bed: &Bed) {
     let addon = bed.addon("dropped", "dropped");
     let gate = |path| addon.on_members("gates.dropped.example.com main", path);
     addon.install("1.0.0", &json!({}));
@@ -43,7 +43,7 @@ pub fn object_stays_when_the_chart_drops_its_crd(bed: &Bed) {
     assert_eq!(gate("{.metadata.uid}"), created);
 }
 
-pub fn cluster_scoped_object_is_applied_handed_over_and_pruned(bed: &Bed) {
+pub(super) fn cluster_scoped_object_is_applied_handed_over_and_pruned(bed: &Bed) {
     let [first, second] = ["first", "second"].map(|name| bed.addon(name, "unknown"));
     let gate = |path| first.on_members("gates.unknown.example.com main", path);
     first.apply("1.0.0", &json!({}));
@@ -70,7 +70,7 @@ pub fn cluster_scoped_object_is_applied_handed_over_and_pruned(bed: &Bed) {
     first.members_get("gates.unknown.example.com main", "{.kind}", ["", ""]);
 }
 
-pub fn envelope_of_a_tenant_reaches_no_cluster_scoped_object(bed: &Bed) {
+pub(super) fn envelope_of_a_tenant_reaches_no_cluster_scoped_object(bed: &Bed) {
     for member in MEMBERS {
         bed.fleet.apply(member, &definitions("tenant"));
     }

@@ -31,7 +31,7 @@ fn expect(bed: &Bed, line: &str, code: i32, parts: &[&str]) {
     );
 }
 
-pub fn every_command_takes_the_name_of_an_addon(bed: &Bed) {
+pub(super) fn every_command_takes_the_name_of_an_addon(bed: &Bed) {
     bed.fleet.apply("hub", ASKING);
     bed.apply("logship", "windlass.dev/class: asking", "one", EXTERNAL);
     windlass_tests::eventually("the approval is accepted", || {
@@ -86,7 +86,7 @@ pub fn every_command_takes_the_name_of_an_addon(bed: &Bed) {
     assert_eq!(bed.fleet.get("hub", "crp logship", "{.kind}"), "");
 }
 
-pub fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
+pub(super) fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
     for (value, flags) in [("one", ""), ("two", ""), ("three", "--status-only")] {
         bed.apply("fresh", "", value, INLINE);
         expect(
@@ -127,7 +127,7 @@ pub fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
     assert_eq!(bed.value("fresh"), "three");
 }
 
-pub fn an_addon_waits_for_a_paused_cluster_even_after_it_joins_again(bed: &Bed) {
+pub(super) fn an_addon_waits_for_a_paused_cluster_even_after_it_joins_again(bed: &Bed) {
     bed.apply("still", "", "one", INLINE);
     bed.runs("still", "one");
     expect(bed, "windlass pause cluster/member-1", 0, &[]);
@@ -141,7 +141,7 @@ pub fn an_addon_waits_for_a_paused_cluster_even_after_it_joins_again(bed: &Bed) 
     bed.runs("still", "two");
 }
 
-pub fn wait_names_what_an_addon_lacks(bed: &Bed) {
+pub(super) fn wait_names_what_an_addon_lacks(bed: &Bed) {
     bed.apply("lonely", "", "one", "{ref: {name: nowhere}}");
     bed.says("lonely", "PlacementNotFound", "");
     let cause = ["Addon lonely: ClusterResourcePlacement nowhere does not exist"];
@@ -154,7 +154,7 @@ pub fn wait_names_what_an_addon_lacks(bed: &Bed) {
     );
 }
 
-pub fn an_override_that_fails_ends_the_wait_for_an_addon(bed: &Bed) {
+pub(super) fn an_override_that_fails_ends_the_wait_for_an_addon(bed: &Bed) {
     bed.apply("patched", "", "one", INLINE);
     bed.runs("patched", "one");
     bed.fleet.apply("hub", BAD_OVERRIDE);
@@ -162,7 +162,7 @@ pub fn an_override_that_fails_ends_the_wait_for_an_addon(bed: &Bed) {
     expect(bed, "windlass wait patched", 4, &["/data/absent"]);
 }
 
-pub fn a_placement_keeps_its_name_beside_an_addon(bed: &Bed) {
+pub(super) fn a_placement_keeps_its_name_beside_an_addon(bed: &Bed) {
     expect(
         bed,
         &format!("{FILES} windlass place crp/twin -f -"),

@@ -20,7 +20,7 @@ fn index(charts: &[&str]) -> Reply {
 }
 
 /// Covers a stalled repository that was never fetched, and one that was. Both must lose their stale conditions.
-pub fn stalled_repository_recovers_after_the_server_is_fixed(bed: &Bed) {
+pub(super) fn stalled_repository_recovers_after_the_server_is_fixed(bed: &Bed) {
     for name in ["fresh-404", "latched-401"] {
         let before = conditions_of(&bed.object(name));
         assert!(before.contains("Stalled=True"), "{before}");
@@ -38,7 +38,7 @@ pub fn stalled_repository_recovers_after_the_server_is_fixed(bed: &Bed) {
     }
 }
 
-pub fn each_sync_request_causes_one_fetch(bed: &Bed) {
+pub(super) fn each_sync_request_causes_one_fetch(bed: &Bed) {
     let asked = bed.asked("/charts");
     bed.sync("classic", "monday");
     let object = bed.stands("classic", HEALTHY, Status::Current);
@@ -54,7 +54,7 @@ pub fn each_sync_request_causes_one_fetch(bed: &Bed) {
     assert_eq!(bed.asked("/charts"), asked + 3);
 }
 
-pub fn suspended_repository_is_not_fetched(bed: &Bed) {
+pub(super) fn suspended_repository_is_not_fetched(bed: &Bed) {
     let asked = bed.asked("/charts");
     bed.patch("some", "{\"spec\":{\"suspend\":true}}");
     let suspended = "Ready=True/Suspended Synced=True/Success";
@@ -83,7 +83,7 @@ pub fn suspended_repository_is_not_fetched(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete addonrepo asleep");
 }
 
-pub fn spec_change_triggers_an_immediate_sync(bed: &Bed) {
+pub(super) fn spec_change_triggers_an_immediate_sync(bed: &Bed) {
     bed.web.reply("/one/index.yaml", index(&["a", "b"]));
     bed.web.reply("/two/index.yaml", index(&["b", "c"]));
     let spec = |path: &str| format!("{{url: '{}{path}'}}", bed.web.url());
@@ -142,7 +142,7 @@ fn addon(name: &str, chart: &str) -> String {
     )
 }
 
-pub fn charts_removed_upstream_are_pruned_unless_in_use(bed: &Bed) {
+pub(super) fn charts_removed_upstream_are_pruned_unless_in_use(bed: &Bed) {
     bed.web
         .reply("/upstream/index.yaml", index(&["kept", "stays", "unused"]));
     bed.repository(
@@ -213,7 +213,7 @@ fn may(bed: &Bed, resource: &str, verbs: &[&str]) {
 }
 
 /// The hub must not forget to restore a deleted AddonChart, even if the fetch and the status write both fail.
-pub fn deleted_addon_chart_is_restored_despite_failed_status_writes(bed: &Bed) {
+pub(super) fn deleted_addon_chart_is_restored_despite_failed_status_writes(bed: &Bed) {
     bed.web.reply("/wished/index.yaml", index(&["a"]));
     bed.repository("wished", &format!("{{url: '{}/wished'}}", bed.web.url()));
     bed.stands("wished", HEALTHY, Status::Current);
@@ -232,7 +232,7 @@ pub fn deleted_addon_chart_is_restored_despite_failed_status_writes(bed: &Bed) {
     bed.stands("wished", HEALTHY, Status::Current);
 }
 
-pub fn failure_to_write_addon_charts_is_reported(bed: &Bed) {
+pub(super) fn failure_to_write_addon_charts_is_reported(bed: &Bed) {
     may(bed, "addoncharts", &READ);
     bed.web.reply("/unwritten/index.yaml", index(&["a", "b"]));
     bed.repository(
@@ -257,13 +257,13 @@ pub fn failure_to_write_addon_charts_is_reported(bed: &Bed) {
 }
 
 /// The hub retries the writes by itself after 30 s.
-pub fn failed_addon_chart_writes_are_retried(bed: &Bed) {
+pub(super) fn failed_addon_chart_writes_are_retried(bed: &Bed) {
     bed.stands("unwritten", HEALTHY, Status::Current);
     assert_eq!(bed.offers("unwritten"), ["a: 1.0.0", "b: 1.0.0"]);
 }
 
 /// Deletes a healthy repository, a stalled one, and one that is retrying.
-pub fn deleting_a_repository_deletes_its_addon_charts(bed: &Bed) {
+pub(super) fn deleting_a_repository_deletes_its_addon_charts(bed: &Bed) {
     assert!(!bed.charts("latched-500").is_empty() && !bed.charts("classic").is_empty());
     for name in ["classic", "latched-500", "fresh-403"] {
         bed.fleet

@@ -9,10 +9,10 @@ use windlass_tests::eventually;
 use super::{Bed, HEALTHY, IN_URL, PASSWORD, WRONG_PASSWORD, message, secret, time};
 
 /// The user name for the repository that requires a password.
-pub const USER: &str = "quartermaster";
+pub(super) const USER: &str = "quartermaster";
 
 /// An index of one chart.
-pub const INDEX: &str = "apiVersion: v1
+pub(super) const INDEX: &str = "apiVersion: v1
 entries:
   web:
   - {apiVersion: v2, name: web, version: 1.0.0, urls: [web-1.0.0.tgz]}
@@ -199,7 +199,7 @@ fn servers(web: &Web) -> Vec<Row> {
     ]
 }
 
-pub fn basic(user: &str, password: &str) -> String {
+pub(super) fn basic(user: &str, password: &str) -> String {
     let code = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let pair = format!("{user}:{password}");
     let mut text = String::from("Basic ");
@@ -220,7 +220,7 @@ pub fn basic(user: &str, password: &str) -> String {
     text
 }
 
-pub fn each_server_fault_has_its_reason_and_retry_delay(bed: &Bed) {
+pub(super) fn each_server_fault_has_its_reason_and_retry_delay(bed: &Bed) {
     let answers = answers();
     let servers = servers(&bed.web);
     let mut manifests = Vec::new();

@@ -35,7 +35,7 @@ fn gzip(text: &str) -> Vec<u8> {
     child.wait_with_output().unwrap().stdout
 }
 
-pub fn classic_repository_is_synced_into_addon_charts(bed: &Bed) {
+pub(super) fn classic_repository_is_synced_into_addon_charts(bed: &Bed) {
     for version in ["0.9.0", "1.0.0", "1.10.0", "1.9.0", "2.0.0-rc.1"] {
         let chart = Chart::new("web", version)
             .with("description: Serves pages.")

@@ -4,7 +4,7 @@ use windlass_status::kstatus::Status;
 
 use super::{Bed, message, repository};
 
-pub fn invalid_repository_specs_are_rejected(bed: &Bed) {
+pub(super) fn invalid_repository_specs_are_rejected(bed: &Bed) {
     for (spec, words) in [
         ("{}", "spec.url"),
         ("{url: ''}", "spec.url"),

@@ -46,7 +46,7 @@ fn credentials(bed: &Bed, password: &str) {
     bed.fleet.apply("hub", &secret("registry", &data));
 }
 
-pub fn registry_is_synced_once_its_credentials_are_valid(bed: &mut Bed) {
+pub(super) fn registry_is_synced_once_its_credentials_are_valid(bed: &mut Bed) {
     let registry = filled(&bed.helm);
     let url = format!("oci://{}/team/charts", registry.host());
     // Without credentials, the message suggests `spec.secretRef`.
@@ -157,7 +157,7 @@ fn url_change_discards_the_old_digests(bed: &Bed, url: &str) {
     }
 }
 
-pub fn tls_registry_needs_a_trusted_ca_or_skip_verify(bed: &Bed) {
+pub(super) fn tls_registry_needs_a_trusted_ca_or_skip_verify(bed: &Bed) {
     let tls = bed.fleet.tls();
     let registry = Registry::start("addon-repositories", Auth::Open, Some(&tls));
     let archive = bed.helm.pack("pushed", &Chart::new("web", "1.0.0"));

@@ -12,14 +12,14 @@ use super::{Bed, HEALTHY, LOUD, conditions_of, message, text_of};
 /// Shortens the interval to one second. Syncs that are already scheduled keep their time.
 const COMPRESSED: (&str, &str) = ("WINDLASS_ADDON_INTERVAL", "1");
 
-pub fn idle_hub_neither_writes_nor_fetches(bed: &Bed) {
+pub(super) fn idle_hub_neither_writes_nor_fetches(bed: &Bed) {
     let before = bed.fleet.settled(|_| true);
     let asked = bed.web.count();
     assert_eq!(bed.fleet.settled(|_| true), before);
     assert_eq!(bed.web.count(), asked, "and nobody is asked");
 }
 
-pub fn leader_change_causes_no_fetch(bed: &mut Bed) {
+pub(super) fn leader_change_causes_no_fetch(bed: &mut Bed) {
     let status = |bed: &Bed| {
         bed.fleet
             .get("hub", "addonrepositories", "{.items[*].status}")
@@ -35,7 +35,7 @@ pub fn leader_change_causes_no_fetch(bed: &mut Bed) {
     assert_eq!(status(bed), before);
 }
 
-pub fn failed_fetches_back_off_and_recover_automatically(bed: &mut Bed) {
+pub(super) fn failed_fetches_back_off_and_recover_automatically(bed: &mut Bed) {
     // With `Retry-After`, the hub sends only one request per attempt. The header's delay is shorter than the backoff,
     // so the backoff applies.
     let fails =
@@ -133,7 +133,7 @@ fn edited_addon_chart_is_restored(bed: &Bed) {
 }
 
 /// The hub also restores old versions, which it doesn't recheck in each sync.
-pub fn edited_addon_chart_of_a_registry_is_restored(bed: &Bed) {
+pub(super) fn edited_addon_chart_of_a_registry_is_restored(bed: &Bed) {
     let versions = || bed.charts("registry").pop().unwrap_or_default()["spec"]["versions"].clone();
     let synced = || bed.object("registry")["status"]["lastSuccessfulSyncTime"].clone();
     let (before, last) = (versions(), synced());

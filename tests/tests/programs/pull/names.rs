@@ -33,7 +33,7 @@ spec:
 const OBJECTS: [&str; 2] = ["ns twin", "cm own -n twin"];
 
 /// The objects of the two placements on the cluster.
-pub struct Twins {
+pub(super) struct Twins {
     uids: [String; 2],
 }
 
@@ -54,7 +54,7 @@ fn are_available(fleet: &Fleet) -> bool {
     first == "True" && second == "True"
 }
 
-pub fn place_two_of_one_name(fleet: &Fleet) -> Twins {
+pub(super) fn place_two_of_one_name(fleet: &Fleet) -> Twins {
     fleet.apply("hub", TWINS);
     eventually("the first has the name", || {
         owner(fleet, "ns twin") == "twin.x-work"
@@ -69,7 +69,7 @@ pub fn place_two_of_one_name(fleet: &Fleet) -> Twins {
 
 impl Twins {
     /// Asserts that nothing was recreated, and that each object still belongs to its own placement.
-    pub fn are_as_they_were(&self, fleet: &Fleet) {
+    pub(super) fn are_as_they_were(&self, fleet: &Fleet) {
         eventually("both are available", || are_available(fleet));
         assert_eq!(uids(fleet), self.uids);
         let [first, second] = OBJECTS.map(|what| owner(fleet, what));
@@ -80,7 +80,7 @@ impl Twins {
     }
 
     /// Deletes the placements in turn. Deleting one must not delete the other's object.
-    pub fn go(&self, fleet: &Fleet) {
+    pub(super) fn go(&self, fleet: &Fleet) {
         fleet.kubectl("hub", "delete rp x -n twin --timeout=60s");
         let [first, _] = &self.uids;
         eventually("the second is gone", || {

@@ -17,7 +17,7 @@ spec:
 ";
 
 /// The old mode keeps delivering, because nothing would maintain the running objects after the migration.
-pub fn migration_waits_for_a_failing_override(fleet: &Fleet, to: &str) {
+pub(super) fn migration_waits_for_a_failing_override(fleet: &Fleet, to: &str) {
     let said = || {
         let path = "{.status.conditions[?(@.type==\"Migrating\")].message}";
         fleet.get("hub", "cluster member-1", path)
@@ -67,7 +67,7 @@ spec:
 ";
 
 /// The rest of the envelope is placed.
-pub fn unplaceable_object_in_an_envelope_is_listed_as_failed(fleet: &Fleet) {
+pub(super) fn unplaceable_object_in_an_envelope_is_listed_as_failed(fleet: &Fleet) {
     fleet.apply("hub", PACKED);
     for cluster in ["agent-00", "member-1"] {
         let path = format!(

@@ -4,7 +4,7 @@ use windlass_tests::charts::Helm;
 use windlass_tests::upgrades::{App, Fixture, Shop};
 use windlass_tests::{root, time};
 
-pub fn addon_of_each_release_keeps_its_password_through_a_change_and_a_rollback() {
+pub(super) fn addon_of_each_release_keeps_its_password_through_a_change_and_a_rollback() {
     for file in std::fs::read_dir(root().join("tests/releases")).unwrap() {
         let file = file.unwrap().path();
         let release = file.file_stem().unwrap().to_str().unwrap();

@@ -5,7 +5,7 @@ use windlass_tests::upgrades::{App, PULLED, ROLLING, rest};
 
 use super::{earlier_fleet, upgrade};
 
-pub fn earlier_agent_places_changes_repairs_and_removes() {
+pub(super) fn earlier_agent_places_changes_repairs_and_removes() {
     let mut fleet = earlier_fleet("agent");
     let old = App::new(&fleet, "old")
         .deploy("")

@@ -145,7 +145,7 @@ fn finish_the_way_back(fleet: &Fleet, before: &[String; 6]) {
     assert_eq!(&uids(fleet), before);
 }
 
-pub fn failovers_continue_after_an_upgrade_during_the_outage() {
+pub(super) fn failovers_continue_after_an_upgrade_during_the_outage() {
     let mut fleet = failed_over("outage");
     upgrade(&mut fleet, &[HOME]);
     add_pool(&fleet);
@@ -153,7 +153,7 @@ pub fn failovers_continue_after_an_upgrade_during_the_outage() {
     finish_the_way_back(&fleet, &uids);
 }
 
-pub fn apps_return_after_an_upgrade_during_the_recovery() {
+pub(super) fn apps_return_after_an_upgrade_during_the_recovery() {
     let mut fleet = failed_over("recovery");
     add_pool(&fleet);
     let uids = recover(&fleet);

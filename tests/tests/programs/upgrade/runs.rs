@@ -26,7 +26,7 @@ const APPS: [[Half; 2]; 7] = [
     [check_measures, failed_check_rolls_back],
 ];
 
-pub fn rollouts_continue_after_an_upgrade() {
+pub(super) fn rollouts_continue_after_an_upgrade() {
     let (mut fleet, prometheus) = (earlier_fleet("runs"), FakePrometheus::start());
     let play = |fleet: &Fleet, half: usize| {
         std::thread::scope(|scope| {

@@ -19,7 +19,7 @@ const SAVED: [&str; 9] = [
     "clusterresourceplacements",
 ];
 
-pub fn restored_etcd_snapshot_deletes_nothing() {
+pub(super) fn restored_etcd_snapshot_deletes_nothing() {
     let mut fleet = fleet_with_apps(earlier_fleet("etcd"));
     fleet.control("backup", "hub");
     let members = upgrade_and_change(&mut fleet);
@@ -30,7 +30,7 @@ pub fn restored_etcd_snapshot_deletes_nothing() {
     members_keep_everything(&fleet, &members);
 }
 
-pub fn restored_objects_delete_nothing() {
+pub(super) fn restored_objects_delete_nothing() {
     let mut fleet = fleet_with_apps(earlier_fleet("objects"));
     let backup = SAVED.map(|kind| saved(&fleet, kind));
     let members = upgrade_and_change(&mut fleet);

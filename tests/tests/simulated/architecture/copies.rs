@@ -95,7 +95,7 @@ fn concepts_in(source: &str) -> Vec<&'static Concept> {
         .collect()
 }
 
-pub fn no_shared_helper_has_a_copy() {
+pub(super) fn no_shared_helper_has_a_copy() {
     let (crates, mut copies, mut allowed) = (root().join("crates"), Vec::new(), 0);
     for entry in std::fs::read_dir(&crates).unwrap() {
         for file in product_sources(&entry.unwrap().path().join("src")) {
@@ -113,7 +113,7 @@ pub fn no_shared_helper_has_a_copy() {
     assert_eq!(allowed, listed, "an allowed file no longer has such code");
 }
 
-pub fn copies_are_found_only_in_product_code() {
+pub(super) fn copies_are_found_only_in_product_code() {
     for (source, expected) in [
         ("key.replace('/', \"~1\")", 1),
         (

@@ -16,7 +16,7 @@ struct Names {
 }
 
 /// Finds the import cycles in a crate. Each cycle is a list of module names.
-pub fn cycles(source: &Path) -> Vec<Vec<String>> {
+pub(super) fn cycles(source: &Path) -> Vec<Vec<String>> {
     imports(source)
         .iter()
         .filter_map(|(parent, edges)| cycle(parent, edges))
@@ -24,7 +24,7 @@ pub fn cycles(source: &Path) -> Vec<Vec<String>> {
 }
 
 /// For each module of a crate, returns the imports between its child modules.
-pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<String>>> {
+pub(super) fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<String>>> {
     let mut files = Vec::new();
     super::sources(source, &mut files);
     let texts: BTreeMap<Module, String> = files
@@ -54,7 +54,7 @@ pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<Stri
     edges
 }
 
-pub fn is_test(file: &Path) -> bool {
+pub(super) fn is_test(file: &Path) -> bool {
     let mut parts = file.iter().map(|part| part.to_string_lossy());
     parts.any(|part| part.starts_with("test") || part.ends_with("_test.rs"))
 }
@@ -68,14 +68,14 @@ fn module_of(file: &Path) -> Module {
 }
 
 /// Splits source text into words, `::` and punctuation. Skips comments, string literals and test-only code.
-pub fn tokens(text: &str) -> Vec<String> {
+pub(super) fn tokens(text: &str) -> Vec<String> {
     let mut found = tokens_and_strings(text);
     found.retain(|token| !token.starts_with('"'));
     found
 }
 
 /// Like [`tokens`], but keeps the string literals that aren't raw, with their quotes.
-pub fn tokens_and_strings(text: &str) -> Vec<String> {
+pub(super) fn tokens_and_strings(text: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
@@ -277,7 +277,7 @@ fn cycle(parent: &Module, edges: &BTreeMap<String, BTreeSet<String>>) -> Option<
     (!left.is_empty()).then(|| left.keys().map(full).collect())
 }
 
-pub fn cycles_through_reexports_and_submodules_are_found() {
+pub(super) fn cycles_through_reexports_and_submodules_are_found() {
     let folder = std::env::temp_dir().join(format!("modules-{}", std::process::id()));
     type Files<'a> = &'a [(&'a str, &'a str)];
     let cases: [(&str, Files<'_>, usize); 5] = [

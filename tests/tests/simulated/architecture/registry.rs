@@ -153,7 +153,7 @@ fn registered() -> BTreeSet<&'static str> {
         .collect()
 }
 
-pub fn only_the_registry_spells_keys_conditions_and_reasons() {
+pub(super) fn only_the_registry_spells_keys_conditions_and_reasons() {
     let (crates, known) = (root().join("crates"), registered());
     let (mut checked, mut found) = (0, Vec::new());
     for entry in std::fs::read_dir(&crates).unwrap() {
@@ -177,7 +177,7 @@ pub fn only_the_registry_spells_keys_conditions_and_reasons() {
     );
 }
 
-pub fn spelled_names_are_found_and_other_strings_are_not() {
+pub(super) fn spelled_names_are_found_and_other_strings_are_not() {
     let known = registered();
     for (source, expected) in [
         (r#"get("windlass.dev/keep")"#, "windlass.dev/keep"),

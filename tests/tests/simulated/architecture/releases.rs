@@ -48,7 +48,7 @@ fn signs_in(source: &str) -> Vec<&'static str> {
     SIGNS.into_iter().filter(is_found).collect()
 }
 
-pub fn only_migrate_mentions_an_earlier_release() {
+pub(super) fn only_migrate_mentions_an_earlier_release() {
     let (crates, mut mentions) = (root().join("crates"), Vec::new());
     let folders = std::fs::read_dir(&crates).unwrap();
     for folder in folders.map(|it| it.unwrap().path()) {
@@ -67,7 +67,7 @@ pub fn only_migrate_mentions_an_earlier_release() {
     );
 }
 
-pub fn mentions_of_releases_are_found_and_other_words_are_not() {
+pub(super) fn mentions_of_releases_are_found_and_other_words_are_not() {
     for (source, expected) in [
         ("// Earlier releases wrote none.", Some("earlier release")),
         (

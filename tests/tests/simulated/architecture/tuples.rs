@@ -71,7 +71,7 @@ fn with_tuples(tokens: TokenStream) -> Vec<String> {
     found
 }
 
-pub fn no_function_has_a_tuple_as_a_parameter() {
+pub(super) fn no_function_has_a_tuple_as_a_parameter() {
     let root = super::root();
     let mut files = Vec::new();
     for folder in ["crates", "e2e", "tests"] {
@@ -92,7 +92,7 @@ pub fn no_function_has_a_tuple_as_a_parameter() {
     );
 }
 
-pub fn tuple_parameters_are_found_and_other_tuples_are_not() {
+pub(super) fn tuple_parameters_are_found_and_other_tuples_are_not() {
     for (text, expected) in [
         ("fn f(a: u8, (b, c): Pair) {}", 1),
         ("proptest! { fn f((a, b) in pairs()) {} }", 0),

@@ -20,7 +20,7 @@ fn private_types(source: &str) -> Vec<String> {
     names
 }
 
-pub fn no_three_private_types_share_a_name() {
+pub(super) fn no_three_private_types_share_a_name() {
     let mut files = BTreeMap::<_, Vec<_>>::new();
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let folder = entry.unwrap().path();
@@ -35,7 +35,7 @@ pub fn no_three_private_types_share_a_name() {
     assert!(files.is_empty(), "name their subjects: {files:#?}");
 }
 
-pub fn only_private_types_of_the_product_count() {
+pub(super) fn only_private_types_of_the_product_count() {
     for (source, expected) in [
         ("struct Facts; enum Fate {} pub trait Source {}", 2),
         ("pub struct Rules;", 0),

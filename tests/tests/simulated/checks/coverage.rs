@@ -15,7 +15,7 @@ fn start_bad<'a>(bed: &'a Bed, name: &'a str, more: &str, stages: &str) -> Check
     app
 }
 
-pub fn the_first_cluster_of_a_stage_is_measured_before_the_next_starts(bed: &Bed) {
+pub(super) fn the_first_cluster_of_a_stage_is_measured_before_the_next_starts(bed: &Bed) {
     let app = start_bad(
         bed,
         "early",
@@ -26,7 +26,7 @@ pub fn the_first_cluster_of_a_stage_is_measured_before_the_next_starts(bed: &Bed
     assert_eq!(app.versions(&MEMBERS), "1 - -");
 }
 
-pub fn the_first_stage_that_changes_stands_in_for_an_empty_one(bed: &Bed) {
+pub(super) fn the_first_stage_that_changes_stands_in_for_an_empty_one(bed: &Bed) {
     let stages = "[{name: canary, labelSelector: {matchLabels: {stage: none}}}, {name: prod, labelSelector: {}}]";
     let app = start_bad(bed, "standin", "", stages);
     app.wait_for("Succeeded", "False");
@@ -38,14 +38,14 @@ pub fn the_first_stage_that_changes_stands_in_for_an_empty_one(bed: &Bed) {
     assert_eq!(app.versions(&MEMBERS), "1 - -");
 }
 
-pub fn a_dry_run_measures_without_effect(bed: &Bed) {
+pub(super) fn a_dry_run_measures_without_effect(bed: &Bed) {
     let app = start_bad(bed, "dry", "dryRun: true", STAGES);
     bed.wait_for(&app.check("errors"), "phase", "Failed");
     app.wait_for("Succeeded", "True");
     assert_eq!(app.versions(&MEMBERS), "1 1 1");
 }
 
-pub fn a_query_uses_the_labels_of_the_placement(bed: &Bed) {
+pub(super) fn a_query_uses_the_labels_of_the_placement(bed: &Bed) {
     let app = CheckedApp::new(&bed.fleet, "labelled");
     app.set_checks(&[bed.check("errors", r#"rate{team="${PLACEMENT-LABEL-KEY-team}"}"#, "")]);
     app.place(STAGES);
@@ -57,7 +57,7 @@ pub fn a_query_uses_the_labels_of_the_placement(bed: &Bed) {
     assert_eq!(bed.status(&check, "query"), r#"rate{team="pay"}"#);
 }
 
-pub fn a_dependent_waits_while_a_check_measures_and_after_it_has_failed(bed: &Bed) {
+pub(super) fn a_dependent_waits_while_a_check_measures_and_after_it_has_failed(bed: &Bed) {
     let (db, shop) = (
         bed.start("base", &[super::GOOD], "", ""),
         CheckedApp::new(&bed.fleet, "front"),
@@ -105,7 +105,7 @@ metadata: {name: no-bindings}
 spec: {policyName: no-bindings, validationActions: [Deny]}
 ";
 
-pub fn a_cluster_is_measured_while_its_deleted_binding_has_no_successor(bed: &Bed) {
+pub(super) fn a_cluster_is_measured_while_its_deleted_binding_has_no_successor(bed: &Bed) {
     let (fleet, first) = (&bed.fleet, r#"rebound{cluster="member-1"}"#);
     bed.prometheus.script("rebound", &[GOOD]);
     bed.prometheus.script(first, &[Sample::Empty]);

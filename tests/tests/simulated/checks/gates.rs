@@ -5,7 +5,7 @@ use windlass_tests::eventually;
 
 use super::{BAD, Bed, GOOD, MEMBERS, ROLLBACK, STAGES};
 
-pub fn a_bad_value_on_one_cluster_rolls_the_run_back(bed: &Bed) {
+pub(super) fn a_bad_value_on_one_cluster_rolls_the_run_back(bed: &Bed) {
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: tenant}}";
     for member in MEMBERS {
         bed.fleet.apply(member, namespace);
@@ -41,7 +41,7 @@ pub fn a_bad_value_on_one_cluster_rolls_the_run_back(bed: &Bed) {
     }
 }
 
-pub fn a_failed_check_stops_a_run_without_a_threshold(bed: &Bed) {
+pub(super) fn a_failed_check_stops_a_run_without_a_threshold(bed: &Bed) {
     let samples = [Sample::Value("0.02"), GOOD, Sample::Value("+Inf")];
     let app = bed.start("stops", &samples, "passes: 3, maxFailures: 1", "");
     app.wait_for("Succeeded", "False");
@@ -51,7 +51,7 @@ pub fn a_failed_check_stops_a_run_without_a_threshold(bed: &Bed) {
     assert_eq!(app.versions(&MEMBERS), "1 1 -");
 }
 
-pub fn a_check_fails_while_the_next_stage_waits_for_its_approval(bed: &Bed) {
+pub(super) fn a_check_fails_while_the_next_stage_waits_for_its_approval(bed: &Bed) {
     let app = CheckedApp::new(&bed.fleet, "approved");
     app.set_checks(&[bed.check("errors", "approved", "maxFailures: 1")]);
     app.place(&STAGES.replace(
@@ -72,7 +72,7 @@ pub fn a_check_fails_while_the_next_stage_waits_for_its_approval(bed: &Bed) {
     assert_ne!(app.of_run("{.status.rollbackStatus}"), "");
 }
 
-pub fn an_outage_or_no_data_neither_promotes_nor_rolls_back(bed: &Bed) {
+pub(super) fn an_outage_or_no_data_neither_promotes_nor_rolls_back(bed: &Bed) {
     let down = || Sample::Raw(503, String::new());
     let samples = [down(), down(), Sample::Empty, Sample::Value("NaN"), down()];
     let app = bed.start("outage", &samples, "passes: 2", ROLLBACK);
@@ -104,7 +104,7 @@ pub fn an_outage_or_no_data_neither_promotes_nor_rolls_back(bed: &Bed) {
     assert_eq!(bed.status(&check, "phase"), "Passed");
 }
 
-pub fn on_no_data_decides_how_an_empty_result_counts(bed: &Bed) {
+pub(super) fn on_no_data_decides_how_an_empty_result_counts(bed: &Bed) {
     for (name, setting, succeeded) in [("quiet", "Pass", "True"), ("silent", "Fail", "False")] {
         let app = bed.start(name, &[Sample::Empty], &format!("onNoData: {setting}"), "");
         app.wait_for("Succeeded", succeeded);
@@ -112,7 +112,7 @@ pub fn on_no_data_decides_how_an_empty_result_counts(bed: &Bed) {
     }
 }
 
-pub fn a_second_run_of_the_same_name_is_measured_again(bed: &Bed) {
+pub(super) fn a_second_run_of_the_same_name_is_measured_again(bed: &Bed) {
     let app = bed.start("again", &[GOOD], "", "");
     app.wait_for("Succeeded", "True");
     for (version, sample, succeeded, versions) in
@@ -126,7 +126,7 @@ pub fn a_second_run_of_the_same_name_is_measured_again(bed: &Bed) {
     }
 }
 
-pub fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
+pub(super) fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
     bed.prometheus.script("skips", &[Sample::Empty]);
     let app = CheckedApp::new(&bed.fleet, "skips");
     app.set_checks(&["first", "second"].map(|name| bed.check(name, &format!("skips_{name}"), "")));
@@ -156,7 +156,7 @@ pub fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
     });
 }
 
-pub fn the_next_stage_is_measured_if_the_canaries_are_deselected(bed: &Bed) {
+pub(super) fn the_next_stage_is_measured_if_the_canaries_are_deselected(bed: &Bed) {
     let app = bed.start("lost", &[Sample::Empty], "", ROLLBACK);
     let check = app.check("errors");
     bed.wait_for(&check, "measurements[*].outcome", "NoData");
@@ -180,7 +180,7 @@ pub fn the_next_stage_is_measured_if_the_canaries_are_deselected(bed: &Bed) {
     app.wait_for("Succeeded", "True");
 }
 
-pub fn a_check_that_names_an_unknown_stage_blocks_the_run(bed: &Bed) {
+pub(super) fn a_check_that_names_an_unknown_stage_blocks_the_run(bed: &Bed) {
     let app = CheckedApp::new(&bed.fleet, "typo");
     let check = bed.check("errors", "typo", "");
     app.set_checks(&[check.replace("[canary]", "[cannary]")]);
@@ -195,7 +195,7 @@ pub fn a_check_that_names_an_unknown_stage_blocks_the_run(bed: &Bed) {
     app.wait_for("Succeeded", "True");
 }
 
-pub fn a_changed_class_ends_the_initial_delay(bed: &Bed) {
+pub(super) fn a_changed_class_ends_the_initial_delay(bed: &Bed) {
     let app = bed.start("delayed", &[GOOD], "initialDelay: 1h", "");
     let check = app.check("errors");
     bed.wait_for(&check, "message", "the first measurement is due at");

@@ -9,7 +9,7 @@ use super::{BAD, Bed, GOOD, STAGES};
 
 const PRIVATE: &str = "private-text";
 
-pub fn errors_never_quote_the_answer_or_the_url(bed: &Bed) {
+pub(super) fn errors_never_quote_the_answer_or_the_url(bed: &Bed) {
     let error = format!(r#"{{"status": "error", "error": "{PRIVATE}"}}"#);
     let rows = [
         (
@@ -75,7 +75,7 @@ pub fn errors_never_quote_the_answer_or_the_url(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete csur echo");
 }
 
-pub fn credentials_come_from_the_current_secret(bed: &Bed) {
+pub(super) fn credentials_come_from_the_current_secret(bed: &Bed) {
     let secret = |namespace: &str, data: &str| {
         let metadata = format!("{{name: login, namespace: {namespace}}}");
         let manifest =
@@ -144,7 +144,7 @@ fn count(bed: &Bed, name: &str, labels: &[&str]) -> u64 {
     page.lines().filter(is_it).map(value).sum()
 }
 
-pub fn equal_queries_are_sent_once_and_deselected_clusters_are_left_out(bed: &Bed) {
+pub(super) fn equal_queries_are_sent_once_and_deselected_clusters_are_left_out(bed: &Bed) {
     let app = CheckedApp::new(&bed.fleet, "fan");
     let shared = r#"fan_shared{stage="${MEMBER-CLUSTER-LABEL-KEY-stage}"}"#;
     let each = r#"fan_each{cluster="${MEMBER-CLUSTER-NAME}"}"#;
@@ -185,7 +185,7 @@ pub fn equal_queries_are_sent_once_and_deselected_clusters_are_left_out(bed: &Be
     bed.fleet.kubectl("hub", "delete csur fan");
 }
 
-pub fn objects_that_no_run_asks_for_cause_no_query(bed: &Bed) {
+pub(super) fn objects_that_no_run_asks_for_cause_no_query(bed: &Bed) {
     let app = bed.start("copied", &[Sample::Empty], "", "");
     let (original, uid) = (app.check("errors"), app.of_run("{.metadata.uid}"));
     let copies = [
@@ -213,7 +213,7 @@ pub fn objects_that_no_run_asks_for_cause_no_query(bed: &Bed) {
     assert_eq!(app.condition("Succeeded", "status"), "");
 }
 
-pub fn a_failed_write_causes_no_second_query(bed: &Bed) {
+pub(super) fn a_failed_write_causes_no_second_query(bed: &Bed) {
     let app = bed.start("unwritten", &[Sample::Held], "", "");
     let check = app.check("errors");
     eventually("the query has arrived", || {
@@ -235,7 +235,7 @@ pub fn a_failed_write_causes_no_second_query(bed: &Bed) {
     );
 }
 
-pub fn a_restart_forgets_no_failure(bed: &mut Bed) {
+pub(super) fn a_restart_forgets_no_failure(bed: &mut Bed) {
     let every = |bed: &Bed, interval: &str| {
         let check = bed.check("errors", "restart", "maxFailures: 1");
         CheckedApp::new(&bed.fleet, "restart")

@@ -10,7 +10,7 @@ use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 const MEMBER: &str = "member-1";
 const STAGES: &str = "[{name: all, labelSelector: {}}]";
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { set_up;
         a_cluster_has_its_own_url_tenant_and_parameters,
         an_oauth_token_is_cached_and_replaced_when_it_is_rejected,

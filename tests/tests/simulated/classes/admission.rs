@@ -17,7 +17,7 @@ fn waiting(app: App<'_>, summary: &str) -> String {
         .wait_for_reason(&run, "Progressing", "UpdateRunWaiting")
 }
 
-pub fn widened_policy_waits_for_the_approval_of_the_new_stage(fleet: &Fleet) {
+pub(super) fn widened_policy_waits_for_the_approval_of_the_new_stage(fleet: &Fleet) {
     let gated = "--class approved --strategy External";
     for (name, first, second) in [("gift", gated, ""), ("gift-late", "", gated)] {
         let (app, files) = (App { fleet, name }, place::App::new(fleet, name));
@@ -39,7 +39,7 @@ pub fn widened_policy_waits_for_the_approval_of_the_new_stage(fleet: &Fleet) {
     }
 }
 
-pub fn success_in_a_stage_outlasts_its_runs_and_its_name(fleet: &Fleet) {
+pub(super) fn success_in_a_stage_outlasts_its_runs_and_its_name(fleet: &Fleet) {
     let name_prod = |name: &str| {
         let stages = format!("[{{name: canary, labelSelector: {{matchLabels: {{stage: canary}}}}}},
             {{name: {name}, labelSelector: {{matchLabels: {{stage: prod}}}}, beforeStageTasks: [{{type: Approval}}]}}]");
@@ -60,7 +60,7 @@ pub fn success_in_a_stage_outlasts_its_runs_and_its_name(fleet: &Fleet) {
     assert_eq!(app.results(), "");
 }
 
-pub fn relabelled_cluster_takes_no_success_into_its_new_stage(fleet: &Fleet) {
+pub(super) fn relabelled_cluster_takes_no_success_into_its_new_stage(fleet: &Fleet) {
     let app = App::new(fleet, "relabelled");
     let select = |on| app.place_on(on, APPROVED, EXTERNAL);
     select(&[1]).settle("1 - -");
@@ -72,7 +72,7 @@ pub fn relabelled_cluster_takes_no_success_into_its_new_stage(fleet: &Fleet) {
     fleet.kubectl("hub", "label cluster member-1 stage=canary --overwrite");
 }
 
-pub fn record_without_stages_counts_for_those_that_run_the_version(fleet: &Fleet) {
+pub(super) fn record_without_stages_counts_for_those_that_run_the_version(fleet: &Fleet) {
     let app = App::new(fleet, "upgraded");
     let select = |on| app.place_on(on, "windlass.dev/class: auto", EXTERNAL);
     select(&[2]).settle("- 1 -");
@@ -102,7 +102,7 @@ pub fn record_without_stages_counts_for_those_that_run_the_version(fleet: &Fleet
     assert_eq!(app.results(), "+0/True 0/True");
 }
 
-pub fn version_that_fails_in_a_new_stage_reaches_no_further_cluster(fleet: &Fleet) {
+pub(super) fn version_that_fails_in_a_new_stage_reaches_no_further_cluster(fleet: &Fleet) {
     let stages = "[{name: canary, labelSelector: {matchLabels: {stage: canary}}},
         {name: prod, labelSelector: {matchLabels: {stage: prod}}}]";
     strategy(fleet, "trial", stages);
@@ -126,7 +126,7 @@ pub fn version_that_fails_in_a_new_stage_reaches_no_further_cluster(fleet: &Flee
     assert_eq!(app.results(), "+0/False 0/True");
 }
 
-pub fn rollback_to_a_draft_waits_for_the_end_of_a_freeze(fleet: &Fleet) {
+pub(super) fn rollback_to_a_draft_waits_for_the_end_of_a_freeze(fleet: &Fleet) {
     class(fleet, "draft", "");
     let app = App::new(fleet, "draft");
     let head =
@@ -207,13 +207,13 @@ fn frozen_at_second_version<'a>(fleet: &'a Fleet, name: &'a str, first: &[u8]) -
     app
 }
 
-pub fn rollback_passes_a_freeze_with_what_has_succeeded_in_the_stage(fleet: &Fleet) {
+pub(super) fn rollback_passes_a_freeze_with_what_has_succeeded_in_the_stage(fleet: &Fleet) {
     let app = frozen_at_second_version(fleet, "peer", &[1, 2]);
     app.windlass(&["rollback", "peer"]);
     app.wait_for_versions("1 1 1");
 }
 
-pub fn revert_waits_only_in_the_stage_that_never_ran_the_version(fleet: &Fleet) {
+pub(super) fn revert_waits_only_in_the_stage_that_never_ran_the_version(fleet: &Fleet) {
     let app = frozen_at_second_version(fleet, "halfway", &[1]);
     app.push("1");
     assert!(waiting(app, "2/Open").contains(END));
@@ -222,7 +222,7 @@ pub fn revert_waits_only_in_the_stage_that_never_ran_the_version(fleet: &Fleet) 
     app.settle("1 1 1");
 }
 
-pub fn rollback_with_a_new_override_waits_during_a_freeze(fleet: &Fleet) {
+pub(super) fn rollback_with_a_new_override_waits_during_a_freeze(fleet: &Fleet) {
     let app = frozen_at_second_version(fleet, "mixed", &[1, 2, 3]);
     app.override_with("new");
     app.run("1/Open");
@@ -234,7 +234,7 @@ pub fn rollback_with_a_new_override_waits_during_a_freeze(fleet: &Fleet) {
     assert_eq!(app.versions(), "2 2 2");
 }
 
-pub fn annotation_alone_makes_no_run_a_rollback(fleet: &Fleet) {
+pub(super) fn annotation_alone_makes_no_run_a_rollback(fleet: &Fleet) {
     class(fleet, "posing", &freeze(END));
     let app = App::new(fleet, "posing").place("windlass.dev/class: posing", EXTERNAL);
     app.wait_for("ClassReady", "ClassValid");
@@ -249,7 +249,7 @@ pub fn annotation_alone_makes_no_run_a_rollback(fleet: &Fleet) {
     app.wait_for_versions("1 1 1");
 }
 
-pub fn rolling_update_goes_back_at_once_only_where_the_version_was_available(fleet: &Fleet) {
+pub(super) fn rolling_update_goes_back_at_once_only_where_the_version_was_available(fleet: &Fleet) {
     class(fleet, "deep", "");
     let app = App::new(fleet, "deep");
     let select = |on| app.place_on(on, "windlass.dev/class: deep", ROLLING);
@@ -270,7 +270,7 @@ pub fn rolling_update_goes_back_at_once_only_where_the_version_was_available(fle
     app.wait_for_versions("1 1 1");
 }
 
-pub fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
+pub(super) fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
     for (name, index) in [("hurried", "+1"), ("hurried-override", "+0")] {
         let app = App::new(fleet, name);
         app.place_on(&[1], APPROVED, EXTERNAL).settle("1 - -");
@@ -302,7 +302,7 @@ pub fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
     }
 }
 
-pub fn rollback_takes_an_override_from_a_cluster_that_joined_after_it(fleet: &Fleet) {
+pub(super) fn rollback_takes_an_override_from_a_cluster_that_joined_after_it(fleet: &Fleet) {
     let auto = "autoRun: {strategyName: plain}";
     class(fleet, "newcomer", auto);
     let app = App::new(fleet, "newcomer");
@@ -318,7 +318,7 @@ pub fn rollback_takes_an_override_from_a_cluster_that_joined_after_it(fleet: &Fl
     app.wait_for_versions("2 2 2");
 }
 
-pub fn rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label(fleet: &Fleet) {
+pub(super) fn rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label(fleet: &Fleet) {
     for (name, type_, auto) in [
         ("reapplied", "RollingUpdate", ""),
         (
@@ -353,7 +353,7 @@ pub fn rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label(fleet:
     }
 }
 
-pub fn rollback_with_new_content_passes_only_its_own_pause(fleet: &Fleet) {
+pub(super) fn rollback_with_new_content_passes_only_its_own_pause(fleet: &Fleet) {
     for (name, is_paused) in [("own-pause", false), ("other-pause", true)] {
         let app = frozen_at_second_version(fleet, name, &[1]);
         class(fleet, name, "autoRun: {strategyName: plain}");
@@ -371,7 +371,7 @@ pub fn rollback_with_new_content_passes_only_its_own_pause(fleet: &Fleet) {
     }
 }
 
-pub fn tenant_learns_that_a_rollback_cannot_undo_an_administrators_override(fleet: &Fleet) {
+pub(super) fn tenant_learns_that_a_rollback_cannot_undo_an_administrators_override(fleet: &Fleet) {
     let app = App::new(fleet, "ruled");
     let apply = |kind: &str, metadata: &str, spec: &str| {
         fleet.apply(

@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{App, BAD, EXTERNAL, ROLLING, class, strategy};
 
-pub fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet: &Fleet) {
+pub(super) fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet: &Fleet) {
     let asks = || {
         let metrics = fleet.http("/metrics").unwrap();
         ["placementclasses", "metricchecks", "stagedupdatestrategies"]
@@ -28,7 +28,7 @@ pub fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet: &Flee
     app.wait_for("ClassReady", "");
 }
 
-pub fn each_version_of_resources_or_overrides_gets_one_run(fleet: &Fleet) {
+pub(super) fn each_version_of_resources_or_overrides_gets_one_run(fleet: &Fleet) {
     let app = App::new(fleet, "each").place("windlass.dev/class: auto", EXTERNAL);
     app.settle("1 1 1");
     // Changes that are applied together are one version.
@@ -44,7 +44,7 @@ pub fn each_version_of_resources_or_overrides_gets_one_run(fleet: &Fleet) {
     });
 }
 
-pub fn active_run_finishes_and_then_only_the_newest_version_runs(fleet: &Fleet) {
+pub(super) fn active_run_finishes_and_then_only_the_newest_version_runs(fleet: &Fleet) {
     let app = App::new(fleet, "queue").place("windlass.dev/class: approved", EXTERNAL);
     app.wait_for_versions("1 - -");
     for (version, index) in [("2", "version 1 "), ("3", "version 2 ")] {
@@ -70,7 +70,7 @@ pub fn active_run_finishes_and_then_only_the_newest_version_runs(fleet: &Fleet) 
     );
 }
 
-pub fn rolled_back_version_does_not_start_again(fleet: &Fleet) {
+pub(super) fn rolled_back_version_does_not_start_again(fleet: &Fleet) {
     let app = App::new(fleet, "back").place("windlass.dev/class: auto", EXTERNAL);
     app.settle("1 1 1");
     app.override_with(BAD);
@@ -100,7 +100,7 @@ pub fn rolled_back_version_does_not_start_again(fleet: &Fleet) {
     assert_eq!(app.results(), "0/False 0/True 0/True 1/True");
 }
 
-pub fn adding_a_class_starts_nothing_that_already_runs(fleet: &Fleet) {
+pub(super) fn adding_a_class_starts_nothing_that_already_runs(fleet: &Fleet) {
     let app = App::new(fleet, "running");
     app.override_with("1a");
     app.place("", ROLLING).wait_for_versions("1a 1a 1a");
@@ -112,7 +112,7 @@ pub fn adding_a_class_starts_nothing_that_already_runs(fleet: &Fleet) {
     assert_eq!(app.results(), "0/True");
 }
 
-pub fn unusable_class_or_strategy_starts_nothing_and_says_why(fleet: &Fleet) {
+pub(super) fn unusable_class_or_strategy_starts_nothing_and_says_why(fleet: &Fleet) {
     let app = App::new(fleet, "late").place("", ROLLING);
     app.wait_for_versions("1 1 1");
     app.place("windlass.dev/class: late", ROLLING)
@@ -160,7 +160,7 @@ pub fn unusable_class_or_strategy_starts_nothing_and_says_why(fleet: &Fleet) {
     assert_eq!(app.results(), "1/True");
 }
 
-pub fn resource_placement_uses_the_class_if_its_namespace_is_allowed(fleet: &Fleet) {
+pub(super) fn resource_placement_uses_the_class_if_its_namespace_is_allowed(fleet: &Fleet) {
     let app = App::new(fleet, "team-a");
     class(
         fleet,
@@ -196,7 +196,7 @@ pub fn resource_placement_uses_the_class_if_its_namespace_is_allowed(fleet: &Fle
     assert_eq!(indexes, "0");
 }
 
-pub fn rollback_passes_over_the_version_of_a_stuck_run(fleet: &Fleet) {
+pub(super) fn rollback_passes_over_the_version_of_a_stuck_run(fleet: &Fleet) {
     let app = App::new(fleet, "stuck").place("windlass.dev/class: approved", EXTERNAL);
     app.approve("0");
     app.settle("1 1 1");
@@ -220,7 +220,7 @@ pub fn rollback_passes_over_the_version_of_a_stuck_run(fleet: &Fleet) {
     app.wait_for_versions("1 1 1");
 }
 
-pub fn class_reports_a_mistake_and_keeps_its_last_valid_spec(fleet: &Fleet) {
+pub(super) fn class_reports_a_mistake_and_keeps_its_last_valid_spec(fleet: &Fleet) {
     let with_zone = |zone: &str| {
         let window = format!("{{kind: Deny, end: '2001-01-01', timeZone: {zone}}}");
         class(fleet, "zone", &format!("windows: [{window}]"));

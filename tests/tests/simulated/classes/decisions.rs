@@ -7,7 +7,7 @@ use super::{App, EXTERNAL, ROLLING, class, strategy};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 
-pub fn rollback_of_a_rolling_update_restores_its_overrides(fleet: &Fleet) {
+pub(super) fn rollback_of_a_rolling_update_restores_its_overrides(fleet: &Fleet) {
     let app = App::new(fleet, "undo").place("", ROLLING);
     app.wait_until_ready("1 1 1");
     for version in ["a", "b"] {
@@ -32,7 +32,7 @@ pub fn rollback_of_a_rolling_update_restores_its_overrides(fleet: &Fleet) {
     );
 }
 
-pub fn rollback_of_a_rolling_update_never_passes_a_freeze_forward(fleet: &Fleet) {
+pub(super) fn rollback_of_a_rolling_update_never_passes_a_freeze_forward(fleet: &Fleet) {
     class(fleet, "forward", "");
     let app = App::new(fleet, "forward").place("windlass.dev/class: forward", ROLLING);
     app.wait_until_ready("1 1 1");
@@ -56,7 +56,7 @@ pub fn rollback_of_a_rolling_update_never_passes_a_freeze_forward(fleet: &Fleet)
     assert_eq!(app.versions(), "1 1 1");
 }
 
-pub fn paused_rolling_update_gives_a_new_cluster_the_version_that_runs(fleet: &Fleet) {
+pub(super) fn paused_rolling_update_gives_a_new_cluster_the_version_that_runs(fleet: &Fleet) {
     let app = App::new(fleet, "still").place_on(&[1, 2], "", ROLLING);
     app.wait_until_ready("1 1 -");
     app.windlass(&["pause", "still"]);
@@ -70,7 +70,7 @@ pub fn paused_rolling_update_gives_a_new_cluster_the_version_that_runs(fleet: &F
     app.wait_until_ready("2 2 2");
 }
 
-pub fn rollback_of_the_canary_needs_no_approval_for_production(fleet: &Fleet) {
+pub(super) fn rollback_of_the_canary_needs_no_approval_for_production(fleet: &Fleet) {
     let stages = "[{name: canary, labelSelector: {matchLabels: {stage: canary}}, afterStageTasks: [{type: Approval}]},
         {name: prod, labelSelector: {matchLabels: {stage: prod}}, beforeStageTasks: [{type: Approval}]}]";
     strategy(fleet, "twice", stages);
@@ -91,7 +91,7 @@ pub fn rollback_of_the_canary_needs_no_approval_for_production(fleet: &Fleet) {
     app.wait_until_ready("1 1 1");
 }
 
-pub fn aborting_a_prepared_run_leaves_the_active_one_alone(fleet: &Fleet) {
+pub(super) fn aborting_a_prepared_run_leaves_the_active_one_alone(fleet: &Fleet) {
     let app = App::new(fleet, "prepared").place("windlass.dev/class: approved", EXTERNAL);
     app.approve("0");
     app.settle("1 1 1");
@@ -113,7 +113,7 @@ pub fn aborting_a_prepared_run_leaves_the_active_one_alone(fleet: &Fleet) {
     app.settle("2 2 2");
 }
 
-pub fn pause_survives_a_replace_and_a_restart(fleet: &mut Fleet) {
+pub(super) fn pause_survives_a_replace_and_a_restart(fleet: &mut Fleet) {
     let app = App::new(fleet, "kept").place("", ROLLING);
     app.wait_until_ready("1 1 1");
     app.windlass(&["pause", "kept", "--reason", "incident"]);
@@ -138,7 +138,7 @@ pub fn pause_survives_a_replace_and_a_restart(fleet: &mut Fleet) {
     assert_eq!(app.versions(), "1 1 1");
 }
 
-pub fn pause_lets_a_deselected_cluster_go(fleet: &Fleet) {
+pub(super) fn pause_lets_a_deselected_cluster_go(fleet: &Fleet) {
     let app = App::new(fleet, "shrunk");
     let select = |on| app.place_on(on, "windlass.dev/class: auto", EXTERNAL);
     select(&[1, 2, 3]).settle("1 1 1");

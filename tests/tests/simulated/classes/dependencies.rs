@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{App, BAD, EXTERNAL, ROLLING};
 
-pub fn app_reaches_each_cluster_after_its_dependency(fleet: &Fleet) {
+pub(super) fn app_reaches_each_cluster_after_its_dependency(fleet: &Fleet) {
     let base = App::new(fleet, "base");
 
     let select = |on| base.place_on(on, "", ROLLING);
@@ -31,7 +31,7 @@ pub fn app_reaches_each_cluster_after_its_dependency(fleet: &Fleet) {
     assert_eq!(app.versions(), "2 2 2");
 }
 
-pub fn run_passes_over_a_cluster_that_waits_for_a_dependency(fleet: &Fleet) {
+pub(super) fn run_passes_over_a_cluster_that_waits_for_a_dependency(fleet: &Fleet) {
     let base = App::new(fleet, "lower");
 
     let select = |on| base.place_on(on, "", ROLLING);
@@ -53,7 +53,7 @@ pub fn run_passes_over_a_cluster_that_waits_for_a_dependency(fleet: &Fleet) {
     app.settle("1 1 1");
 }
 
-pub fn missing_and_cyclic_dependencies_get_a_condition(fleet: &Fleet) {
+pub(super) fn missing_and_cyclic_dependencies_get_a_condition(fleet: &Fleet) {
     let hen = App::new(fleet, "hen").place("windlass.dev/depends-on: egg", ROLLING);
     let message = hen.wait_for("DependenciesReady", "DependencyNotFound");
     assert!(
@@ -76,7 +76,7 @@ pub fn missing_and_cyclic_dependencies_get_a_condition(fleet: &Fleet) {
     hen.wait_for_versions("1 1 1");
 }
 
-pub fn upgrade_waits_for_the_newer_version_of_a_dependency(fleet: &Fleet) {
+pub(super) fn upgrade_waits_for_the_newer_version_of_a_dependency(fleet: &Fleet) {
     let db = App::new(fleet, "db").place("windlass.dev/class: approved", EXTERNAL);
     let shop = App::new(fleet, "shop").place("windlass.dev/depends-on: db", ROLLING);
     db.approve("0");

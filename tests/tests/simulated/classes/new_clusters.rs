@@ -5,7 +5,7 @@ use windlass_tests::{Fleet, eventually};
 use super::windows::{END, freeze};
 use super::{App, BAD, EXTERNAL, class};
 
-pub fn new_cluster_gets_the_last_version_that_succeeded(fleet: &Fleet) {
+pub(super) fn new_cluster_gets_the_last_version_that_succeeded(fleet: &Fleet) {
     let app = App::new(fleet, "grow");
 
     app.override_with("1a");
@@ -26,7 +26,7 @@ pub fn new_cluster_gets_the_last_version_that_succeeded(fleet: &Fleet) {
     app.wait_for("AutoRun", "VersionNotRolledOut");
 }
 
-pub fn cluster_that_joins_during_a_run_catches_up(fleet: &Fleet) {
+pub(super) fn cluster_that_joins_during_a_run_catches_up(fleet: &Fleet) {
     let app = App::new(fleet, "join");
 
     let select = |on| app.place_on(on, "windlass.dev/class: approved", EXTERNAL);
@@ -50,7 +50,7 @@ pub fn cluster_that_joins_during_a_run_catches_up(fleet: &Fleet) {
 }
 
 /// An override for member-3 alone.
-pub fn override_third(fleet: &Fleet, name: &str) {
+pub(super) fn override_third(fleet: &Fleet, name: &str) {
     fleet.kubectl("hub", "label cluster member-3 third=yes --overwrite");
     let manifest = format!(
         "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
@@ -62,7 +62,7 @@ pub fn override_third(fleet: &Fleet, name: &str) {
     fleet.apply("hub", &manifest);
 }
 
-pub fn first_version_that_did_not_succeed_reaches_no_cluster_without_a_run(fleet: &Fleet) {
+pub(super) fn first_version_that_did_not_succeed_reaches_no_cluster_without_a_run(fleet: &Fleet) {
     let app = App::new(fleet, "unproven").place("windlass.dev/class: approved", EXTERNAL);
     app.wait_for_versions("1 - -");
     fleet.kubectl("hub", &format!("delete csur {}", app.run("0/Open")));
@@ -75,7 +75,7 @@ pub fn first_version_that_did_not_succeed_reaches_no_cluster_without_a_run(fleet
     app.settle("1 1 own");
 }
 
-pub fn new_cluster_gets_its_overrides_after_a_rollback(fleet: &Fleet) {
+pub(super) fn new_cluster_gets_its_overrides_after_a_rollback(fleet: &Fleet) {
     let app = App::new(fleet, "asia");
     override_third(fleet, "asia");
     let select = |on| app.place_on(on, "windlass.dev/class: auto", EXTERNAL);
@@ -87,7 +87,7 @@ pub fn new_cluster_gets_its_overrides_after_a_rollback(fleet: &Fleet) {
     select(&[1, 2, 3]).wait_for_versions("1 1 own");
 }
 
-pub fn new_cluster_gets_the_apply_strategy_that_succeeded(fleet: &Fleet) {
+pub(super) fn new_cluster_gets_the_apply_strategy_that_succeeded(fleet: &Fleet) {
     let app = App::new(fleet, "look");
     let select = |on, spec| app.place_on(on, "windlass.dev/class: approved", spec);
     select(
@@ -111,7 +111,7 @@ pub fn new_cluster_gets_the_apply_strategy_that_succeeded(fleet: &Fleet) {
     assert_eq!(field("applyStrategy.type"), "ReportDiff");
 }
 
-pub fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &Fleet) {
+pub(super) fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &Fleet) {
     let app = App::new(fleet, "untried");
     let select = |on| app.place_on(on, "windlass.dev/class: approved", EXTERNAL);
     select(&[2]).approve("0");
@@ -132,7 +132,7 @@ pub fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &
     app.settle("- 1 own");
 }
 
-pub fn replacement_gets_no_version_from_an_empty_run_that_was_deleted(fleet: &Fleet) {
+pub(super) fn replacement_gets_no_version_from_an_empty_run_that_was_deleted(fleet: &Fleet) {
     let auto = "autoRun: {strategyName: plain}";
     class(fleet, "empty", auto);
     let spec = format!("{EXTERNAL}, policy: {{placementType: PickN, numberOfClusters: 1}}");

@@ -7,7 +7,7 @@ use super::{App, EXTERNAL, ROLLING};
 
 const NEXT_STEP: &str = "windlass resume cluster/member-2";
 
-pub fn commands_say_what_they_find(fleet: &Fleet) {
+pub(super) fn commands_say_what_they_find(fleet: &Fleet) {
     let app = App { fleet, name: "" };
     let rows: [(&[&str], &str); 6] = [
         (
@@ -39,7 +39,7 @@ pub fn commands_say_what_they_find(fleet: &Fleet) {
     }
 }
 
-pub fn paused_cluster_keeps_its_version_and_its_repairs_and_everything_names_the_pause(
+pub(super) fn paused_cluster_keeps_its_version_and_its_repairs_and_everything_names_the_pause(
     fleet: &mut Fleet,
 ) {
     let app = App::new(fleet, "alone").place("", ROLLING);
@@ -70,7 +70,7 @@ pub fn paused_cluster_keeps_its_version_and_its_repairs_and_everything_names_the
     app.wait_until_ready("a a a");
 }
 
-pub fn rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume(fleet: &Fleet) {
+pub(super) fn rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume(fleet: &Fleet) {
     let app = App::new(fleet, "back").place("", ROLLING);
     app.wait_until_ready("1 1 1");
     app.push("2");
@@ -87,7 +87,9 @@ pub fn rollback_of_a_rolling_update_reaches_a_cluster_after_its_resume(fleet: &F
     app.wait_for("RollbackComplete", "RolledBack");
 }
 
-pub fn version_that_only_a_paused_cluster_has_kept_is_no_target_of_a_rollback(fleet: &Fleet) {
+pub(super) fn version_that_only_a_paused_cluster_has_kept_is_no_target_of_a_rollback(
+    fleet: &Fleet,
+) {
     let app = App::new(fleet, "kept").place("", ROLLING);
     app.wait_until_ready("1 1 1");
     app.push("2");
@@ -104,7 +106,7 @@ pub fn version_that_only_a_paused_cluster_has_kept_is_no_target_of_a_rollback(fl
     app.wait_for_versions("1 1 1");
 }
 
-pub fn resumed_cluster_needs_no_second_approval(fleet: &Fleet) {
+pub(super) fn resumed_cluster_needs_no_second_approval(fleet: &Fleet) {
     let app = App::new(fleet, "once").place("windlass.dev/class: approved", EXTERNAL);
     app.approve("0");
     app.settle("1 1 1");
@@ -123,7 +125,7 @@ pub fn resumed_cluster_needs_no_second_approval(fleet: &Fleet) {
     assert_eq!(app.results(), "0/True 1/True 2/True");
 }
 
-pub fn automatic_run_waits_for_a_paused_canary(fleet: &Fleet) {
+pub(super) fn automatic_run_waits_for_a_paused_canary(fleet: &Fleet) {
     let app = App::new(fleet, "first").place("windlass.dev/class: auto", EXTERNAL);
     app.settle("1 1 1");
     app.windlass(&["pause", "cluster/member-1"]);
@@ -140,7 +142,7 @@ pub fn automatic_run_waits_for_a_paused_canary(fleet: &Fleet) {
     app.wait_until_ready("2 2 2");
 }
 
-pub fn rollback_run_passes_a_paused_canary_and_reaches_it_later(fleet: &Fleet) {
+pub(super) fn rollback_run_passes_a_paused_canary_and_reaches_it_later(fleet: &Fleet) {
     let app = App::new(fleet, "late").place("windlass.dev/class: auto", EXTERNAL);
     app.settle("1 1 1");
     app.push("2");
@@ -157,7 +159,7 @@ pub fn rollback_run_passes_a_paused_canary_and_reaches_it_later(fleet: &Fleet) {
     app.wait_for("RollbackComplete", "RolledBack");
 }
 
-pub fn deletion_of_the_placement_finishes_on_a_paused_cluster(fleet: &Fleet) {
+pub(super) fn deletion_of_the_placement_finishes_on_a_paused_cluster(fleet: &Fleet) {
     let app = App::new(fleet, "gone").place("", ROLLING);
     app.wait_until_ready("1 1 1");
     app.windlass(&["pause", "cluster/member-2"]);

@@ -33,7 +33,7 @@ fn place_in(team: App<'_>, name: &str, annotations: &str, spec: &str) {
     team.fleet.apply("hub", &placement.fields(spec).yaml());
 }
 
-pub fn plan_shows_the_clusters_that_wait_for_an_upgrade_along_a_chain(fleet: &Fleet) {
+pub(super) fn plan_shows_the_clusters_that_wait_for_an_upgrade_along_a_chain(fleet: &Fleet) {
     let db = App::new(fleet, "lag-db").place("windlass.dev/class: approved", EXTERNAL);
     let api = App::new(fleet, "lag-api").place("windlass.dev/depends-on: lag-db", ROLLING);
     let web = App::new(fleet, "lag-web").place("windlass.dev/depends-on: lag-api", ROLLING);
@@ -64,7 +64,7 @@ const TENANT: &str = "
  subjects: [{kind: ServiceAccount, name: tenant, namespace: lag-team}]}
 ";
 
-pub fn tenant_sees_the_lag_of_a_dependency_or_gets_a_warning(fleet: &Fleet) {
+pub(super) fn tenant_sees_the_lag_of_a_dependency_or_gets_a_warning(fleet: &Fleet) {
     let team = team(fleet, "lag-team");
     let push_queue = |version| {
         let config = manifests::versioned(team.name, version);
@@ -104,7 +104,7 @@ pub fn tenant_sees_the_lag_of_a_dependency_or_gets_a_warning(fleet: &Fleet) {
     );
 }
 
-pub fn wait_is_stalled_only_until_a_failed_dependency_is_fixed(fleet: &mut Fleet) {
+pub(super) fn wait_is_stalled_only_until_a_failed_dependency_is_fixed(fleet: &mut Fleet) {
     let db = App::new(fleet, "fixed-db").place("windlass.dev/class: auto", EXTERNAL);
     let web = App::new(fleet, "fixed-web").place("windlass.dev/depends-on: fixed-db", ROLLING);
     web.wait_until_ready("1 1 1");
@@ -132,7 +132,7 @@ pub fn wait_is_stalled_only_until_a_failed_dependency_is_fixed(fleet: &mut Fleet
     assert!(error.contains("is not ready after"), "{error}");
 }
 
-pub fn plan_uses_the_last_valid_spec_of_an_invalid_class(fleet: &Fleet) {
+pub(super) fn plan_uses_the_last_valid_spec_of_an_invalid_class(fleet: &Fleet) {
     let app = App::new(fleet, "last-valid").place("windlass.dev/class: last-valid", ROLLING);
     for (zone, reason) in [
         ("Europe/London", "ClassValid"),
@@ -166,14 +166,14 @@ fn first_step(fleet: &mut Fleet, name: &str, annotations: &str) -> String {
     message.unwrap().to_owned()
 }
 
-pub fn plan_finds_the_cluster_scoped_strategy_of_a_new_run(fleet: &mut Fleet) {
+pub(super) fn plan_finds_the_cluster_scoped_strategy_of_a_new_run(fleet: &mut Fleet) {
     let predicted = first_step(fleet, "new-run", "");
     eventually(&format!("the run reports: {predicted}"), || {
         fleet.condition("-n new-run sur new", "Initialized", "message") == predicted
     });
 }
 
-pub fn plan_resolves_the_earlier_overrides_that_a_new_run_asks_for(fleet: &mut Fleet) {
+pub(super) fn plan_resolves_the_earlier_overrides_that_a_new_run_asks_for(fleet: &mut Fleet) {
     let predicted = first_step(
         fleet,
         "new-rollback",

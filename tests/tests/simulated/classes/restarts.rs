@@ -17,7 +17,7 @@ fn saved(fleet: &Fleet, object: &str) -> String {
     json!({"apiVersion": live["apiVersion"], "kind": live["kind"], "metadata": metadata, "spec": live["spec"]}).to_string()
 }
 
-pub fn restored_placement_gets_its_version_without_a_run(fleet: &Fleet) {
+pub(super) fn restored_placement_gets_its_version_without_a_run(fleet: &Fleet) {
     let app = App::new(fleet, "saved").place("windlass.dev/class: auto", EXTERNAL);
     app.settle("1 1 1");
     app.push("2");
@@ -45,7 +45,7 @@ pub fn restored_placement_gets_its_version_without_a_run(fleet: &Fleet) {
     assert_eq!(app.runs().len(), 1);
 }
 
-pub fn each_version_gets_one_run_wherever_the_hub_dies(fleet: &mut Fleet) {
+pub(super) fn each_version_gets_one_run_wherever_the_hub_dies(fleet: &mut Fleet) {
     fleet.kill_hub();
     let app = App::new(fleet, "mortal").place("windlass.dev/class: auto", EXTERNAL);
     // These writes surround the creation of the run and its record. The simulation tries all others.

@@ -14,7 +14,7 @@ fn started<'a>(fleet: &'a Fleet, name: &'a str, auto_run: &str) -> App<'a> {
     app
 }
 
-pub fn revert_ends_the_run_and_takes_its_clusters_back(fleet: &Fleet) {
+pub(super) fn revert_ends_the_run_and_takes_its_clusters_back(fleet: &Fleet) {
     let app = started(fleet, "revert", "autoRun: {strategyName: approved}");
     app.push("2");
     app.wait_for_versions("2 1 1");
@@ -34,7 +34,7 @@ pub fn revert_ends_the_run_and_takes_its_clusters_back(fleet: &Fleet) {
     app.settle("2 2 2");
 }
 
-pub fn newer_version_replaces_a_run_that_has_changed_no_cluster(fleet: &Fleet) {
+pub(super) fn newer_version_replaces_a_run_that_has_changed_no_cluster(fleet: &Fleet) {
     let plain = "autoRun: {strategyName: plain}";
     let app = started(fleet, "unbegun", &format!("{plain}, {}", freeze(END)));
     app.push("2");
@@ -48,7 +48,7 @@ pub fn newer_version_replaces_a_run_that_has_changed_no_cluster(fleet: &Fleet) {
     assert_eq!(fleet.get("hub", &replaced, changed), "");
 }
 
-pub fn new_version_replaces_a_run_if_the_class_says_so(fleet: &Fleet) {
+pub(super) fn new_version_replaces_a_run_if_the_class_says_so(fleet: &Fleet) {
     let app = started(
         fleet,
         "replace",
@@ -63,7 +63,7 @@ pub fn new_version_replaces_a_run_if_the_class_says_so(fleet: &Fleet) {
     assert_eq!(app.results(), "0/True 1/False 2/True");
 }
 
-pub fn settle_time_collects_changes(fleet: &Fleet) {
+pub(super) fn settle_time_collects_changes(fleet: &Fleet) {
     let app = started(
         fleet,
         "settle",
@@ -85,7 +85,7 @@ pub fn settle_time_collects_changes(fleet: &Fleet) {
     assert_eq!(app.results(), "0/True 2/True");
 }
 
-pub fn only_the_return_to_a_version_that_nobody_has_rejected_passes_a_freeze(fleet: &Fleet) {
+pub(super) fn only_the_return_to_a_version_that_nobody_has_rejected_passes_a_freeze(fleet: &Fleet) {
     let plain = "autoRun: {strategyName: plain}";
     let app = started(fleet, "return", plain);
     app.push("2");

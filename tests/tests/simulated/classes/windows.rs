@@ -5,13 +5,13 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{App, EXTERNAL, ROLLING, class};
 
-pub const END: &str = "2999-01-01T00:00:00Z";
+pub(super) const END: &str = "2999-01-01T00:00:00Z";
 
-pub fn freeze(until: &str) -> String {
+pub(super) fn freeze(until: &str) -> String {
     format!("windows: [{{kind: Deny, start: '2000-01-01', end: '{until}'}}]")
 }
 
-pub fn freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair(fleet: &Fleet) {
+pub(super) fn freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair(fleet: &Fleet) {
     class(fleet, "ice", &freeze("2001-01-01"));
     let app = App::new(fleet, "ice");
     let select = |on| app.place_on(on, "windlass.dev/class: ice", ROLLING);
@@ -48,7 +48,7 @@ pub fn freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair(fleet: &Fleet)
     app.wait_for_versions("2 2 2");
 }
 
-pub fn freeze_holds_an_earlier_version_that_the_cluster_never_had(fleet: &Fleet) {
+pub(super) fn freeze_holds_an_earlier_version_that_the_cluster_never_had(fleet: &Fleet) {
     class(fleet, "thaw", &freeze("2001-01-01"));
     let app = App::new(fleet, "thaw");
     for (version, clusters, expected) in [
@@ -77,7 +77,7 @@ pub fn freeze_holds_an_earlier_version_that_the_cluster_never_had(fleet: &Fleet)
     assert_eq!(app.versions(), "1 2 -");
 }
 
-pub fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet) {
+pub(super) fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet) {
     let until = |end: &str| {
         class(
             fleet,
@@ -105,7 +105,7 @@ pub fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet)
     app.wait_for_versions("1 1 1");
 }
 
-pub fn window_applies_to_its_stages_and_clusters(fleet: &Fleet) {
+pub(super) fn window_applies_to_its_stages_and_clusters(fleet: &Fleet) {
     let deny = |scope: &str| {
         let window = format!("{{kind: Deny, end: '{END}', {scope}}}");
         class(
@@ -129,7 +129,7 @@ pub fn window_applies_to_its_stages_and_clusters(fleet: &Fleet) {
     app.settle("1 1 1");
 }
 
-pub fn window_takes_its_time_zone_from_a_label(fleet: &Fleet) {
+pub(super) fn window_takes_its_time_zone_from_a_label(fleet: &Fleet) {
     let window = "{kind: Deny, end: '2999-01-01', timeZone: '${MEMBER-CLUSTER-LABEL-KEY-zone}'}";
     class(fleet, "local", &format!("windows: [{window}]"));
     let app = App::new(fleet, "local").place_on(&[3], "windlass.dev/class: local", ROLLING);
@@ -152,7 +152,7 @@ pub fn window_takes_its_time_zone_from_a_label(fleet: &Fleet) {
     assert_eq!(app.versions(), "- - -");
 }
 
-pub fn evicted_cluster_is_replaced_during_a_freeze(fleet: &Fleet) {
+pub(super) fn evicted_cluster_is_replaced_during_a_freeze(fleet: &Fleet) {
     class(fleet, "spare", "");
     let app = App::new(fleet, "spare");
     let pick =

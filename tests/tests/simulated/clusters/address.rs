@@ -11,7 +11,7 @@ use super::{condition, stored};
 
 const MEMBER: &str = "member-1";
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! {
         server_address_persists_until_a_join_overrides_it,
         a_failed_join_removes_only_an_account_that_it_created,

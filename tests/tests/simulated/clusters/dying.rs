@@ -6,7 +6,7 @@ const ALONE: [&str; 1] = ["--leader-elect=false"];
 /// An upper bound on the number of writes. The test ends at the first failpoint that is not reached.
 const MOST_WRITES: usize = 12;
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     scenarios! { cluster_leaves_cleanly_after_a_hub_crash_at_any_write }.build()
 }
 

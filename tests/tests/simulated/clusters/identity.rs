@@ -6,7 +6,7 @@ use super::{APPS, change, condition, has, is_on, placement, secret_of, store, st
 
 const UID: &str = "{.metadata.annotations.windlass\\.dev/cluster-uid}";
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! {
         reusing_a_name_for_another_cluster_requires_replace,
         unreachable_cluster_can_be_replaced,

@@ -8,7 +8,7 @@ use super::{APPS, condition, has, is_on, placement};
 
 const RECORD: &str = "cm windlass-left-member-1 -n fleet-system";
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! {
         rejoining_restores_labels_and_taints,
         repeated_join_changes_only_the_given_labels_and_taints,

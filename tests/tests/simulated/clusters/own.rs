@@ -12,7 +12,7 @@ use super::{APPS, condition, has, placement};
 /// With this identity, the hub and `join` don't recognize the hub's cluster, like an earlier version.
 const UNAWARE: (&str, &str) = ("WINDLASS_HUB_UID", "unaware");
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! {
         the_hub_can_not_join_itself,
         hub_joined_to_itself_keeps_its_source_objects,

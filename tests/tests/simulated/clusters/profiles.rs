@@ -54,7 +54,7 @@ spec:
 ";
 
 /// A field of a cluster's profile.
-pub fn field(fleet: &Fleet, cluster: &str, path: &str) -> String {
+pub(super) fn field(fleet: &Fleet, cluster: &str, path: &str) -> String {
     fleet.get(
         "hub",
         &format!("clusterprofile {cluster} -n fleet-system"),
@@ -63,14 +63,14 @@ pub fn field(fleet: &Fleet, cluster: &str, path: &str) -> String {
 }
 
 /// The reason of the profile's condition `ControlPlaneHealthy`.
-pub fn health(fleet: &Fleet, cluster: &str) -> String {
+pub(super) fn health(fleet: &Fleet, cluster: &str) -> String {
     field(fleet, cluster, HEALTH)
 }
 
 const HEALTH: &str = "{.status.conditions[?(@.type==\"ControlPlaneHealthy\")].reason}";
 
 /// Profiles appear once their CRD is installed, are recreated after a deletion, and are not rewritten endlessly.
-pub fn cluster_profiles_are_created_and_kept_up_to_date(fleet: &Fleet) {
+pub(super) fn cluster_profiles_are_created_and_kept_up_to_date(fleet: &Fleet) {
     assert!(
         fleet
             .log()

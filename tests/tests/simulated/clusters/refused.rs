@@ -3,7 +3,7 @@
 use windlass_tests::Fleet;
 
 /// In both API versions, the schema enforces the rules of KubeFleet's schema and webhook.
-pub fn invalid_member_clusters_are_rejected(fleet: &Fleet) {
+pub(super) fn invalid_member_clusters_are_rejected(fleet: &Fleet) {
     fleet.kubectl(
         "hub",
         "wait --for=condition=Established crd memberclusters.cluster.kubernetes-fleet.io",

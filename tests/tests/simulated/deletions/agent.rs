@@ -7,12 +7,12 @@ use super::app::{GROUP, app, applied, config, delete, namespace, placement, repo
 
 const CLUSTER: &str = "policy: {placementType: PickFixed, clusterNames: [agent-1]}";
 
-pub struct Fixture {
+pub(crate) struct Fixture {
     pub agents: Agents,
     pub fleet: Fleet,
 }
 
-pub fn tests() -> Group {
+pub(crate) fn tests() -> Group {
     let list = scenarios! { || set_up_as("deletions-agent");
         renamed_placement_hands_its_objects_to_the_new_work,
         removed_object_stays_until_the_new_version_is_applied,
@@ -25,7 +25,7 @@ pub fn tests() -> Group {
 }
 
 /// A hub with the cluster `agent-1`.
-pub fn set_up_as(suite: &str) -> Fixture {
+pub(crate) fn set_up_as(suite: &str) -> Fixture {
     let fleet = fleets::in_virtual_time::joined(suite, &[]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent-1},
@@ -45,7 +45,7 @@ fn whole(name: &str, namespace: &str) -> String {
 }
 
 /// The names of the objects in all Works of a placement.
-pub fn objects(fleet: &Fleet, placement: &str) -> String {
+pub(crate) fn objects(fleet: &Fleet, placement: &str) -> String {
     let works =
         format!("works -n fleet-member-agent-1 -l kubernetes-fleet.io/parent-CRP={placement}");
     let names = fleet.get(

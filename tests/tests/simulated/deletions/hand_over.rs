@@ -7,7 +7,7 @@ use super::app::{
     placement, reports, uid, uids, whole,
 };
 
-pub fn a_renamed_placement_keeps_its_objects(fleet: &Fleet) {
+pub(super) fn a_renamed_placement_keeps_its_objects(fleet: &Fleet) {
     let before = place(fleet, "rename");
     fleet.apply("hub", &whole("renamed", "rename"));
     delete(fleet, "rename");
@@ -19,7 +19,7 @@ pub fn a_renamed_placement_keeps_its_objects(fleet: &Fleet) {
     assert_eq!(uid(fleet, "ns rename", "rename"), "");
 }
 
-pub fn placement_renamed_while_the_hub_is_down_keeps_its_objects(fleet: &mut Fleet) {
+pub(super) fn placement_renamed_while_the_hub_is_down_keeps_its_objects(fleet: &mut Fleet) {
     let before = place(fleet, "down");
     fleet.kill_hub();
     fleet.kubectl("hub", "delete crp down --wait=false");
@@ -45,7 +45,7 @@ fn inside(name: &str, namespace: &str, kinds: &[(&str, &str)], rest: &str) -> St
     )
 }
 
-pub fn a_split_placement_keeps_its_objects(fleet: &Fleet) {
+pub(super) fn a_split_placement_keeps_its_objects(fleet: &Fleet) {
     let before = place(fleet, "split");
     let kinds = [
         ("", "ConfigMap"),
@@ -66,7 +66,7 @@ pub fn a_split_placement_keeps_its_objects(fleet: &Fleet) {
     assert_eq!(uids(fleet, "split"), before);
 }
 
-pub fn objects_swapped_between_placements_are_not_recreated(fleet: &Fleet) {
+pub(super) fn objects_swapped_between_placements_are_not_recreated(fleet: &Fleet) {
     let of = |side: &str| {
         inside(
             side,
@@ -95,7 +95,7 @@ pub fn objects_swapped_between_placements_are_not_recreated(fleet: &Fleet) {
     assert_eq!(assign("b", "a"), before);
 }
 
-pub fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
+pub(super) fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
     let before = place(fleet, "rolling");
     let external = format!("{CLUSTER}, strategy: {{type: External}}");
     fleet.apply(
@@ -109,7 +109,7 @@ pub fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
     assert_eq!(uid(fleet, "ns rolling", "rolling"), "");
 }
 
-pub fn a_shared_namespace_is_deleted_with_the_last_placement(fleet: &Fleet) {
+pub(super) fn a_shared_namespace_is_deleted_with_the_last_placement(fleet: &Fleet) {
     let only = |name| placement(name, "shared", "NamespaceOnly", CLUSTER);
     fleet.apply("hub", &(namespace("shared") + &only("first")));
     applied(fleet, "first");
@@ -139,7 +139,7 @@ pub fn a_shared_namespace_is_deleted_with_the_last_placement(fleet: &Fleet) {
     is_deleted(fleet, "ns shared", "shared");
 }
 
-pub fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &Fleet) {
+pub(super) fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &Fleet) {
     let on = |cluster: &str| {
         let policy = format!("policy: {{placementType: PickAll, affinity: {{clusterAffinity: {{
             requiredDuringSchedulingIgnoredDuringExecution: {{clusterSelectorTerms: [{{labelSelector:
@@ -162,7 +162,7 @@ pub fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &Fleet) 
     assert_eq!(uids(fleet, "typo"), before);
 }
 
-pub fn deleting_an_orphan_hands_selected_objects_to_their_placement(fleet: &mut Fleet) {
+pub(super) fn deleting_an_orphan_hands_selected_objects_to_their_placement(fleet: &mut Fleet) {
     let before = place(fleet, "lost");
     fleet.kill_hub();
     fleet.kubectl(

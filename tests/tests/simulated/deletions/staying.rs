@@ -9,7 +9,7 @@ use super::app::{
     place, placed, placement, reports, uid, uids, whole,
 };
 
-pub fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) {
+pub(super) fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) {
     let set = "---\n{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, namespace: set}, spec: {replicas: 0,
         selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}}}\n";
     let all = placement(
@@ -63,7 +63,7 @@ fn override_of(namespace: &str, group: &str, kind: &str, name: &str, rule: &str)
     )
 }
 
-pub fn pvc_and_deployment_recreated_on_the_hub_are_not_replaced(fleet: &mut Fleet) {
+pub(super) fn pvc_and_deployment_recreated_on_the_hub_are_not_replaced(fleet: &mut Fleet) {
     let before = place(fleet, "moved");
     fleet.kill_hub();
     fleet.kubectl(
@@ -90,7 +90,7 @@ pub fn pvc_and_deployment_recreated_on_the_hub_are_not_replaced(fleet: &mut Flee
     assert_eq!(uids(fleet, "moved"), before);
 }
 
-pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
+pub(super) fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
     let before = place(fleet, "refused");
     fleet.apply("member-1", "
 {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: refused}, spec: {
@@ -120,7 +120,7 @@ pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
     is_deleted(fleet, "cm c", "refused");
 }
 
-pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
+pub(super) fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     let before = place(fleet, "slow");
     // The new Deployment's Pods fit on no node.
     let stuck = deployment("slow", "new").replace("replicas: 0", "replicas: 1");
@@ -143,7 +143,7 @@ pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     is_deleted(fleet, "cm c", "slow");
 }
 
-pub fn cascade_orphan_leaves_the_app_running(fleet: &mut Fleet) {
+pub(super) fn cascade_orphan_leaves_the_app_running(fleet: &mut Fleet) {
     let before = ["orphan", "unseen"].map(|name| place(fleet, name));
     fleet.kubectl("hub", "delete crp orphan --cascade=orphan --timeout=60s");
     fleet.kill_hub();
@@ -163,7 +163,7 @@ pub fn cascade_orphan_leaves_the_app_running(fleet: &mut Fleet) {
     assert_eq!(owner(fleet, "pvc data", "unseen"), "");
 }
 
-pub fn pvc_with_an_external_owner_blocks_namespace_deletion(fleet: &Fleet) {
+pub(super) fn pvc_with_an_external_owner_blocks_namespace_deletion(fleet: &Fleet) {
     let before = place(fleet, "owned");
     fleet.apply(
         "member-1",
@@ -191,7 +191,7 @@ fn allow_cascade(fleet: &Fleet, name: &str) {
     is_deleted(fleet, &format!("ns {name}"), name);
 }
 
-pub fn an_object_on_a_later_page_blocks_namespace_deletion(fleet: &Fleet) {
+pub(super) fn an_object_on_a_later_page_blocks_namespace_deletion(fleet: &Fleet) {
     let before = place(fleet, "paged");
     // These fill the first page of a list, and may go with their owner.
     let owners = format!(
@@ -209,7 +209,7 @@ pub fn an_object_on_a_later_page_blocks_namespace_deletion(fleet: &Fleet) {
     allow_cascade(fleet, "paged");
 }
 
-pub fn a_kind_that_cannot_be_listed_blocks_namespace_deletion(fleet: &Fleet) {
+pub(super) fn a_kind_that_cannot_be_listed_blocks_namespace_deletion(fleet: &Fleet) {
     let before = place(fleet, "unlisted");
     let groups = fleet.api_groups("member-1");
     fleet.apply("member-1", &crd("Vault", "unlisted.example.com", &["v1"]));
@@ -234,7 +234,7 @@ pub fn a_kind_that_cannot_be_listed_blocks_namespace_deletion(fleet: &Fleet) {
     });
 }
 
-pub fn a_config_map_stays_while_a_workload_keeps_its_drift(fleet: &Fleet) {
+pub(super) fn a_config_map_stays_while_a_workload_keeps_its_drift(fleet: &Fleet) {
     let rest = format!("{CLUSTER}, strategy: {{applyStrategy: {{whenToApply: IfNotDrifted}}}}");
     let keeps_drift = placement("drifted", "drifted", "NamespaceWithResources", &rest);
     fleet.apply("hub", &(app("drifted") + &keeps_drift));
@@ -257,7 +257,7 @@ pub fn a_config_map_stays_while_a_workload_keeps_its_drift(fleet: &Fleet) {
     is_deleted(fleet, "cm c", "drifted");
 }
 
-pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
+pub(super) fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
     let before = place(fleet, "keep");
     fleet.kubectl("hub", "annotate cm c -n keep helm.sh/resource-policy=keep");
     eventually("the annotation is placed", || {
@@ -283,7 +283,7 @@ pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
     );
 }
 
-pub fn full_protection_blocks_deletions_by_envelopes_and_overrides(fleet: &Fleet) {
+pub(super) fn full_protection_blocks_deletions_by_envelopes_and_overrides(fleet: &Fleet) {
     let envelope = |name: &str| {
         format!(
             "---\n{{apiVersion: {GROUP}, kind: ResourceEnvelope, metadata: {{name: e, namespace: all}},
@@ -315,7 +315,7 @@ pub fn full_protection_blocks_deletions_by_envelopes_and_overrides(fleet: &Fleet
     is_deleted(fleet, "deploy web", "all");
 }
 
-pub fn deletions_are_logged_and_pvc_deletion_emits_an_event(fleet: &Fleet) {
+pub(super) fn deletions_are_logged_and_pvc_deletion_emits_an_event(fleet: &Fleet) {
     place(fleet, "logged");
     fleet.kubectl("hub", "delete pvc data -n logged --wait=false");
     is_deleted(fleet, "pvc data", "logged");
@@ -337,7 +337,7 @@ pub fn deletions_are_logged_and_pvc_deletion_emits_an_event(fleet: &Fleet) {
     );
 }
 
-pub fn override_expands_a_bound_pvc_in_place(fleet: &Fleet) {
+pub(super) fn override_expands_a_bound_pvc_in_place(fleet: &Fleet) {
     fleet.apply("member-1", "
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: growing}, provisioner: example.com/disk, allowVolumeExpansion: true}
 ---

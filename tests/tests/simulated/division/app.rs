@@ -10,7 +10,7 @@ pub(super) struct App<'a>(pub &'a Fleet, pub &'a str);
 
 impl<'a> App<'a> {
     /// Creates the class, and the Deployment `web` in its namespace.
-    pub fn create(fleet: &'a Fleet, name: &'a str, total: u32) -> Self {
+    pub(super) fn create(fleet: &'a Fleet, name: &'a str, total: u32) -> Self {
         let app = Self(fleet, name);
         let rules = json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3}, {}]);
         app.class(&json!({"replicas": {"clusters": rules}}));
@@ -22,7 +22,7 @@ impl<'a> App<'a> {
         app
     }
 
-    pub fn apply(&self, object: &Value) {
+    pub(super) fn apply(&self, object: &Value) {
         self.0.apply("hub", &object.to_string());
     }
 
@@ -33,39 +33,39 @@ impl<'a> App<'a> {
         );
     }
 
-    pub fn namespace(&self) -> Value {
+    pub(super) fn namespace(&self) -> Value {
         json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.1}})
     }
 
     /// The metadata of a workload that asks for division.
-    pub fn metadata(&self, name: &str) -> Value {
+    pub(super) fn metadata(&self, name: &str) -> Value {
         json!({"name": name, "namespace": self.1, "annotations": {"windlass.dev/divide-replicas": "true"}})
     }
 
-    pub fn autoscaler(&self) -> Value {
+    pub(super) fn autoscaler(&self) -> Value {
         json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
             "metadata": {"name": "web", "namespace": self.1},
             "spec": {"maxReplicas": 9, "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}}})
     }
 
-    pub fn place(&self, clusters: &[&str], strategy: &Value) {
+    pub(super) fn place(&self, clusters: &[&str], strategy: &Value) {
         let policy = json!({"placementType": "PickFixed", "clusterNames": clusters});
         self.place_by(&policy, strategy);
     }
 
-    pub fn place_by(&self, policy: &Value, strategy: &Value) {
+    pub(super) fn place_by(&self, policy: &Value, strategy: &Value) {
         self.apply(&json!({"apiVersion": API, "kind": "ClusterResourcePlacement",
             "metadata": {"name": self.1, "annotations": {"windlass.dev/class": self.1}},
             "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],
                      "policy": policy, "strategy": strategy}}));
     }
 
-    pub fn scale(&self, total: u32) {
+    pub(super) fn scale(&self, total: u32) {
         self.scale_on("hub", total);
     }
 
     /// Writes the scale subresource, as `kubectl scale` and autoscalers do.
-    pub fn scale_on(&self, cluster: &str, count: u32) {
+    pub(super) fn scale_on(&self, cluster: &str, count: u32) {
         let patch = json!({"spec": {"replicas": count}});
         let target = format!("deploy web -n {} --subresource=scale", self.1);
         self.0
@@ -73,7 +73,7 @@ impl<'a> App<'a> {
     }
 
     /// The replicas on a member; empty if it lacks the Deployment.
-    pub fn count(&self, member: &str) -> String {
+    pub(super) fn count(&self, member: &str) -> String {
         self.0.get(
             member,
             &format!("deploy web -n {}", self.1),
@@ -82,14 +82,14 @@ impl<'a> App<'a> {
     }
 
     /// Waits until the two members have these counts.
-    pub fn runs(&self, counts: [u32; 2]) {
+    pub(super) fn runs(&self, counts: [u32; 2]) {
         eventually(&format!("{} runs {counts:?}", self.1), || {
             super::MEMBERS.map(|member| self.count(member)) == counts.map(|it| it.to_string())
         });
     }
 
     /// The number of resource snapshots.
-    pub fn versions(&self) -> usize {
+    pub(super) fn versions(&self) -> usize {
         let all = format!(
             "clusterresourcesnapshots -l kubernetes-fleet.io/parent-CRP={}",
             self.1
@@ -98,22 +98,22 @@ impl<'a> App<'a> {
         names.split_whitespace().count()
     }
 
-    pub fn condition(&self, what: &str, type_: &str, field: &str) -> String {
+    pub(super) fn condition(&self, what: &str, type_: &str, field: &str) -> String {
         self.0.condition(what, type_, field)
     }
 
-    pub fn try_windlass(&self, command: &str) -> Result<String, String> {
+    pub(super) fn try_windlass(&self, command: &str) -> Result<String, String> {
         let hub = format!("--kubeconfig={}", self.0.kubeconfig("hub").display());
         self.0
             .windlass(&Vec::from_iter(command.split(' ').chain([&*hub])))
     }
 
-    pub fn windlass(&self, command: &str) -> String {
+    pub(super) fn windlass(&self, command: &str) -> String {
         self.try_windlass(command).unwrap()
     }
 
     /// Waits until `windlass status` prints these words.
-    pub fn reports(&self, words: &str) {
+    pub(super) fn reports(&self, words: &str) {
         eventually(&format!("the status says: {words}"), || {
             self.windlass(&format!("status {}", self.1)).contains(words)
         });

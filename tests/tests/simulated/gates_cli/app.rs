@@ -8,9 +8,9 @@ use windlass_tests::{eventually, manifests};
 
 use super::{Fixture, MEMBERS};
 
-pub const AUTO_RUN: &str = "autoRun: {strategyName: staged}";
+pub(super) const AUTO_RUN: &str = "autoRun: {strategyName: staged}";
 
-pub struct App<'a> {
+pub(super) struct App<'a> {
     pub fixture: &'a Fixture,
     pub name: String,
     scope: Scope,
@@ -18,7 +18,7 @@ pub struct App<'a> {
 
 impl<'a> App<'a> {
     /// One app in each scope, with version 0 and without a placement.
-    pub fn both(fixture: &'a Fixture, name: &str) -> [Self; 2] {
+    pub(super) fn both(fixture: &'a Fixture, name: &str) -> [Self; 2] {
         [(Scope::Cluster, "crp"), (Scope::Namespaced, "rp")].map(|(scope, suffix)| {
             let name = format!("{name}-{suffix}");
             let namespace =
@@ -37,7 +37,7 @@ impl<'a> App<'a> {
         })
     }
 
-    pub fn write(&self, version: u8) {
+    pub(super) fn write(&self, version: u8) {
         let metadata = format!("{{name: c, namespace: {}}}", self.name);
         let config = format!(
             "{{apiVersion: v1, kind: ConfigMap, metadata: {metadata}, data: {{v: '{version}'}}}}"
@@ -45,13 +45,13 @@ impl<'a> App<'a> {
         self.fixture.fleet.apply("hub", &config);
     }
 
-    pub fn class(&self, spec: &str) {
+    pub(super) fn class(&self, spec: &str) {
         let class = manifests::class(&self.name, spec);
         self.fixture.fleet.apply("hub", &class);
     }
 
     /// The field `checks` of a class, with the check `errors` for one stage.
-    pub fn check(&self, stage: &str, more: &str) -> String {
+    pub(super) fn check(&self, stage: &str, more: &str) -> String {
         let url = self.fixture.prometheus.url();
         format!(
             "checks: [{{name: errors, stages: [{stage}], prometheus: {{url: '{url}'}}, query: '{}', max: '0.01',
@@ -60,18 +60,18 @@ impl<'a> App<'a> {
         )
     }
 
-    pub fn query(&self) -> String {
+    pub(super) fn query(&self) -> String {
         self.name.replace('-', "_")
     }
 
     /// Sets the result of the app's query.
-    pub fn measures(&self, value: &'static str) {
+    pub(super) fn measures(&self, value: &'static str) {
         self.fixture
             .prometheus
             .script(&self.query(), &[Sample::Value(value)]);
     }
 
-    pub fn place(&self, annotations: &str) {
+    pub(super) fn place(&self, annotations: &str) {
         let name = &self.name;
         let placement = Placement::new(name)
             .annotations(&format!("windlass.dev/class: {name}, {annotations}"))
@@ -86,7 +86,7 @@ impl<'a> App<'a> {
     }
 
     /// The namespace of the placement; empty for a ClusterResourcePlacement.
-    pub fn namespace(&self) -> &str {
+    pub(super) fn namespace(&self) -> &str {
         match self.scope {
             Scope::Cluster => "",
             Scope::Namespaced => &self.name,
@@ -94,14 +94,14 @@ impl<'a> App<'a> {
     }
 
     /// The path of a page of the dashboard.
-    pub fn page(&self, path: &str) -> String {
+    pub(super) fn page(&self, path: &str) -> String {
         match self.namespace() {
             "" => path.to_owned(),
             namespace => format!("{path}?namespace={namespace}"),
         }
     }
 
-    pub fn windlass(&self, words: &str) -> Result<String, String> {
+    pub(super) fn windlass(&self, words: &str) -> Result<String, String> {
         let kubeconfig = self.fixture.fleet.kubeconfig("hub").display().to_string();
         let mut words = Vec::from_iter(words.split(' '));
         words.extend(["--kubeconfig", &kubeconfig]);
@@ -111,12 +111,12 @@ impl<'a> App<'a> {
         self.fixture.fleet.windlass(&words)
     }
 
-    pub fn json(&self, words: &str) -> Value {
+    pub(super) fn json(&self, words: &str) -> Value {
         serde_json::from_str(&self.windlass(&format!("{words} -o json")).unwrap()).unwrap()
     }
 
     /// Repeats a command until it prints a text, and returns its output.
-    pub fn until(&self, words: &str, expected: &str) -> String {
+    pub(super) fn until(&self, words: &str, expected: &str) -> String {
         let mut output = String::new();
         eventually(&format!("`{words}` prints `{expected}`"), || {
             output = self.windlass(words).unwrap_or_else(|error| error);
@@ -126,7 +126,7 @@ impl<'a> App<'a> {
     }
 
     /// Waits for the automatic run of an index, and returns its name.
-    pub fn run(&self, index: u8) -> String {
+    pub(super) fn run(&self, index: u8) -> String {
         let start = format!("{}-{index}-", self.name);
         let names = self.until("run list -o name", &start);
         let mut names = names.split(['/', '\n']);
@@ -136,12 +136,12 @@ impl<'a> App<'a> {
             .to_owned()
     }
 
-    pub fn wait(&self) -> Result<String, String> {
+    pub(super) fn wait(&self) -> Result<String, String> {
         self.windlass(&format!("wait {} --timeout 90", self.name))
     }
 
     /// The version on each member.
-    pub fn running(&self) -> [String; 2] {
+    pub(super) fn running(&self) -> [String; 2] {
         let config = format!("configmap c -n {}", self.name);
         MEMBERS.map(|member| self.fixture.fleet.get(member, &config, "{.data.v}"))
     }

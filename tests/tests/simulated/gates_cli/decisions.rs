@@ -8,7 +8,7 @@ use super::{Fixture, contains, dashboard};
 const SLOW: &str = "autoRun: {strategyName: slow}";
 
 /// One app in each scope, whose version 0 has succeeded.
-pub fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
+pub(super) fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
     let apps = App::both(fixture, name);
     for app in &apps {
         app.class(AUTO_RUN);
@@ -20,18 +20,18 @@ pub fn placed<'a>(fixture: &'a Fixture, name: &str) -> [App<'a>; 2] {
     apps
 }
 
-pub fn runs(app: &App<'_>, versions: [&str; 2]) {
+pub(super) fn runs(app: &App<'_>, versions: [&str; 2]) {
     eventually(&format!("{} runs {versions:?}", app.name), || {
         app.running() == versions
     });
 }
 
 /// Runs a command that names the app after these words.
-pub fn command(app: &App<'_>, words: &str) -> String {
+pub(super) fn command(app: &App<'_>, words: &str) -> String {
     app.windlass(&format!("{words} {}", app.name)).unwrap()
 }
 
-pub fn rollback_holds_until_a_person_resumes(fixture: &Fixture) {
+pub(super) fn rollback_holds_until_a_person_resumes(fixture: &Fixture) {
     let dashboard = dashboard(&fixture.fleet.kubeconfig("hub"));
     for app in &placed(fixture, "hold") {
         app.write(1);
@@ -78,7 +78,7 @@ pub fn rollback_holds_until_a_person_resumes(fixture: &Fixture) {
     }
 }
 
-pub fn rollback_in_progress_keeps_its_target(fixture: &Fixture) {
+pub(super) fn rollback_in_progress_keeps_its_target(fixture: &Fixture) {
     for app in &placed(fixture, "target") {
         for version in 1..=3 {
             app.write(version);
@@ -112,7 +112,7 @@ pub fn rollback_in_progress_keeps_its_target(fixture: &Fixture) {
     }
 }
 
-pub fn rollback_names_only_what_it_changes(fixture: &Fixture) {
+pub(super) fn rollback_names_only_what_it_changes(fixture: &Fixture) {
     for app in &placed(fixture, "canary") {
         app.class(SLOW);
         app.write(1);
@@ -133,7 +133,7 @@ pub fn rollback_names_only_what_it_changes(fixture: &Fixture) {
     }
 }
 
-pub fn aborted_run_is_retried_with_all_gates(fixture: &Fixture) {
+pub(super) fn aborted_run_is_retried_with_all_gates(fixture: &Fixture) {
     for app in &placed(fixture, "abort") {
         app.class(SLOW);
         app.write(1);
@@ -158,7 +158,7 @@ pub fn aborted_run_is_retried_with_all_gates(fixture: &Fixture) {
     }
 }
 
-pub fn skip_lets_one_version_pass_a_freeze(fixture: &Fixture) {
+pub(super) fn skip_lets_one_version_pass_a_freeze(fixture: &Fixture) {
     for app in &placed(fixture, "hotfix") {
         app.class(&format!(
             "{AUTO_RUN}, windows: [{{kind: Deny, end: '2999-01-01'}}]"

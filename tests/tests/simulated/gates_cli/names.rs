@@ -28,7 +28,7 @@ fn refusal(app: &App<'_>, words: &str) -> String {
     app.windlass(&format!("{words} {}", app.name)).unwrap_err()
 }
 
-pub fn run_commands_take_the_name_of_the_app(fixture: &Fixture) {
+pub(super) fn run_commands_take_the_name_of_the_app(fixture: &Fixture) {
     for app in &placed(fixture, "named") {
         let (name, first) = (&app.name, app.run(0));
         assert_eq!(app.json(&format!("run show {name}"))["run"], first);
@@ -84,7 +84,7 @@ pub fn run_commands_take_the_name_of_the_app(fixture: &Fixture) {
     }
 }
 
-pub fn watch_names_what_the_next_run_waits_for(fixture: &Fixture) {
+pub(super) fn watch_names_what_the_next_run_waits_for(fixture: &Fixture) {
     for app in &placed(fixture, "later") {
         let status = format!("status {}", app.name);
         command(app, "pause");
@@ -102,7 +102,7 @@ pub fn watch_names_what_the_next_run_waits_for(fixture: &Fixture) {
     }
 }
 
-pub fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
+pub(super) fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
     let [app, _] = &placed(fixture, "several");
     let (name, run) = (&app.name, ask_for_approval(app, 1));
     let prepare = |run: &str| {
@@ -133,7 +133,7 @@ pub fn the_name_of_an_app_never_guesses_among_its_runs(fixture: &Fixture) {
     runs(app, ["1", "1"]);
 }
 
-pub fn a_run_that_is_due_is_not_confused_with_the_last_one(fixture: &mut Fixture) {
+pub(super) fn a_run_that_is_due_is_not_confused_with_the_last_one(fixture: &mut Fixture) {
     let first = placed(fixture, "due")[0].run(0);
     fixture.fleet.kill_hub();
     let [app, _] = &App::both(fixture, "due");

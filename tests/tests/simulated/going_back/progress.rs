@@ -64,7 +64,7 @@ fn placed_twice<'a>(fleet: &'a Fleet, name: &'a str) -> App<'a> {
     app
 }
 
-pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
+pub(super) fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     let app = placed_twice(fleet, "counted");
     expect(
         app,
@@ -110,7 +110,7 @@ pub fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     assert_eq!(app.on("hub", "crp counted", "{.status.rollback}"), "");
 }
 
-pub fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
+pub(super) fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
     for (name, is_automatic) in [("by-hand", false), ("by-class", true)] {
         let app = App::new(fleet, name);
         push(app, "0");
@@ -167,7 +167,7 @@ pub fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
     }
 }
 
-pub fn wait_never_takes_a_rollback_for_the_success_of_a_version(fleet: &Fleet) {
+pub(super) fn wait_never_takes_a_rollback_for_the_success_of_a_version(fleet: &Fleet) {
     let app = placed_twice(fleet, "pipeline");
     app.run("windlass rollback $NS --wait").unwrap();
     for flags in ["", "--no-wait"] {
@@ -191,7 +191,7 @@ pub fn wait_never_takes_a_rollback_for_the_success_of_a_version(fleet: &Fleet) {
     expect(app, "windlass wait $NS", 4, "is stalled");
 }
 
-pub fn aborted_run_counts_back_and_is_no_success(fleet: &Fleet) {
+pub(super) fn aborted_run_counts_back_and_is_no_success(fleet: &Fleet) {
     let app = App::new(fleet, "aborted");
     push(app, "0");
     place(app, "autoRun: {strategyName: plain}", EXTERNAL);
@@ -208,7 +208,7 @@ pub fn aborted_run_counts_back_and_is_no_success(fleet: &Fleet) {
     until_rollback(app, "", "");
 }
 
-pub fn rollback_of_an_override_in_a_namespace_is_counted(fleet: &Fleet) {
+pub(super) fn rollback_of_an_override_in_a_namespace_is_counted(fleet: &Fleet) {
     let app = App::new(fleet, "tuned");
     app.select(&[]);
     app.kubectl("hub", r#"patch crp tuned --type=json -p [{"op":"add","path":"/spec/resourceSelectors/0/selectionScope","value":"NamespaceOnly"}]"#);
@@ -245,7 +245,7 @@ pub fn rollback_of_an_override_in_a_namespace_is_counted(fleet: &Fleet) {
     expect(app, "windlass wait $NS/app", 4, "is stalled");
 }
 
-pub fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
+pub(super) fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
     let app = App::new(fleet, "failing");
     push_first_image(app);
     app.select(&[]);
@@ -275,7 +275,7 @@ pub fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
     expect(app, "windlass wait $NS", 4, "The rollback has failed");
 }
 
-pub fn run_of_an_earlier_index_counts_towards_that_index(fleet: &Fleet) {
+pub(super) fn run_of_an_earlier_index_counts_towards_that_index(fleet: &Fleet) {
     let app = App::new(fleet, "overtaken");
     push(app, "0");
     apply(app, &Placement::new(app.name).fields(EXTERNAL).yaml());
@@ -289,7 +289,7 @@ pub fn run_of_an_earlier_index_counts_towards_that_index(fleet: &Fleet) {
     until_rollback(app, "", "");
 }
 
-pub fn pause_is_one_series_and_no_lag(fleet: &Fleet) {
+pub(super) fn pause_is_one_series_and_no_lag(fleet: &Fleet) {
     let app = App::new(fleet, "forgotten");
     app.place(&[&config_map("settings", "0")], "");
     let series = |name: &str| {
@@ -314,7 +314,7 @@ pub fn pause_is_one_series_and_no_lag(fleet: &Fleet) {
     eventually("the pause has ended", || paused() == 0);
 }
 
-pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
+pub(super) fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
     let app = placed_twice(fleet, "offline");
     app.kubectl("hub", r#"patch crp offline --type=merge -p {"spec":{"strategy":{"rollingUpdate":{"maxUnavailable":2}}}}"#);
     fleet.control("stop", MEMBERS[1]);
@@ -345,7 +345,7 @@ pub fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
     until_rollback(app, "RolledBack", ALL_BACK);
 }
 
-pub fn aborted_rollback_is_a_failure(fleet: &Fleet) {
+pub(super) fn aborted_rollback_is_a_failure(fleet: &Fleet) {
     for (name, has_fix, words) in [
         ("unfixed", false, "was not rolled out"),
         ("fixed", true, "is stalled"),

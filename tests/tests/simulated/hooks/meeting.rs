@@ -9,7 +9,7 @@ use super::app::{API, App, MEMBER, core, deployment, job, slow, temporary, with}
 use super::{BEFORE, with_delete_hook};
 
 /// helm#5098.
-pub fn timeout_names_the_hook_that_hangs(fleet: &Fleet) {
+pub(super) fn timeout_names_the_hook_that_hangs(fleet: &Fleet) {
     let app = App(fleet, "hangs");
     app.send(&[deployment("app:1"), slow(job("sidecar", BEFORE, "app:1"))]);
     app.set_strategy(&json!({"timeout": "1s"}));
@@ -27,7 +27,7 @@ pub fn timeout_names_the_hook_that_hangs(fleet: &Fleet) {
 }
 
 /// A chart's hook creates a Secret, and fills in a field of a placed object.
-pub fn what_a_hook_writes_is_no_drift_and_holds_no_removal(fleet: &Fleet) {
+pub(super) fn what_a_hook_writes_is_no_drift_and_holds_no_removal(fleet: &Fleet) {
     let app = App(fleet, "writes");
     for image in ["app:1", "app:2"] {
         app.send(&[
@@ -58,7 +58,7 @@ pub fn what_a_hook_writes_is_no_drift_and_holds_no_removal(fleet: &Fleet) {
     );
 }
 
-pub fn placement_that_returns_during_its_removal_runs_its_hooks_again(fleet: &Fleet) {
+pub(super) fn placement_that_returns_during_its_removal_runs_its_hooks_again(fleet: &Fleet) {
     let app = App(fleet, "returns");
     app.send(&[
         deployment("app:1"),
@@ -94,7 +94,7 @@ pub fn placement_that_returns_during_its_removal_runs_its_hooks_again(fleet: &Fl
 }
 
 /// The hooks would never finish.
-pub fn abandon_and_report_diff_run_no_hook(fleet: &Fleet) {
+pub(super) fn abandon_and_report_diff_run_no_hook(fleet: &Fleet) {
     let app = with_delete_hook(fleet, "abandoned");
     app.set_strategy(&json!({"deleteStrategy": {"propagationPolicy": "Abandon"}}));
     app.delete("abandoned");
@@ -123,7 +123,7 @@ pub fn abandon_and_report_diff_run_no_hook(fleet: &Fleet) {
 }
 
 /// Velero and kube-prometheus-stack upgrade their CRDs with a hook, because Helm doesn't.
-pub fn hook_that_applies_a_placed_crd_starts_no_fight(fleet: &Fleet) {
+pub(super) fn hook_that_applies_a_placed_crd_starts_no_fight(fleet: &Fleet) {
     let (app, name) = (App(fleet, "defines"), "backups.hooks.example.com");
     let definition = |description: &str| {
         let schema = json!({"type": "object", "description": description});
@@ -183,7 +183,7 @@ pub fn hook_that_applies_a_placed_crd_starts_no_fight(fleet: &Fleet) {
 }
 
 /// A hook that has failed for good doesn't get the time that an unavailable workload does.
-pub fn failed_hook_counts_at_once_for_a_failure_threshold(fleet: &Fleet) {
+pub(super) fn failed_hook_counts_at_once_for_a_failure_threshold(fleet: &Fleet) {
     let strategy = json!({"apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": {"name": "all"},
         "spec": {"stages": [{"name": "all", "labelSelector": {}}]}});
     fleet.apply("hub", &strategy.to_string());
@@ -223,7 +223,7 @@ pub fn failed_hook_counts_at_once_for_a_failure_threshold(fleet: &Fleet) {
     }
 }
 
-pub fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {
+pub(super) fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {
     let app = App(fleet, "planned");
     app.send(&[
         job("init", "pre-install", "app:1"),
@@ -244,7 +244,7 @@ pub fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {
     );
 }
 
-pub fn kubefleets_agent_gets_no_hooks_and_keeps_generated_values(fleet: &Fleet) {
+pub(super) fn kubefleets_agent_gets_no_hooks_and_keeps_generated_values(fleet: &Fleet) {
     let _agents = Agents::start(fleet);
     let cluster = json!({"apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",
         "metadata": {"name": "theirs"}, "spec": {"identity": {"kind": "User", "name": "theirs"}}});

@@ -47,7 +47,7 @@ fn deployment(fleet: &Fleet, name: &str, path: &str) -> String {
     fleet.get(MEMBER, &format!("deploy {name} -n scaled"), path)
 }
 
-pub fn replica_counts_set_by_autoscalers_are_kept(fleet: &Fleet) {
+pub(super) fn replica_counts_set_by_autoscalers_are_kept(fleet: &Fleet) {
     // The first Deployment has a placed autoscaler, the second has one only on the member, and the third has none.
     let all = ["placed", "there", "none"];
     fleet.apply("hub", &namespace("scaled"));
@@ -89,7 +89,7 @@ pub fn replica_counts_set_by_autoscalers_are_kept(fleet: &Fleet) {
     fleet.kubectl("hub", "delete resourceoverride free -n scaled");
 }
 
-pub fn ignored_fields_keep_the_value_set_on_the_member(fleet: &Fleet) {
+pub(super) fn ignored_fields_keep_the_value_set_on_the_member(fleet: &Fleet) {
     let ignored = "ignoreDifferences: [{kind: ConfigMap, name: c, jsonPointers: [/data/theirs]}]";
     fleet.apply("hub", &config("scaled", "c", "{ours: '1', theirs: '1'}"));
     eventually("it is created with all fields", || {

@@ -36,7 +36,7 @@ type: {type_}
     )
 }
 
-pub fn recreated_object_is_replaced_if_immutable_fields_differ(fleet: &mut Fleet) {
+pub(super) fn recreated_object_is_replaced_if_immutable_fields_differ(fleet: &mut Fleet) {
     fleet.apply("hub", &namespace("anew"));
     fleet.apply("hub", &fixed("old"));
     fleet.apply("hub", &config("anew", "same", "{a: '1'}"));
@@ -120,7 +120,7 @@ fn observe(fleet: &Fleet) {
 }
 
 /// Tools such as `kubectl rollout status` compare `observedGeneration` with the generation of the hub's object.
-pub fn mirrored_status_uses_the_generation_of_the_hub_object(fleet: &mut Fleet) {
+pub(super) fn mirrored_status_uses_the_generation_of_the_hub_object(fleet: &mut Fleet) {
     let rights = root().join("deploy/report-back/rights.yaml");
     fleet.kubectl("hub", &format!("apply -f {}", rights.display()));
     fleet.apply("hub", &namespace("counted"));
@@ -168,7 +168,7 @@ pub fn mirrored_status_uses_the_generation_of_the_hub_object(fleet: &mut Fleet) 
 }
 
 /// The new object differs in an immutable field, and the one on the member may hold data.
-pub fn protected_placement_does_not_replace_objects(fleet: &Fleet) {
+pub(super) fn protected_placement_does_not_replace_objects(fleet: &Fleet) {
     let secret = |type_: &str| {
         format!(
             "apiVersion: v1\nkind: Secret\nmetadata: {{name: s, namespace: guarded}}\ntype: {type_}\n"
@@ -225,7 +225,7 @@ spec:
 ";
 
 /// A finalizer may delete data outside the cluster. The object's own annotation overrules that of the placement.
-pub fn allow_recreate_on_a_placement_spares_resources_with_finalizers(fleet: &Fleet) {
+pub(super) fn allow_recreate_on_a_placement_spares_resources_with_finalizers(fleet: &Fleet) {
     // The name, the object's own annotation, whether it has a finalizer, and whether it is deleted.
     let rows = [
         ("plain", None, false, true),

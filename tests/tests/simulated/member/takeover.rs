@@ -5,7 +5,7 @@ use windlass_tests::{Fleet, eventually, is_pull};
 
 use super::{MEMBER, config, data, failure, is_available, namespace, placement};
 
-pub fn apply_without_a_read_creates_only_a_new_namespace(fleet: &Fleet) {
+pub(super) fn apply_without_a_read_creates_only_a_new_namespace(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("there"));
     for (name, origin, refusals) in [("fresh", "Created", 0), ("there", "Adopted", 1)] {
         let before = Requests::parse(&fleet.metrics());
@@ -26,7 +26,7 @@ pub fn apply_without_a_read_creates_only_a_new_namespace(fleet: &Fleet) {
     assert_eq!(fleet.get(MEMBER, "ns there", "{.status.phase}"), "Active");
 }
 
-pub fn when_to_take_over_controls_adoption(fleet: &Fleet) {
+pub(super) fn when_to_take_over_controls_adoption(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("taken"));
     fleet.apply(MEMBER, &config("taken", "c", "{a: theirs}"));
     fleet.apply("hub", &namespace("taken"));
@@ -60,7 +60,7 @@ pub fn when_to_take_over_controls_adoption(fleet: &Fleet) {
 }
 
 /// The app predates the fleet, and any tool may have created it.
-pub fn adopted_object_loses_fields_removed_from_its_manifest(fleet: &Fleet) {
+pub(super) fn adopted_object_loses_fields_removed_from_its_manifest(fleet: &Fleet) {
     let tools = [
         ("client", "apply"),
         ("created", "create"),
@@ -121,7 +121,7 @@ pub fn adopted_object_loses_fields_removed_from_its_manifest(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp older --timeout=60s");
 }
 
-pub fn stale_fields_of_the_kubefleet_agent_are_removed(fleet: &Fleet) {
+pub(super) fn stale_fields_of_the_kubefleet_agent_are_removed(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("peer"));
     let theirs = config("peer", "c", "{a: '1', gone: '1'}");
     fleet

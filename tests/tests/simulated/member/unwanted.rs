@@ -5,7 +5,7 @@ use windlass_tests::{Fleet, eventually};
 use super::{MEMBER, config, data, is_available, namespace, placement};
 
 /// The other owner may still need the object.
-pub fn object_with_another_owner_is_kept_and_reported(fleet: &Fleet) {
+pub(super) fn object_with_another_owner_is_kept_and_reported(fleet: &Fleet) {
     fleet.apply("hub", &namespace("others"));
     fleet.apply("hub", &config("others", "d", "{a: '1'}"));
     fleet.apply("hub", &placement("others", ""));
@@ -59,7 +59,7 @@ fn hub(fleet: &Fleet) -> String {
 }
 
 /// After a rejoin, the hub still deletes the objects that it created, and only releases those that it adopted.
-pub fn created_and_adopted_objects_stay_distinct_after_a_rejoin(fleet: &Fleet) {
+pub(super) fn created_and_adopted_objects_stay_distinct_after_a_rejoin(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("again"));
     fleet.apply(MEMBER, &config("again", "theirs", "{a: '0'}"));
     fleet.apply("hub", &namespace("again"));

@@ -10,30 +10,30 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_tests::{Endpoint, eventually};
 
 /// The path of every webhook, which is its credential.
-pub const PATH: &str = "/hooks/path-of-the-webhook";
+pub(crate) const PATH: &str = "/hooks/path-of-the-webhook";
 
 /// A recorded request.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     pub headers: HeaderMap,
     pub body: String,
     pub at: Instant,
 }
 
 impl Request {
-    pub fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap()
     }
 
     /// The name of a CloudEvent's event.
-    pub fn event(&self) -> String {
+    pub(crate) fn event(&self) -> String {
         let type_ = self.json()["type"].as_str().unwrap().to_owned();
         type_.strip_prefix("dev.windlass.").unwrap().to_owned()
     }
 }
 
 /// A running webhook. It stops when this is dropped.
-pub struct Receiver {
+pub(crate) struct Receiver {
     endpoint: Endpoint,
     requests: Arc<Mutex<Vec<Request>>>,
     answers: watch::Sender<bool>,
@@ -42,7 +42,7 @@ pub struct Receiver {
 impl Receiver {
     /// Starts a webhook that answers with these statuses, and then with 204. Every answer has a `Retry-After` of two
     /// seconds, a `Location`, and a body that quotes the path.
-    pub fn start(statuses: &[u16]) -> Self {
+    pub(crate) fn start(statuses: &[u16]) -> Self {
         let requests = Arc::<Mutex<Vec<Request>>>::default();
         let statuses = Arc::new(Mutex::new(VecDeque::from(statuses.to_vec())));
         let (answers, may_answer) = watch::channel(true);
@@ -75,27 +75,27 @@ impl Receiver {
         }
     }
 
-    pub fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         format!("{}{PATH}", self.endpoint.origin)
     }
 
     /// While it hangs, the webhook records requests and doesn't answer.
-    pub fn set_hanging(&self, hangs: bool) {
+    pub(crate) fn set_hanging(&self, hangs: bool) {
         self.answers.send_replace(!hangs);
     }
 
-    pub fn requests(&self) -> Vec<Request> {
+    pub(crate) fn requests(&self) -> Vec<Request> {
         self.requests.lock().unwrap().clone()
     }
 
     /// The events of all requests, separated by spaces.
-    pub fn events(&self) -> String {
+    pub(crate) fn events(&self) -> String {
         let events: Vec<String> = self.requests().iter().map(Request::event).collect();
         events.join(" ")
     }
 
     /// Waits for the first request whose body contains a text.
-    pub fn wait_for(&self, text: &str) -> Request {
+    pub(crate) fn wait_for(&self, text: &str) -> Request {
         let find = || {
             self.requests()
                 .into_iter()

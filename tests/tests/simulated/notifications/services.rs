@@ -13,7 +13,7 @@ fn body(web: &Web, path: &str) -> Value {
     serde_json::from_str(&web.requests(path)[0].body).unwrap()
 }
 
-pub fn slacks_api_gets_a_token_and_a_channel_and_its_refusal_is_reported(fleet: &Fleet) {
+pub(super) fn slacks_api_gets_a_token_and_a_channel_and_its_refusal_is_reported(fleet: &Fleet) {
     let (accepts, refuses) = (Web::start(), Web::start());
     accepts.reply(API, Reply::text(r#"{"ok": true}"#));
     refuses.reply(
@@ -71,7 +71,7 @@ pub fn slacks_api_gets_a_token_and_a_channel_and_its_refusal_is_reported(fleet: 
     assert_eq!(body(&refuses, API)["channel"], "ops");
 }
 
-pub fn the_test_command_sends_to_each_receiver_and_prints_the_results(fleet: &Fleet) {
+pub(super) fn the_test_command_sends_to_each_receiver_and_prints_the_results(fleet: &Fleet) {
     let web = Web::start();
     web.reply(
         "/events",

@@ -37,7 +37,7 @@ fn contents(fleet: &Fleet, app: &App) -> Vec<String> {
     Vec::from_iter(app.objects.iter().map(|it| get(fleet, it, "{.webhooks}")))
 }
 
-pub fn completed_webhooks_stay_with_every_apply_strategy(fleet: &mut Fleet) {
+pub(super) fn completed_webhooks_stay_with_every_apply_strategy(fleet: &mut Fleet) {
     let full = "FullComparison";
     for (name, strategy) in [
         ("always", json!({})),
@@ -81,7 +81,7 @@ pub fn completed_webhooks_stay_with_every_apply_strategy(fleet: &mut Fleet) {
     }
 }
 
-pub fn changed_value_of_the_manifest_arrives(fleet: &Fleet) {
+pub(super) fn changed_value_of_the_manifest_arrives(fleet: &Fleet) {
     let mut app = unfinished("rotated");
     app.place(fleet);
     complete(fleet, &app);
@@ -111,7 +111,7 @@ pub fn changed_value_of_the_manifest_arrives(fleet: &Fleet) {
     app.remove(fleet);
 }
 
-pub fn certificates_of_an_api_service_and_a_conversion_stay(fleet: &Fleet) {
+pub(super) fn certificates_of_an_api_service_and_a_conversion_stay(fleet: &Fleet) {
     let service = json!({"name": "check", "namespace": "served"});
     let api = json!({"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
         "metadata": {"name": "v1.served.example.com"},
@@ -142,7 +142,7 @@ pub fn certificates_of_an_api_service_and_a_conversion_stay(fleet: &Fleet) {
     app.remove(fleet);
 }
 
-pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
+pub(super) fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
     let never = json!({"matchLabels": {"never": "set"}});
     let rows: [(&str, &str, &str, Value); 8] = [
         ("lenient", "operator", POLICY, json!("Ignore")),
@@ -204,7 +204,7 @@ pub fn switching_a_webhook_off_is_drift(fleet: &Fleet) {
     }
 }
 
-pub fn webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace(fleet: &Fleet) {
+pub(super) fn webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace(fleet: &Fleet) {
     let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
     let mut file = webhooks(VALIDATING, "replaced", &selector);
     fleet.apply(MEMBER, &file.to_string());
@@ -222,7 +222,7 @@ pub fn webhook_is_switched_on_and_keeps_its_selector_after_kubectl_replace(fleet
     app.remove(fleet);
 }
 
-pub fn selector_from_before_a_takeover_stays(fleet: &Fleet) {
+pub(super) fn selector_from_before_a_takeover_stays(fleet: &Fleet) {
     let selector = json!({"namespaceSelector": {"matchLabels": {"guarded": "yes"}}});
     fleet.apply(
         MEMBER,

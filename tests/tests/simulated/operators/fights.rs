@@ -76,7 +76,7 @@ fn take_advice(fleet: &Fleet, app: &mut App, message: &str) {
     app.write(fleet);
 }
 
-pub fn fight_has_one_steady_condition_until_its_advice_is_taken(fleet: &Fleet) {
+pub(super) fn fight_has_one_steady_condition_until_its_advice_is_taken(fleet: &Fleet) {
     let object = webhooks(VALIDATING, "tuned", &json!({"timeoutSeconds": 10}));
     let mut app = App::new("tuned", [object.clone()]);
     app.strategy = json!({"applyStrategy": {"comparisonOption": "FullComparison"}});
@@ -123,7 +123,7 @@ pub fn fight_has_one_steady_condition_until_its_advice_is_taken(fleet: &Fleet) {
     app.remove(fleet);
 }
 
-pub fn fight_ends_after_its_writer_and_spoils_no_version(fleet: &Fleet) {
+pub(super) fn fight_ends_after_its_writer_and_spoils_no_version(fleet: &Fleet) {
     let object = config("ended", "app");
     let mut app = App::new("ended", [object.clone()]);
     app.place(fleet);
@@ -146,7 +146,7 @@ pub fn fight_ends_after_its_writer_and_spoils_no_version(fleet: &Fleet) {
     app.remove(fleet);
 }
 
-pub fn version_without_the_field_ends_a_fight_after_a_restart(fleet: &mut Fleet) {
+pub(super) fn version_without_the_field_ends_a_fight_after_a_restart(fleet: &mut Fleet) {
     let object = config("dropped", "app");
     let mut app = App::new("dropped", [object.clone()]);
     app.place(fleet);
@@ -167,7 +167,7 @@ pub fn version_without_the_field_ends_a_fight_after_a_restart(fleet: &mut Fleet)
     app.remove(fleet);
 }
 
-pub fn fight_ends_although_other_objects_cause_syncs(fleet: &Fleet) {
+pub(super) fn fight_ends_although_other_objects_cause_syncs(fleet: &Fleet) {
     let (object, other) = (
         webhooks(VALIDATING, "busy", &json!({"timeoutSeconds": 10})),
         config("busy", "app"),
@@ -189,7 +189,7 @@ pub fn fight_ends_although_other_objects_cause_syncs(fleet: &Fleet) {
     app.remove(fleet);
 }
 
-pub fn advice_ends_every_kind_of_fight(fleet: &Fleet) {
+pub(super) fn advice_ends_every_kind_of_fight(fleet: &Fleet) {
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "app", "namespace": "secret"},
         "stringData": {"key": "ours"}});
     let role = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "role"},
@@ -250,7 +250,7 @@ pub fn advice_ends_every_kind_of_fight(fleet: &Fleet) {
     }
 }
 
-pub fn repeated_deletion_has_one_steady_condition(fleet: &Fleet) {
+pub(super) fn repeated_deletion_has_one_steady_condition(fleet: &Fleet) {
     let object = config("swept", "app");
     let mut app = App::new("swept", [object.clone()]);
     app.place(fleet);

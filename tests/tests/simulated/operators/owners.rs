@@ -34,7 +34,7 @@ fn exists(fleet: &Fleet, object: &Value) -> bool {
     !get(fleet, object, "{.metadata.name}").is_empty()
 }
 
-pub fn replaced_owners_cause_no_write_and_the_objects_stay_ours(fleet: &mut Fleet) {
+pub(super) fn replaced_owners_cause_no_write_and_the_objects_stay_ours(fleet: &mut Fleet) {
     let [bare, kept, dropped] = ["bare", "kept", "dropped"].map(|it| config("flows", it));
     let hooks = webhooks(VALIDATING, "flows", &json!({}));
     let all = [hooks.clone(), bare.clone(), kept.clone(), dropped.clone()];
@@ -76,7 +76,7 @@ pub fn replaced_owners_cause_no_write_and_the_objects_stay_ours(fleet: &mut Flee
     }
 }
 
-pub fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
+pub(super) fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
     let object = webhooks(VALIDATING, "contested", &json!({}));
     let mut first = App::new("first", [object.clone()]);
     first.place(fleet);
@@ -101,7 +101,7 @@ pub fn other_placement_gets_the_object_only_by_a_hand_over(fleet: &Fleet) {
     assert!(!exists(fleet, &object));
 }
 
-pub fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
+pub(super) fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet) {
     let object = webhooks(VALIDATING, "rejoined", &json!({}));
     let mut app = App::new("rejoined", [object.clone()]);
     app.place(fleet);
@@ -121,7 +121,7 @@ pub fn rejoined_cluster_takes_back_an_object_that_a_namespace_owns(fleet: &Fleet
 }
 
 /// The other owner has come later, so the new AppliedWork needs no allowCoOwnership.
-pub fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
+pub(super) fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
     let object = config("again", "app");
     let mut app = App::new("again", [object.clone()]);
     app.place(fleet);
@@ -136,7 +136,7 @@ pub fn new_applied_work_takes_the_objects_back(fleet: &Fleet) {
     app.place(fleet);
 }
 
-pub fn hook_with_replaced_owners_runs_once(fleet: &Fleet) {
+pub(super) fn hook_with_replaced_owners_runs_once(fleet: &Fleet) {
     let hook = json!({"apiVersion": "batch/v1", "kind": "Job",
         "metadata": {"name": "migrate", "namespace": "hooked", "annotations": {"windlass.dev/hook": "pre-install"}},
         "spec": {"suspend": true, "template": {"spec": {"restartPolicy": "Never",

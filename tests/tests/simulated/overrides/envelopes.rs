@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBERS, data, is_available, namespace, on_cluster, on_config, patch, placement};
 
-pub fn enveloped_objects_apply_on_members_but_not_on_the_hub(fleet: &Fleet) {
+pub(super) fn enveloped_objects_apply_on_members_but_not_on_the_hub(fleet: &Fleet) {
     let envelopes = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourceEnvelope
@@ -91,7 +91,7 @@ data:
     });
 }
 
-pub fn bad_envelopes_are_reported(fleet: &Fleet) {
+pub(super) fn bad_envelopes_are_reported(fleet: &Fleet) {
     let before = fleet.get(
         "member-1",
         "resourcequota small -n wrapped",

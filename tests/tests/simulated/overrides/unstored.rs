@@ -37,7 +37,7 @@ spec:
     )
 }
 
-pub fn rejected_override_snapshot_blocks_only_the_affected_clusters(fleet: &Fleet) {
+pub(super) fn rejected_override_snapshot_blocks_only_the_affected_clusters(fleet: &Fleet) {
     fleet.apply("hub", POLICY);
     let in_force = || {
         let request = "create -f - --dry-run=server";

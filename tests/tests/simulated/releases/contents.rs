@@ -18,7 +18,7 @@ const HOOK: &str = "{apiVersion: batch/v1, kind: Job,
 const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: data},
     spec: {accessModes: [ReadWriteOnce], storageClassName: '', resources: {requests: {storage: 1Gi}}}}";
 
-pub const STORIES: [Story; 7] = [
+pub(super) const STORIES: [Story; 7] = [
     Story {
         needs: Feature::Placements,
         record: web_gets_two_versions,
@@ -72,7 +72,7 @@ pub const STORIES: [Story; 7] = [
 ];
 
 /// Each member gets its apps in the intended way.
-pub fn clusters_hold(fleet: &Fleet, release: Release) {
+pub(super) fn clusters_hold(fleet: &Fleet, release: Release) {
     let has_works = |member: &str| {
         let works = format!("works -n fleet-member-{member}");
         !fleet.get("hub", &works, "{.items[*].kind}").is_empty()
@@ -86,7 +86,7 @@ pub fn clusters_hold(fleet: &Fleet, release: Release) {
     assert_eq!([PULLED, KUBEFLEET].map(has_report), [has_agent, false]);
 }
 
-pub fn addon_holds(fleet: &Fleet, release: Release) {
+pub(super) fn addon_holds(fleet: &Fleet, release: Release) {
     Shop(fleet).is_ready();
     let generated = fleet.get("hub", "addon shop", "{.status.generatedValues}");
     assert_eq!(

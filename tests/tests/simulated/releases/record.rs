@@ -10,7 +10,7 @@ use windlass_tests::{Fleet, fleets};
 
 use super::{Feature, LOST, Release, check};
 
-pub fn record(release: Release) -> Fixture {
+pub(super) fn record(release: Release) -> Fixture {
     let members = if release.has(Feature::Classes) { 4 } else { 3 };
     let mut fleet = Fleet::simulated(&format!("record-{}", release.0), members);
     fleet.use_binary(release.binary());

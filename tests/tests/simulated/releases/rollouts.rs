@@ -6,7 +6,7 @@ use windlass_tests::{Fleet, eventually};
 use super::{Feature, LOST, Story};
 
 /// The policy of the apps that are not on the lost member.
-pub const ON_MEMBERS: &str = "policy: {placementType: PickAll, affinity: {clusterAffinity:
+pub(super) const ON_MEMBERS: &str = "policy: {placementType: PickAll, affinity: {clusterAffinity:
     {requiredDuringSchedulingIgnoredDuringExecution: {clusterSelectorTerms:
       [{labelSelector: {matchExpressions: [{key: stage, operator: Exists}]}}]}}}}";
 const AFFINITY_TO_FAILOVER: &str =
@@ -15,7 +15,7 @@ const AFFINITY_TO_FAILOVER: &str =
 const POOL: &str = "{.spec.template.spec.nodeSelector.pool}";
 
 /// Those that time out come last, so that the recording ends soon after them.
-pub const STORIES: [Story; 8] = [
+pub(super) const STORIES: [Story; 8] = [
     Story {
         needs: Feature::Placements,
         record: run_is_rolled_back,

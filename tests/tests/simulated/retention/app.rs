@@ -5,10 +5,10 @@ use windlass_tests::{Fleet, eventually};
 
 use crate::deletions::app::{GROUP, namespace, uid};
 
-pub const MEMBER: &str = "member-1";
+pub(crate) const MEMBER: &str = "member-1";
 
 /// The CRD of a kind in the group `GROUP.example.com`, with versions and whether each is served. The last is stored.
-pub fn definition(group: &str, versions: &[(&str, bool)]) -> Value {
+pub(crate) fn definition(group: &str, versions: &[(&str, bool)]) -> Value {
     let version = |(at, (name, served)): (usize, &(&str, bool))| {
         json!({"name": name, "served": served, "storage": at + 1 == versions.len(),
             "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}})
@@ -21,7 +21,7 @@ pub fn definition(group: &str, versions: &[(&str, bool)]) -> Value {
 }
 
 /// Installs the kind of [`database`] with the group `shop` on the cluster.
-pub fn install_operator(fleet: &Fleet) {
+pub(crate) fn install_operator(fleet: &Fleet) {
     fleet.apply(MEMBER, &definition("shop", &[("v1", true)]).to_string());
     let probe = database("shop", "default", "probe").to_string();
     eventually("the kind is served", || {
@@ -30,11 +30,11 @@ pub fn install_operator(fleet: &Fleet) {
     });
 }
 
-pub fn object(api_version: &str, kind: &str, namespace: &str, name: &str) -> Value {
+pub(crate) fn object(api_version: &str, kind: &str, namespace: &str, name: &str) -> Value {
     json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": namespace}})
 }
 
-pub fn database(group: &str, namespace: &str, name: &str) -> Value {
+pub(crate) fn database(group: &str, namespace: &str, name: &str) -> Value {
     object(
         &format!("{group}.example.com/v1"),
         "Database",
@@ -44,11 +44,11 @@ pub fn database(group: &str, namespace: &str, name: &str) -> Value {
 }
 
 /// How kubectl names a [`database`].
-pub fn database_in(group: &str, name: &str) -> String {
+pub(crate) fn database_in(group: &str, name: &str) -> String {
     format!("databases.{group}.example.com {name}")
 }
 
-pub fn claim(namespace: &str, name: &str) -> Value {
+pub(crate) fn claim(namespace: &str, name: &str) -> Value {
     let mut claim = object("v1", "PersistentVolumeClaim", namespace, name);
     claim["spec"] = json!({"accessModes": ["ReadWriteOnce"], "storageClassName": "",
         "resources": {"requests": {"storage": "1Gi"}}});
@@ -56,7 +56,7 @@ pub fn claim(namespace: &str, name: &str) -> Value {
 }
 
 /// A Deployment with one Pod. `pod` is added to the Pod's spec.
-pub fn deployment(namespace: &str, name: &str, pod: &Value) -> Value {
+pub(crate) fn deployment(namespace: &str, name: &str, pod: &Value) -> Value {
     let mut spec = json!({"containers": [{"name": "c", "image": "i"}]});
     for (field, value) in pod.as_object().into_iter().flatten() {
         spec[field] = value.clone();
@@ -67,17 +67,17 @@ pub fn deployment(namespace: &str, name: &str, pod: &Value) -> Value {
     deployment
 }
 
-pub fn running(namespace: &str, name: &str) -> Value {
+pub(crate) fn running(namespace: &str, name: &str) -> Value {
     deployment(namespace, name, &json!({}))
 }
 
 /// A Deployment whose Pod fits on no node.
-pub fn broken(namespace: &str, name: &str) -> Value {
+pub(crate) fn broken(namespace: &str, name: &str) -> Value {
     deployment(namespace, name, &json!({"nodeSelector": {"disk": "none"}}))
 }
 
 /// Writes a version of an app: its Namespace, an envelope in it, and one of the same name for cluster-scoped objects.
-pub fn write(fleet: &Fleet, app: &str, objects: &[Value]) {
+pub(crate) fn write(fleet: &Fleet, app: &str, objects: &[Value]) {
     fleet.apply("hub", &namespace(app));
     for (kind, namespace) in [
         ("ResourceEnvelope", Some(app)),
@@ -104,7 +104,7 @@ pub fn write(fleet: &Fleet, app: &str, objects: &[Value]) {
 }
 
 /// A placement of what [`write`] writes, on one cluster.
-pub fn placement(name: &str, app: &str, cluster: &str) -> Value {
+pub(crate) fn placement(name: &str, app: &str, cluster: &str) -> Value {
     json!({"apiVersion": GROUP, "kind": "ClusterResourcePlacement", "metadata": {"name": name}, "spec": {
         "resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": app},
             {"group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": "ClusterResourceEnvelope", "name": app}],
@@ -114,16 +114,16 @@ pub fn placement(name: &str, app: &str, cluster: &str) -> Value {
         "strategy": {"rollingUpdate": {"maxUnavailable": "100%", "unavailablePeriodSeconds": 1}}}})
 }
 
-pub fn select(fleet: &Fleet, app: &str, cluster: &str) {
+pub(crate) fn select(fleet: &Fleet, app: &str, cluster: &str) {
     fleet.apply("hub", &placement(app, app, cluster).to_string());
 }
 
-pub fn place(fleet: &Fleet, app: &str, objects: &[Value]) {
+pub(crate) fn place(fleet: &Fleet, app: &str, objects: &[Value]) {
     write(fleet, app, objects);
     select(fleet, app, MEMBER);
 }
 
-pub fn is_ready(fleet: &Fleet, app: &str) {
+pub(crate) fn is_ready(fleet: &Fleet, app: &str) {
     let hub = format!("--kubeconfig={}", fleet.kubeconfig("hub").display());
     fleet
         .windlass(&["wait", app, "--timeout", "90s", &hub])
@@ -131,7 +131,7 @@ pub fn is_ready(fleet: &Fleet, app: &str) {
 }
 
 /// Waits until an object is on the cluster, and returns its UID.
-pub fn appears(fleet: &Fleet, what: &str, namespace: &str) -> String {
+pub(crate) fn appears(fleet: &Fleet, what: &str, namespace: &str) -> String {
     eventually(&format!("{what} exists"), || {
         !uid(fleet, what, namespace).is_empty()
     });
@@ -139,7 +139,7 @@ pub fn appears(fleet: &Fleet, what: &str, namespace: &str) -> String {
 }
 
 /// Gives a claim a volume, and returns the claim's UID.
-pub fn bind(fleet: &Fleet, namespace: &str, name: &str) -> String {
+pub(crate) fn bind(fleet: &Fleet, namespace: &str, name: &str) -> String {
     let (what, volume) = (format!("pvc {name}"), format!("{namespace}-{name}"));
     let uid = appears(fleet, &what, namespace);
     let provisioned = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": volume},
@@ -159,7 +159,7 @@ pub fn bind(fleet: &Fleet, namespace: &str, name: &str) -> String {
 }
 
 /// Creates an object on the cluster that another one owns. `named` is how kubectl names the owner.
-pub fn create_for(fleet: &Fleet, mut owned: Value, owner: &Value, named: &str) {
+pub(crate) fn create_for(fleet: &Fleet, mut owned: Value, owner: &Value, named: &str) {
     let metadata = &owner["metadata"];
     let uid = appears(
         fleet,
@@ -172,7 +172,7 @@ pub fn create_for(fleet: &Fleet, mut owned: Value, owner: &Value, named: &str) {
 }
 
 /// Creates the bound claim `main-1` for the [`database`] `main`, and returns its UID.
-pub fn operate(fleet: &Fleet, group: &str, namespace: &str) -> String {
+pub(crate) fn operate(fleet: &Fleet, group: &str, namespace: &str) -> String {
     let (owner, named) = (
         database(group, namespace, "main"),
         database_in(group, "main"),
@@ -182,7 +182,7 @@ pub fn operate(fleet: &Fleet, group: &str, namespace: &str) -> String {
 }
 
 /// Sets the finalizer of an operator on an object, or removes it.
-pub fn finalizer(fleet: &Fleet, what: &str, namespace: &str, is_set: bool) {
+pub(crate) fn finalizer(fleet: &Fleet, what: &str, namespace: &str, is_set: bool) {
     let patch = json!({"metadata": {"finalizers": is_set.then_some(["example.com/cleanup"])}});
     fleet.kubectl(
         MEMBER,
@@ -191,20 +191,20 @@ pub fn finalizer(fleet: &Fleet, what: &str, namespace: &str, is_set: bool) {
 }
 
 /// When the retention of an object began; empty if it is not retained.
-pub fn since(fleet: &Fleet, what: &str, namespace: &str) -> String {
+pub(crate) fn since(fleet: &Fleet, what: &str, namespace: &str) -> String {
     let path = r"{.metadata.annotations.windlass\.dev/retained-since}";
     fleet.get(MEMBER, &format!("{what} -n {namespace}"), path)
 }
 
 /// Waits until an object is retained, and returns since when.
-pub fn retained(fleet: &Fleet, what: &str, namespace: &str) -> String {
+pub(crate) fn retained(fleet: &Fleet, what: &str, namespace: &str) -> String {
     eventually(&format!("{what} is retained"), || {
         !since(fleet, what, namespace).is_empty()
     });
     since(fleet, what, namespace)
 }
 
-pub fn sends_event(fleet: &Fleet, reason: &str, text: &str) {
+pub(crate) fn sends_event(fleet: &Fleet, reason: &str, text: &str) {
     let path = format!("{{.items[?(@.reason==\"{reason}\")].note}}");
     eventually(&format!("the event {reason} says {text}"), || {
         let notes = fleet.get("hub", "events.events.k8s.io -n default", &path);

@@ -8,7 +8,7 @@ use super::app::{claim, definition, is_ready, running, select, sends_event, writ
 use crate::deletions::agent::{Fixture, objects, set_up_as};
 use crate::deletions::app::{delete, messages, reports};
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { || set_up_as("retention-agent");
         a_dropped_claim_stays_in_its_work_until_it_is_confirmed,
         a_deselected_cluster_keeps_the_claim_and_its_namespace,

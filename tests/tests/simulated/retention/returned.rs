@@ -9,7 +9,7 @@ use super::app::{
 };
 use crate::deletions::app::{GROUP, delete, namespace, owner, uid};
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { set_up;
         a_rejoined_cluster_loses_dropped_fields_and_objects,
         fields_that_others_have_set_meanwhile_stay,

@@ -10,7 +10,7 @@ use super::app::{
 };
 use crate::deletions::app::uid;
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("rolled-back", &[MEMBER]) };
         both_go_after_the_operator_has_finalized_its_resource,
         only_the_operator_stays_with_a_spared_resource,

@@ -13,7 +13,7 @@ use crate::recover::command;
 
 const OTHER: &str = "member-2";
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-successors", &[MEMBER, OTHER]) };
         pick_n_follows_the_data_in_any_order,
         an_unreachable_cluster_does_not_hold_the_deletion,

@@ -11,7 +11,7 @@ use super::{place_directly, place_with_claim};
 use crate::deletions::app::{GROUP, delete, is_deleted, namespace, owner, uid};
 use crate::recover::command;
 
-pub fn tests() -> Group {
+pub(super) fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-tools", &[MEMBER]) };
         a_successor_of_any_name_takes_the_claim_back_and_owns_it,
         orphans_lists_and_deletes_what_no_successor_wants,

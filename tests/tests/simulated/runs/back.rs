@@ -19,7 +19,7 @@ fn block(fleet: &Fleet, member: &str, name: &str) {
     fleet.apply(member, &manifest);
 }
 
-pub fn exceeding_the_failure_threshold_rolls_clusters_back(fleet: &Fleet) {
+pub(super) fn exceeding_the_failure_threshold_rolls_clusters_back(fleet: &Fleet) {
     fleet.apply("hub", &content("shop", "1"));
     fleet.apply("hub", &placement("shop"));
     settle(fleet, "shop", "shop-1", "1");
@@ -46,7 +46,7 @@ pub fn exceeding_the_failure_threshold_rolls_clusters_back(fleet: &Fleet) {
     });
 }
 
-pub fn failures_within_the_threshold_do_not_fail_the_run(fleet: &Fleet) {
+pub(super) fn failures_within_the_threshold_do_not_fail_the_run(fleet: &Fleet) {
     let threshold = "state: Run, failureThreshold: {maxFailures: 34%, count: [ApplyFailed]}";
     fleet.apply("hub", &run("shop-3", "shop", "one-by-one", threshold));
     eventually("it is done", || {

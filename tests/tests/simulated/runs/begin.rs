@@ -8,7 +8,7 @@ use super::{
 };
 
 /// Each row has an invalid run, and a part of the expected message.
-pub fn invalid_run_reports_why_initialization_failed(fleet: &Fleet) {
+pub(super) fn invalid_run_reports_why_initialization_failed(fleet: &Fleet) {
     fleet.apply("hub", &content("rolls", "1"));
     let rolls = placement("rolls").replace("strategy: {type: External}", "");
     fleet.apply("hub", &rolls);
@@ -76,7 +76,7 @@ pub fn invalid_run_reports_why_initialization_failed(fleet: &Fleet) {
     }
 }
 
-pub fn stopped_run_makes_no_progress_until_it_is_resumed(fleet: &Fleet) {
+pub(super) fn stopped_run_makes_no_progress_until_it_is_resumed(fleet: &Fleet) {
     fleet.apply("hub", &content("web", "2"));
     fleet.apply("hub", &run("stops", "web", "gated", "state: Run"));
     eventually("prod waits for approval", || {
@@ -110,7 +110,7 @@ pub fn stopped_run_makes_no_progress_until_it_is_resumed(fleet: &Fleet) {
     });
 }
 
-pub fn new_run_supersedes_the_active_one(fleet: &Fleet) {
+pub(super) fn new_run_supersedes_the_active_one(fleet: &Fleet) {
     fleet.apply("hub", &content("web", "3"));
     fleet.apply("hub", &run("first", "web", "gated", "state: Run"));
     eventually("the first waits", || {
@@ -130,7 +130,7 @@ pub fn new_run_supersedes_the_active_one(fleet: &Fleet) {
     assert!(message.contains("second"), "{message}");
 }
 
-pub fn run_can_roll_out_an_older_snapshot(fleet: &Fleet) {
+pub(super) fn run_can_roll_out_an_older_snapshot(fleet: &Fleet) {
     let older = run(
         "older",
         "web",
@@ -147,7 +147,7 @@ pub fn run_can_roll_out_an_older_snapshot(fleet: &Fleet) {
     });
 }
 
-pub fn namespaced_run_rolls_out_a_resource_placement(fleet: &Fleet) {
+pub(super) fn namespaced_run_rolls_out_a_resource_placement(fleet: &Fleet) {
     fleet.apply(
         "hub",
         "{apiVersion: v1, kind: Namespace, metadata: {name: team}}",
@@ -192,7 +192,7 @@ spec: {placementName: app, stagedRolloutStrategyName: all, state: Run}
     assert_eq!(versions(fleet, "team"), "1 1 1");
 }
 
-pub fn switching_to_the_external_strategy_keeps_the_running_version(fleet: &Fleet) {
+pub(super) fn switching_to_the_external_strategy_keeps_the_running_version(fleet: &Fleet) {
     eventually("it has rolled", || versions(fleet, "rolls") == "1 1 1");
     let hand_over = "patch crp rolls --type merge -p {\"spec\":{\"strategy\":{\"type\":\"External\",\"rollingUpdate\":null}}}";
     fleet.kubectl("hub", hand_over);
@@ -221,7 +221,7 @@ pub fn switching_to_the_external_strategy_keeps_the_running_version(fleet: &Flee
 }
 
 /// A run's content is fixed when it starts. A new run waits until the selectors are valid.
-pub fn invalid_selectors_block_new_runs_but_not_the_active_one(fleet: &Fleet) {
+pub(super) fn invalid_selectors_block_new_runs_but_not_the_active_one(fleet: &Fleet) {
     fleet.apply("hub", &content("web", "7"));
     fleet.apply("hub", &run("under-way", "web", "gated", "state: Run"));
     eventually("prod waits for approval", || {

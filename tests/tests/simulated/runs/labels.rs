@@ -59,7 +59,7 @@ fn start(fleet: &Fleet, name: &str) {
     assert_eq!(versions(fleet, name), "a a a");
 }
 
-pub fn cluster_label_change_takes_effect_with_the_next_run(fleet: &mut Fleet) {
+pub(super) fn cluster_label_change_takes_effect_with_the_next_run(fleet: &mut Fleet) {
     let name = "tier";
     start(fleet, name);
     let ready = |fleet: &Fleet| {
@@ -93,7 +93,7 @@ pub fn cluster_label_change_takes_effect_with_the_next_run(fleet: &mut Fleet) {
     assert_eq!(versions(fleet, name), "b - 1");
 }
 
-pub fn a_rollback_restores_the_earlier_labels(fleet: &Fleet) {
+pub(super) fn a_rollback_restores_the_earlier_labels(fleet: &Fleet) {
     let name = "zone";
     start(fleet, name);
     // The second cluster will reject its new value.
@@ -111,7 +111,7 @@ pub fn a_rollback_restores_the_earlier_labels(fleet: &Fleet) {
     assert_eq!(versions(fleet, name), "a a a");
 }
 
-pub fn run_does_not_remove_a_protected_app_from_deselected_clusters(fleet: &Fleet) {
+pub(super) fn run_does_not_remove_a_protected_app_from_deselected_clusters(fleet: &Fleet) {
     let name = "all";
     start(fleet, name);
     let policy = r#"{"spec":{"policy":{"placementType":"PickAll","affinity":{"clusterAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"stage":"canary"}}}]}}}}}}"#;

@@ -27,7 +27,7 @@ fn waits(fleet: &Fleet, name: &str) {
     });
 }
 
-pub fn run_skips_deselected_clusters_and_reports_new_ones(fleet: &Fleet) {
+pub(super) fn run_skips_deselected_clusters_and_reports_new_ones(fleet: &Fleet) {
     fleet.apply("hub", &content("mesh", "1"));
     fleet.kubectl("hub", &format!("label cluster {} out=yes", MEMBERS[2]));
     choose(fleet, false);
@@ -58,7 +58,7 @@ pub fn run_skips_deselected_clusters_and_reports_new_ones(fleet: &Fleet) {
     settle(fleet, "mesh", "mesh-4", "2");
 }
 
-pub fn strict_run_fails_when_the_selected_clusters_change(fleet: &Fleet) {
+pub(super) fn strict_run_fails_when_the_selected_clusters_change(fleet: &Fleet) {
     let strict = "state: Run, membershipChanges: Fail";
     fleet.apply("hub", &run("mesh-5", "mesh", "gated", strict));
     waits(fleet, "mesh-5");
@@ -69,7 +69,7 @@ pub fn strict_run_fails_when_the_selected_clusters_change(fleet: &Fleet) {
     choose(fleet, false);
 }
 
-pub fn a_cluster_that_leaves_is_skipped(fleet: &Fleet) {
+pub(super) fn a_cluster_that_leaves_is_skipped(fleet: &Fleet) {
     fleet.apply("hub", &content("mesh", "6"));
     fleet.apply("hub", &run("mesh-6", "mesh", "gated", "state: Run"));
     waits(fleet, "mesh-6");

@@ -11,7 +11,9 @@ use super::assert_contains;
 const SUMMARY: &str = "Blocked on member-2: Deployment web/app can't pull image \"example/web:3\" (ImagePullBackOff). \
                        1 of 5 clusters updated, 3 waiting.";
 
-pub fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(fleet: &mut Fleet) {
+pub(super) fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard(
+    fleet: &mut Fleet,
+) {
     let folder = fleet.kubeconfig("hub").with_file_name("demo");
     let mut demo = Background::windlass(&["demo", "--dir", folder.to_str().unwrap()]);
     let lines = BufReader::new(demo.0.stdout.as_mut().unwrap()).lines();

@@ -40,7 +40,7 @@ fn expect_status(fleet: &Fleet) {
     assert_contains(&cli(fleet, "status"), "unreachable since");
 }
 
-pub fn unreachable_cluster_is_not_ready_despite_its_last_report(fleet: &mut Fleet) {
+pub(super) fn unreachable_cluster_is_not_ready_despite_its_last_report(fleet: &mut Fleet) {
     let two_at_once = placement("shop", "strategy: {rollingUpdate: {maxUnavailable: 2}}");
     fleet.apply("hub", &app("shop", ""));
     fleet.apply("hub", &two_at_once);

@@ -5,13 +5,14 @@ use std::cell::Cell;
 use windlass_api::scoped::Scope;
 use windlass_tests::{Fleet, eventually};
 
-pub const CLUSTERS: [&str; 2] = ["member-1", "member-2"];
-pub const SCOPES: [Scope; 2] = [Scope::Cluster, Scope::Namespaced];
-pub const EXTERNAL: &str = "type: External";
-pub const ROLLING: &str = "rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}";
-pub const GROUP: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
+pub(super) const CLUSTERS: [&str; 2] = ["member-1", "member-2"];
+pub(super) const SCOPES: [Scope; 2] = [Scope::Cluster, Scope::Namespaced];
+pub(super) const EXTERNAL: &str = "type: External";
+pub(super) const ROLLING: &str =
+    "rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}";
+pub(super) const GROUP: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 
-pub struct App<'a> {
+pub(super) struct App<'a> {
     pub fleet: &'a Fleet,
     pub name: String,
     pub scope: Scope,
@@ -21,7 +22,7 @@ pub struct App<'a> {
 
 impl<'a> App<'a> {
     /// Creates the Namespace and version 0 of the ConfigMap.
-    pub fn new(fleet: &'a Fleet, name: &str, scope: Scope, strategy: &str) -> Self {
+    pub(super) fn new(fleet: &'a Fleet, name: &str, scope: Scope, strategy: &str) -> Self {
         let namespace = format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}");
         fleet.apply("hub", &namespace);
         for cluster in CLUSTERS.iter().filter(|_| scope == Scope::Namespaced) {
@@ -39,7 +40,7 @@ impl<'a> App<'a> {
     }
 
     /// Applies an object as the cluster-scoped or namespaced variant of a kind.
-    pub fn apply(&self, kind: &str, metadata: &str, spec: &str) {
+    pub(super) fn apply(&self, kind: &str, metadata: &str, spec: &str) {
         let (prefix, within) = match self.scope {
             Scope::Cluster => ("Cluster", String::new()),
             Scope::Namespaced => ("", format!(", namespace: {}", self.name)),
@@ -51,14 +52,14 @@ impl<'a> App<'a> {
     }
 
     /// The kubectl arguments for the cluster-scoped or namespaced variant of a resource.
-    pub fn objects(&self, resource: &str, name: &str) -> String {
+    pub(super) fn objects(&self, resource: &str, name: &str) -> String {
         match self.scope {
             Scope::Cluster => format!("cluster{resource} {name}"),
             Scope::Namespaced => format!("{resource} {name} -n {}", self.name),
         }
     }
 
-    pub fn write(&self, data: &str) {
+    pub(super) fn write(&self, data: &str) {
         let name = &self.name;
         let config = format!(
             "{{apiVersion: v1, kind: ConfigMap, metadata: {{name: c, namespace: {name}}}, data: {{{data}}}}}"
@@ -67,7 +68,7 @@ impl<'a> App<'a> {
     }
 
     /// Makes the override replace a key of the ConfigMap, and waits until the hub has seen the change.
-    pub fn replace(&self, key: &str, value: &str) {
+    pub(super) fn replace(&self, key: &str, value: &str) {
         let name = &self.name;
         let patch = format!("{{op: replace, path: /data/{key}, value: '{value}'}}");
         self.fleet.apply("hub", &format!(
@@ -79,7 +80,7 @@ impl<'a> App<'a> {
     }
 
     /// Waits until the latest snapshot of the override sets this value.
-    pub fn until_override_has(&self, value: &str) {
+    pub(super) fn until_override_has(&self, value: &str) {
         let name = &self.name;
         eventually("the override has a snapshot", || {
             let latest = format!(
@@ -92,13 +93,13 @@ impl<'a> App<'a> {
     }
 
     /// Writes an invalid envelope, which the hub can't unpack.
-    pub fn write_bad_envelope(&self) {
+    pub(super) fn write_bad_envelope(&self) {
         self.write_envelope(
             "{apiVersion: v1, kind: ConfigMap, metadata: {name: e, namespace: elsewhere}}",
         );
     }
 
-    pub fn write_envelope(&self, manifest: &str) {
+    pub(super) fn write_envelope(&self, manifest: &str) {
         let name = &self.name;
         let envelope = format!(
             "{{{GROUP}, kind: ResourceEnvelope, metadata: {{name: e, namespace: {name}}}, data: {{e: {manifest}}}}}"
@@ -106,7 +107,7 @@ impl<'a> App<'a> {
         self.fleet.apply("hub", &envelope);
     }
 
-    pub fn place(&self) {
+    pub(super) fn place(&self) {
         let (name, strategy) = (&self.name, &self.strategy);
         let selectors = match self.scope {
             Scope::Cluster => format!("{{group: '', version: v1, kind: Namespace, name: {name}}}"),
@@ -125,7 +126,7 @@ impl<'a> App<'a> {
     }
 
     /// Starts an update run, and returns its name.
-    pub fn start_run(&self, metadata: &str, spec: &str) -> String {
+    pub(super) fn start_run(&self, metadata: &str, spec: &str) -> String {
         let name = &self.name;
         let run = format!("{name}-{}", self.runs.replace(self.runs.get() + 1));
         let spec =
@@ -135,13 +136,13 @@ impl<'a> App<'a> {
     }
 
     /// Starts an update run if the strategy is External. Otherwise the hub rolls out by itself.
-    pub fn start_rollout(&self) -> Option<String> {
+    pub(super) fn start_rollout(&self) -> Option<String> {
         self.strategy
             .contains(EXTERNAL)
             .then(|| self.start_run("", ""))
     }
 
-    pub fn roll_out(&self) {
+    pub(super) fn roll_out(&self) {
         if let Some(run) = self.start_rollout() {
             self.until_run(&run, "Succeeded", "True");
         }
@@ -150,33 +151,33 @@ impl<'a> App<'a> {
         });
     }
 
-    pub fn until(&self, what: &str, holds: impl FnMut() -> bool) {
+    pub(super) fn until(&self, what: &str, holds: impl FnMut() -> bool) {
         eventually(&format!("{}: {what}", self.name), holds);
     }
 
-    pub fn of_run(&self, run: &str, type_: &str, field: &str) -> String {
+    pub(super) fn of_run(&self, run: &str, type_: &str, field: &str) -> String {
         self.fleet
             .condition(&self.objects("stagedupdaterun", run), type_, field)
     }
 
-    pub fn until_run(&self, run: &str, type_: &str, status: &str) {
+    pub(super) fn until_run(&self, run: &str, type_: &str, status: &str) {
         self.until(&format!("{type_} of {run} is {status}"), || {
             self.of_run(run, type_, "status") == status
         });
     }
 
-    pub fn status(&self, path: &str) -> String {
+    pub(super) fn status(&self, path: &str) -> String {
         let placement = self.objects("resourceplacement", &self.name);
         self.fleet
             .get("hub", &placement, &format!("{{.status.{path}}}"))
     }
 
-    pub fn condition(&self, type_: &str) -> String {
+    pub(super) fn condition(&self, type_: &str) -> String {
         self.status(&format!("conditions[?(@.type==\"{type_}\")].status"))
     }
 
     /// The status of one of the placement's conditions from Scheduled to Available.
-    pub fn stage(&self, stage: &str) -> String {
+    pub(super) fn stage(&self, stage: &str) -> String {
         let prefix = match self.scope {
             Scope::Cluster => "Cluster",
             Scope::Namespaced => "",
@@ -185,14 +186,14 @@ impl<'a> App<'a> {
     }
 
     /// The status of a condition in each cluster's entry.
-    pub fn of_clusters(&self, stage: &str) -> String {
+    pub(super) fn of_clusters(&self, stage: &str) -> String {
         self.status(&format!(
             "placementStatuses[*].conditions[?(@.type==\"{stage}\")].status"
         ))
     }
 
     /// Waits until both clusters report that a stage has failed, and so does the placement if it has an index.
-    pub fn until_failed(&self, stage: &str) {
+    pub(super) fn until_failed(&self, stage: &str) {
         self.until(&format!("{stage} is False"), || {
             let expected = match self.status("observedResourceIndex").as_str() {
                 "" => "Unknown",
@@ -202,12 +203,12 @@ impl<'a> App<'a> {
         });
     }
 
-    pub fn indexes(&self) -> String {
+    pub(super) fn indexes(&self) -> String {
         self.status("placementStatuses[*].observedResourceIndex")
     }
 
     /// The kubectl arguments for each binding.
-    pub fn bindings(&self) -> Vec<String> {
+    pub(super) fn bindings(&self) -> Vec<String> {
         let all = self.objects(
             "resourcebindings",
             &format!("-l kubernetes-fleet.io/parent-CRP={}", self.name),
@@ -220,7 +221,7 @@ impl<'a> App<'a> {
     }
 
     /// The values of the ConfigMap's keys `v` and `k` on each cluster, as `V/K`.
-    pub fn running(&self) -> [String; 2] {
+    pub(super) fn running(&self) -> [String; 2] {
         let config = format!("configmap c -n {}", self.name);
         CLUSTERS.map(|cluster| self.fleet.get(cluster, &config, "{.data.v}/{.data.k}"))
     }

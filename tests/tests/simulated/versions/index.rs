@@ -30,7 +30,7 @@ fn placed<'a>(fixture: &'a Fixture, name: &str, scope: Scope, strategy: &str) ->
     app
 }
 
-pub fn undelivered_version_does_not_change_the_cluster_index(fixture: &Fixture) {
+pub(super) fn undelivered_version_does_not_change_the_cluster_index(fixture: &Fixture) {
     let rows = [
         (Scope::Cluster, OVERRIDE),
         (Scope::Cluster, ENVELOPE),
@@ -69,7 +69,7 @@ pub fn undelivered_version_does_not_change_the_cluster_index(fixture: &Fixture) 
     }
 }
 
-pub fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fixture) {
+pub(super) fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fixture) {
     for (row, scope) in SCOPES.into_iter().enumerate() {
         for (strategy, own_index) in [(ROLLING, "0"), (EXTERNAL, "")] {
             let app = App::new(fleet, &format!("never-{row}{own_index}"), scope, strategy);
@@ -88,7 +88,7 @@ pub fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fix
     }
 }
 
-pub fn failure_without_a_common_index_shows_only_in_ready_and_the_entry(fixture: &Fixture) {
+pub(super) fn failure_without_a_common_index_shows_only_in_ready_and_the_entry(fixture: &Fixture) {
     for (row, scope) in SCOPES.into_iter().enumerate() {
         let app = placed(fixture, &format!("apart-{row}"), scope, EXTERNAL);
         let (name, fleet) = (&app.name, &fixture.fleet);
@@ -129,7 +129,7 @@ pub fn failure_without_a_common_index_shows_only_in_ready_and_the_entry(fixture:
 }
 
 /// Earlier releases recorded the rejected snapshot in the binding's status, or no snapshot at all.
-pub fn binding_status_from_an_earlier_release_is_corrected(fixture: &mut Fixture) {
+pub(super) fn binding_status_from_an_earlier_release_is_corrected(fixture: &mut Fixture) {
     let app = placed(fixture, "earlier", Scope::Cluster, ROLLING);
     app.write("v: '1'");
     app.until_failed("Overridden");
@@ -155,7 +155,7 @@ pub fn binding_status_from_an_earlier_release_is_corrected(fixture: &mut Fixture
     }
 }
 
-pub fn cluster_keeps_its_index_until_its_agent_responds(fixture: &Fixture) {
+pub(super) fn cluster_keeps_its_index_until_its_agent_responds(fixture: &Fixture) {
     let app = placed(fixture, "silent", Scope::Cluster, ROLLING);
     fixture.agents.behave("member-2", Behaviour::Silent);
     app.write("v: '1', k: hub");

@@ -5,7 +5,7 @@ use windlass_api::scoped::Scope;
 use super::Fixture;
 use super::app::{App, EXTERNAL, ROLLING, SCOPES};
 
-pub fn every_kind_of_placement_becomes_ready(Fixture { fleet, .. }: &Fixture) {
+pub(super) fn every_kind_of_placement_becomes_ready(Fixture { fleet, .. }: &Fixture) {
     let mut apps = Vec::new();
     for scope in SCOPES {
         for rollout in [ROLLING, EXTERNAL] {
@@ -35,7 +35,7 @@ pub fn every_kind_of_placement_becomes_ready(Fixture { fleet, .. }: &Fixture) {
     }
 }
 
-pub fn bindings_of_earlier_releases_become_ready(Fixture { fleet, .. }: &mut Fixture) {
+pub(super) fn bindings_of_earlier_releases_become_ready(Fixture { fleet, .. }: &mut Fixture) {
     let app = App::new(fleet, "stored", Scope::Cluster, EXTERNAL);
     app.replace("k", "first");
     app.place();

@@ -47,7 +47,7 @@ fn change_both(app: &App<'_>) {
     app.replace("new", "second");
 }
 
-pub fn rollback_restores_the_previous_overrides(fixture: &Fixture) {
+pub(super) fn rollback_restores_the_previous_overrides(fixture: &Fixture) {
     type Change = fn(&App<'_>);
     let edit_often: Change =
         |app| (0..12).for_each(|edit| app.replace("k", &format!("edit-{edit}")));
@@ -71,7 +71,7 @@ pub fn rollback_restores_the_previous_overrides(fixture: &Fixture) {
     }
 }
 
-pub fn a_tenants_rollback_keeps_the_administrators_override(fixture: &Fixture) {
+pub(super) fn a_tenants_rollback_keeps_the_administrators_override(fixture: &Fixture) {
     let app = placed(fixture, "hardened", Scope::Namespaced, None);
     let hardening = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
@@ -95,7 +95,7 @@ spec:
     roll_back(&app, &[], "fixed/admin");
 }
 
-pub fn each_rollback_restores_the_next_older_version(fixture: &Fixture) {
+pub(super) fn each_rollback_restores_the_next_older_version(fixture: &Fixture) {
     let app = placed(fixture, "steps", Scope::Cluster, None);
     app.replace("k", "first");
     app.roll_out();
@@ -111,7 +111,7 @@ pub fn each_rollback_restores_the_next_older_version(fixture: &Fixture) {
     roll_back(&app, &["--to", "1"], "1/first");
 }
 
-pub fn rollback_restores_the_previous_value_of_a_label_variable(fixture: &Fixture) {
+pub(super) fn rollback_restores_the_previous_value_of_a_label_variable(fixture: &Fixture) {
     let label = |value: &str| {
         for cluster in CLUSTERS {
             fixture.fleet.kubectl(
@@ -137,7 +137,7 @@ pub fn rollback_restores_the_previous_value_of_a_label_variable(fixture: &Fixtur
     roll_back(&app, &[], "0/gold");
 }
 
-pub fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &Fixture) {
+pub(super) fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &Fixture) {
     let app = placed(fixture, "lost", Scope::Namespaced, Some("first"));
     app.write("v: '1', k: hub");
     app.replace("k", "second");
@@ -175,7 +175,7 @@ pub fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &Fixture
     );
 }
 
-pub fn run_cannot_use_the_overrides_of_another_placement(fixture: &Fixture) {
+pub(super) fn run_cannot_use_the_overrides_of_another_placement(fixture: &Fixture) {
     placed(fixture, "theirs", Scope::Cluster, Some("theirs"));
     let app = placed(fixture, "ours", Scope::Namespaced, Some("ours"));
     let run = app.start_run(
@@ -186,7 +186,7 @@ pub fn run_cannot_use_the_overrides_of_another_placement(fixture: &Fixture) {
     assert_eq!(app.running(), ["0/ours"; 2]);
 }
 
-pub fn automatic_rollback_skips_a_version_that_never_ran(fixture: &Fixture) {
+pub(super) fn automatic_rollback_skips_a_version_that_never_ran(fixture: &Fixture) {
     let app = placed(fixture, "auto", Scope::Cluster, Some("first"));
     app.write("v: '1'");
     app.start_rollout();

@@ -15,7 +15,7 @@ fn status_writes(fleet: &Fleet) -> u64 {
     lines.iter().filter_map(count).sum()
 }
 
-pub fn late_agent_response_costs_only_one_status_write(Fixture { agents, fleet }: &Fixture) {
+pub(super) fn late_agent_response_costs_only_one_status_write(Fixture { agents, fleet }: &Fixture) {
     for (row, scope) in SCOPES.into_iter().enumerate() {
         let app = App::new(fleet, &format!("late-{row}"), scope, ROLLING);
         app.place();
@@ -42,7 +42,7 @@ pub fn late_agent_response_costs_only_one_status_write(Fixture { agents, fleet }
     }
 }
 
-pub fn an_agent_that_never_answers_times_out(Fixture { agents, fleet }: &Fixture) {
+pub(super) fn an_agent_that_never_answers_times_out(Fixture { agents, fleet }: &Fixture) {
     let app = App::new(fleet, "never", Scope::Cluster, ROLLING);
     agents.behave("member-2", Behaviour::Silent);
     app.place();

@@ -36,21 +36,21 @@ static FAULT: LazyLock<(Fault, String)> = LazyLock::new(|| {
 });
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Url {
+pub(super) enum Url {
     One,
     Other,
     Bad,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Secret {
+pub(super) enum Secret {
     One,
     Other,
     Missing,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Inner {
+pub(super) enum Inner {
     None,
     Ready,
     NotReady,
@@ -59,7 +59,7 @@ pub enum Inner {
 
 /// The repository's response if the hub attempts a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Remote {
+pub(super) enum Remote {
     Ok,
     Unchanged,
     Unwritten,
@@ -70,7 +70,7 @@ pub enum Remote {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Step {
+pub(super) enum Step {
     Url(Url),
     Secret(Secret),
     Inner(Inner),
@@ -95,7 +95,7 @@ pub enum Step {
 
 /// The expected state, tracked independently of the status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Ghost {
+pub(super) struct Ghost {
     /// The digest of the last attempt, and whether that attempt synced the catalogue.
     pub last: Option<(String, bool)>,
     /// The digest of the last successful read.
@@ -109,7 +109,7 @@ pub struct Ghost {
 }
 
 #[derive(Clone, Debug)]
-pub struct Machine {
+pub(super) struct Machine {
     pub case: Case,
     pub url: Url,
     pub secret: Secret,
@@ -120,7 +120,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    pub fn new(internal: Inner) -> Self {
+    pub(super) fn new(internal: Inner) -> Self {
         let mut new = Self {
             case: Case::new(),
             url: Url::One,
@@ -155,7 +155,7 @@ impl Machine {
         };
     }
 
-    pub fn next(&self) -> Option<Timestamp> {
+    pub(super) fn next(&self) -> Option<Timestamp> {
         self.case.current.next_sync_time.as_ref().map(|next| next.0)
     }
 
@@ -164,17 +164,17 @@ impl Machine {
     }
 
     /// Whether the repository is not suspended, and has a valid URL and a Secret.
-    pub fn can_be_read(&self) -> bool {
+    pub(super) fn can_be_read(&self) -> bool {
         !self.case.suspended && self.url != Url::Bad && self.secret != Secret::Missing
     }
 
     /// Whether the last attempt used the current spec and credentials, and synced the catalogue.
-    pub fn is_catalogue_good(&self) -> bool {
+    pub(super) fn is_catalogue_good(&self) -> bool {
         let last = self.ghost.last.as_ref();
         last.is_some_and(|(digest, good)| *good && Some(digest) == self.digest().as_ref())
     }
 
-    pub fn step(&mut self, step: Step) {
+    pub(super) fn step(&mut self, step: Step) {
         self.passed = false;
         let case = &mut self.case;
         match step {
@@ -355,7 +355,7 @@ impl Machine {
     }
 
     /// Fixes all problems, and asserts that the repository is healthy after two scheduled passes.
-    pub fn assert_recovers(&self) {
+    pub(super) fn assert_recovers(&self) {
         let mut mended = self.clone();
         mended.step(Step::Inner(match self.inner {
             Inner::None => Inner::None,
@@ -386,7 +386,7 @@ impl Machine {
 
     /// Asserts that kstatus doesn't report Current for a generation that no pass has seen. New objects are exempt,
     /// because kstatus always treats an object without a status as Current.
-    pub fn assert_unseen_is_in_progress(&self) {
+    pub(super) fn assert_unseen_is_in_progress(&self) {
         let is_new = self.ghost.generation == 0;
         if !is_new && self.ghost.generation != self.case.generation {
             assert_ne!(self.case.kstatus(), Status::Current, "{self:#?}");
@@ -411,7 +411,7 @@ fn attempt_of(remote: Remote) -> Attempt {
     }
 }
 
-pub const REMOTES: [Remote; 6] = [
+pub(super) const REMOTES: [Remote; 6] = [
     Remote::Ok,
     Remote::Unchanged,
     Remote::Unwritten,

@@ -15,7 +15,7 @@ use super::support::at;
 
 const LONGEST: i64 = 600;
 
-pub struct Addon {
+pub(super) struct Addon {
     pub generation: i64,
     pub now: Timestamp,
     pub jitter: f64,
@@ -24,7 +24,7 @@ pub struct Addon {
 }
 
 impl Addon {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             generation: 1,
             now: at("12:00:00"),
@@ -42,7 +42,7 @@ impl Addon {
     }
 
     /// Runs one pass, checks the invariants and stores the status.
-    pub fn pass(&mut self, outcome: &Outcome) -> Option<SignedDuration> {
+    pub(super) fn pass(&mut self, outcome: &Outcome) -> Option<SignedDuration> {
         let (status, requeue) = evaluate(&Inputs {
             generation: self.generation,
             now: self.now,
@@ -123,7 +123,7 @@ impl Addon {
         kstatus::compute(&object, self.now).status
     }
 
-    pub fn line(&self) -> String {
+    pub(super) fn line(&self) -> String {
         let list = self.status.conditions.as_deref().unwrap();
         let shown = list
             .iter()
@@ -132,11 +132,11 @@ impl Addon {
     }
 }
 
-pub fn why(reason: &'static str) -> Why {
+pub(super) fn why(reason: &'static str) -> Why {
     Why::new(reason, format!("{reason}, for people"))
 }
 
-pub fn failed() -> Outcome {
+pub(super) fn failed() -> Outcome {
     Outcome::Failed(why("FetchFailed"), None)
 }
 
@@ -144,7 +144,7 @@ fn busy(seconds: u64) -> Outcome {
     Outcome::Failed(why("FetchFailed"), Some(Duration::from_secs(seconds)))
 }
 
-pub fn rendered(placed: fn(windlass_addons::placed::Message) -> Placed) -> Outcome {
+pub(super) fn rendered(placed: fn(windlass_addons::placed::Message) -> Placed) -> Outcome {
     Outcome::Rendered(placed("2 of 3 clusters".into()))
 }
 
@@ -279,7 +279,7 @@ fn rendered_message_reports_version_object_count_and_warnings() {
     assert!(message(&mut addon).contains("1.3.0"));
 }
 
-pub fn outcome() -> impl Strategy<Value = Outcome> {
+pub(super) fn outcome() -> impl Strategy<Value = Outcome> {
     prop_oneof![
         1 => Just(Outcome::Refused(why("ValuesInvalid"))),
         1 => Just(Outcome::Waits(why("ChartNotFound"))),

@@ -2,35 +2,34 @@
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use windlass_addons::Source;
 use windlass_addons::catalogue::{Pending, Skipped};
 use windlass_addons::evaluate::{
     Attempt, Credentials, Decision, Found, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED,
     evaluate,
 };
 use windlass_addons::failure::{Failure, Fault};
-use windlass_addons::schedule;
+use windlass_addons::{Source, schedule};
 use windlass_api::Condition;
 use windlass_api::addon::{RepositorySpec, RepositoryStatus};
 use windlass_status::kstatus::{self, Status};
 use windlass_status::{Digest, conditions, duration};
 
 /// The password in the Secrets. It must never appear in a status.
-pub const PASSWORD: &str = "hunter2-of-the-tests";
+pub(super) const PASSWORD: &str = "hunter2-of-the-tests";
 
-pub fn at(text: &str) -> Timestamp {
+pub(super) fn at(text: &str) -> Timestamp {
     format!("2026-11-30T{text}Z").parse().unwrap()
 }
 
-pub fn minutes(minutes: i64) -> SignedDuration {
+pub(super) fn minutes(minutes: i64) -> SignedDuration {
     SignedDuration::from_mins(minutes)
 }
 
-pub fn digest_of(url: &str, password: &str) -> Digest {
+pub(super) fn digest_of(url: &str, password: &str) -> Digest {
     source(url, password).unwrap().digest
 }
 
-pub fn source(url: &str, password: &str) -> Result<Source, Failure> {
+pub(super) fn source(url: &str, password: &str) -> Result<Source, Failure> {
     let spec = RepositorySpec {
         url: url.to_owned(),
         ..RepositorySpec::default()
@@ -40,15 +39,15 @@ pub fn source(url: &str, password: &str) -> Result<Source, Failure> {
     Source::of(&spec, Some(&secret.into()), None)
 }
 
-pub fn transient(message: &str) -> Attempt {
+pub(super) fn transient(message: &str) -> Attempt {
     Attempt::Failed(Failure::transient(message))
 }
 
-pub fn terminal(fault: Fault, message: &str) -> Attempt {
+pub(super) fn terminal(fault: Fault, message: &str) -> Attempt {
     Attempt::Failed(Failure::terminal(fault, message))
 }
 
-pub fn read() -> Attempt {
+pub(super) fn read() -> Attempt {
     Attempt::Read {
         found: Some(Found {
             charts: 3,
@@ -59,14 +58,14 @@ pub fn read() -> Attempt {
     }
 }
 
-pub fn unwritten() -> Attempt {
+pub(super) fn unwritten() -> Attempt {
     Attempt::Read {
         found: None,
         catalogue: Err("AddonChart nginx: forbidden".to_owned()),
     }
 }
 
-pub fn not_ready(stalled: bool) -> Internal {
+pub(super) fn not_ready(stalled: bool) -> Internal {
     Internal::NotReady {
         reason: "FetchFailed".to_owned(),
         message: "its own words".to_owned(),
@@ -76,7 +75,7 @@ pub fn not_ready(stalled: bool) -> Internal {
 
 /// An owned version of `Inputs`, without the attempt.
 #[derive(Clone, Debug)]
-pub struct Case {
+pub(super) struct Case {
     pub generation: i64,
     pub now: Timestamp,
     pub jitter: f64,
@@ -92,7 +91,7 @@ pub struct Case {
 
 impl Case {
     /// Creates a repository that has never been read. The time is noon.
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             generation: 1,
             now: at("12:00:00"),
@@ -109,23 +108,23 @@ impl Case {
     }
 
     /// Creates a repository that was read successfully at noon. The time is one minute later.
-    pub fn healthy() -> Self {
+    pub(super) fn healthy() -> Self {
         Self::new().after(read())
     }
 
     /// Runs a pass with `attempt`, then advances the clock by one minute.
-    pub fn after(mut self, attempt: Attempt) -> Self {
+    pub(super) fn after(mut self, attempt: Attempt) -> Self {
         self.pass(attempt);
         self.now += minutes(1);
         self
     }
 
-    pub fn with(mut self, change: impl FnOnce(&mut Self)) -> Self {
+    pub(super) fn with(mut self, change: impl FnOnce(&mut Self)) -> Self {
         change(&mut self);
         self
     }
 
-    pub fn inputs(&self, attempt: Attempt) -> Inputs<'_> {
+    pub(super) fn inputs(&self, attempt: Attempt) -> Inputs<'_> {
         Inputs {
             generation: self.generation,
             now: self.now,
@@ -142,12 +141,12 @@ impl Case {
         }
     }
 
-    pub fn should_attempt(&self) -> bool {
+    pub(super) fn should_attempt(&self) -> bool {
         self.inputs(Attempt::None).should_attempt()
     }
 
     /// Runs one pass, checks the invariants and stores the status.
-    pub fn pass(&mut self, attempt: Attempt) -> Decision {
+    pub(super) fn pass(&mut self, attempt: Attempt) -> Decision {
         let tried = attempt != Attempt::None;
         let decision = evaluate(&self.inputs(attempt));
         check(self, tried, &decision);
@@ -159,7 +158,7 @@ impl Case {
         decision
     }
 
-    pub fn kstatus(&self) -> Status {
+    pub(super) fn kstatus(&self) -> Status {
         kstatus::compute(&self.object(), self.now).status
     }
 
@@ -181,15 +180,15 @@ fn stored(status: &RepositoryStatus) -> RepositoryStatus {
     serde_json::from_str(&text).unwrap()
 }
 
-pub fn condition<'a>(status: &'a RepositoryStatus, type_: &str) -> Option<&'a Condition> {
+pub(super) fn condition<'a>(status: &'a RepositoryStatus, type_: &str) -> Option<&'a Condition> {
     conditions::find(status.conditions.as_deref().unwrap_or_default(), type_)
 }
 
-pub fn is_true(status: &RepositoryStatus, type_: &str) -> bool {
+pub(super) fn is_true(status: &RepositoryStatus, type_: &str) -> bool {
     conditions::is_true(status.conditions.as_deref().unwrap_or_default(), type_)
 }
 
-pub fn is_healthy(status: &RepositoryStatus) -> bool {
+pub(super) fn is_healthy(status: &RepositoryStatus) -> bool {
     is_true(status, READY) && is_true(status, SYNCED)
 }
 
@@ -298,7 +297,7 @@ fn check_schedule(case: &Case, tried: bool, decision: &Decision, context: &dyn F
 }
 
 /// Formats the conditions as one line, such as `Ready=True/Success Synced=False/SyncFailed Reconciling=…`.
-pub fn line(status: &RepositoryStatus) -> String {
+pub(super) fn line(status: &RepositoryStatus) -> String {
     let list = status.conditions.as_deref().unwrap_or_default();
     let shown = list.iter().map(|found| {
         if [RECONCILING, STALLED].contains(&found.type_.as_str()) {
@@ -311,7 +310,7 @@ pub fn line(status: &RepositoryStatus) -> String {
 }
 
 /// Formats the failure count and the delays until the next attempt and reconcile, such as `n=1 next=5m requeue=5m`.
-pub fn times(now: Timestamp, decision: &Decision) -> String {
+pub(super) fn times(now: Timestamp, decision: &Decision) -> String {
     let status = &decision.status;
     let next = status.next_sync_time.as_ref();
     let next = next.map_or("now".to_owned(), |next| {

@@ -15,14 +15,14 @@ use windlass_addons::{archive, oci};
 use windlass_api::addon::RepositorySpec;
 use windlass_status::Digest;
 
-pub const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
-pub const CONTENT: &str = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
+pub(super) const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
+pub(super) const CONTENT: &str = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-pub const USER: &str = "ada";
-pub const PASSWORD: &str = "correct-horse-battery";
+pub(super) const USER: &str = "ada";
+pub(super) const PASSWORD: &str = "correct-horse-battery";
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum Auth {
+pub(super) enum Auth {
     #[default]
     Open,
     Basic,
@@ -33,7 +33,7 @@ pub enum Auth {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Seen {
+pub(super) struct Seen {
     pub method: String,
     pub path: String,
     pub query: String,
@@ -41,14 +41,14 @@ pub struct Seen {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Reply {
+pub(super) struct Reply {
     pub status: u16,
     pub headers: Vec<(String, String)>,
     pub body: Vec<u8>,
 }
 
 impl Reply {
-    pub fn of(status: u16, body: impl Into<Vec<u8>>) -> Self {
+    pub(super) fn of(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self {
             status,
             headers: Vec::new(),
@@ -57,23 +57,23 @@ impl Reply {
     }
 
     /// Creates an error response in the registry's JSON format.
-    pub fn error(status: u16, code: &str) -> Self {
+    pub(super) fn error(status: u16, code: &str) -> Self {
         let body = json!({"errors": [{"code": code, "message": format!("told {code}")}]});
         Self::of(status, body.to_string())
     }
 
-    pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
+    pub(super) fn with(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push((name.to_owned(), value.into()));
         self
     }
 }
 
 /// Overrides the response to a request, or returns `None` to use the normal one.
-pub type Hook = Box<dyn FnMut(&Seen) -> Option<Reply> + Send>;
+pub(super) type Hook = Box<dyn FnMut(&Seen) -> Option<Reply> + Send>;
 
 /// The server's contents, settings and request log.
 #[derive(Default)]
-pub struct Held {
+pub(super) struct Held {
     pub auth: Auth,
     /// Manifest digests by repository and tag.
     pub tags: BTreeMap<String, BTreeMap<String, String>>,
@@ -97,13 +97,13 @@ pub struct Held {
 }
 
 #[derive(Clone)]
-pub struct Double {
+pub(super) struct Double {
     pub host: String,
     held: Arc<Mutex<Held>>,
 }
 
 impl Double {
-    pub async fn start() -> Self {
+    pub(super) async fn start() -> Self {
         windlass_cluster::clock::install_crypto();
         let listener = listen_on_a_new_port().await;
         let host = listener.local_addr().unwrap().to_string();
@@ -123,12 +123,12 @@ impl Double {
         Self { host, held }
     }
 
-    pub fn held(&self) -> MutexGuard<'_, Held> {
+    pub(super) fn held(&self) -> MutexGuard<'_, Held> {
         self.held.lock().unwrap()
     }
 
     /// Returns the recorded requests as `METHOD path`, and clears the log.
-    pub fn asked(&self) -> Vec<String> {
+    pub(super) fn asked(&self) -> Vec<String> {
         let seen = std::mem::take(&mut self.held().seen);
         seen.into_iter()
             .map(|seen| format!("{} {}", seen.method, seen.path))
@@ -136,18 +136,18 @@ impl Double {
     }
 
     /// Counts the recorded requests with this method whose path contains `part`.
-    pub fn count(&self, method: &str, part: &str) -> usize {
+    pub(super) fn count(&self, method: &str, part: &str) -> usize {
         let seen = &self.held().seen;
         seen.iter()
             .filter(|seen| seen.method == method && seen.path.contains(part))
             .count()
     }
 
-    pub fn hook(&self, hook: impl FnMut(&Seen) -> Option<Reply> + Send + 'static) {
+    pub(super) fn hook(&self, hook: impl FnMut(&Seen) -> Option<Reply> + Send + 'static) {
         self.held().hook = Some(Box::new(hook));
     }
 
-    pub fn source(&self, path: &str, secret: Option<&SecretData>) -> Source {
+    pub(super) fn source(&self, path: &str, secret: Option<&SecretData>) -> Source {
         self.source_of(
             &RepositorySpec {
                 url: format!("oci://{}/{path}", self.host),
@@ -157,7 +157,7 @@ impl Double {
         )
     }
 
-    pub fn source_of(&self, spec: &RepositorySpec, secret: Option<&SecretData>) -> Source {
+    pub(super) fn source_of(&self, spec: &RepositorySpec, secret: Option<&SecretData>) -> Source {
         Source::of(spec, secret, None).unwrap()
     }
 }
@@ -175,7 +175,7 @@ async fn listen_on_a_new_port() -> tokio::net::TcpListener {
 }
 
 /// Returns registry limits with a minimal retry delay.
-pub fn limits() -> oci::Limits {
+pub(super) fn limits() -> oci::Limits {
     oci::Limits {
         pause: Duration::from_millis(1),
         ..oci::Limits::default()
@@ -183,40 +183,40 @@ pub fn limits() -> oci::Limits {
 }
 
 /// Returns download limits with a minimal retry delay.
-pub fn archive_limits() -> archive::Limits {
+pub(super) fn archive_limits() -> archive::Limits {
     archive::Limits {
         pause: Duration::from_millis(1),
         ..archive::Limits::default()
     }
 }
 
-pub fn secret(username: &str, password: &str) -> SecretData {
+pub(super) fn secret(username: &str, password: &str) -> SecretData {
     let pair = |key: &str, value: &str| (key.to_owned(), value.as_bytes().to_vec());
     BTreeMap::from([pair("username", username), pair("password", password)])
 }
 
-pub fn right() -> SecretData {
+pub(super) fn right() -> SecretData {
     secret(USER, PASSWORD)
 }
 
-pub fn wrong() -> SecretData {
+pub(super) fn wrong() -> SecretData {
     secret(USER, "wrong-horse-battery")
 }
 
 /// Builds a fake archive: the gzip magic bytes, followed by `text`.
-pub fn archive_of(text: &str) -> Vec<u8> {
+pub(super) fn archive_of(text: &str) -> Vec<u8> {
     [&[0x1f, 0x8b, 8, 0][..], text.as_bytes()].concat()
 }
 
 impl Held {
-    pub fn blob(&mut self, bytes: Vec<u8>) -> String {
+    pub(super) fn blob(&mut self, bytes: Vec<u8>) -> String {
         let digest = format!("sha256:{}", Digest::of_bytes(&bytes));
         self.blobs.insert(digest.clone(), bytes);
         digest
     }
 
     /// Stores and tags a manifest, and returns its digest.
-    pub fn manifest(&mut self, repository: &str, tag: &str, manifest: &Value) -> String {
+    pub(super) fn manifest(&mut self, repository: &str, tag: &str, manifest: &Value) -> String {
         let digest = self.blob(manifest.to_string().into_bytes());
         let tags = self.tags.entry(repository.to_owned()).or_default();
         tags.insert(tag.to_owned(), digest.clone());
@@ -224,7 +224,7 @@ impl Held {
     }
 
     /// Pushes a chart as Helm does. `metadata` adds fields to Chart.yaml.
-    pub fn push(&mut self, repository: &str, tag: &str, metadata: &Value) -> String {
+    pub(super) fn push(&mut self, repository: &str, tag: &str, metadata: &Value) -> String {
         let mut chart = json!({"apiVersion": "v2", "name": repository, "version": tag});
         for (key, value) in metadata.as_object().into_iter().flatten() {
             chart[key] = value.clone();
@@ -234,7 +234,7 @@ impl Held {
     }
 
     /// Stores a chart's blobs, and returns its manifest.
-    pub fn chart(&mut self, chart: &Value, content: Vec<u8>) -> Value {
+    pub(super) fn chart(&mut self, chart: &Value, content: Vec<u8>) -> Value {
         let config = chart.to_string().into_bytes();
         let (config_size, size) = (config.len(), content.len());
         let (config, content) = (self.blob(config), self.blob(content));
@@ -247,7 +247,7 @@ impl Held {
     }
 
     /// Creates tags that all point to the same chart.
-    pub fn tag_all(&mut self, repository: &str, tags: impl IntoIterator<Item = String>) {
+    pub(super) fn tag_all(&mut self, repository: &str, tags: impl IntoIterator<Item = String>) {
         let manifest = self.chart(&json!({}), archive_of("same"));
         let digest = self.blob(manifest.to_string().into_bytes());
         let all = self.tags.entry(repository.to_owned()).or_default();
@@ -390,7 +390,7 @@ impl Held {
     }
 
     /// Returns the distinct Authorization headers of the recorded requests.
-    pub fn identities(&self) -> BTreeSet<Option<String>> {
+    pub(super) fn identities(&self) -> BTreeSet<Option<String>> {
         self.seen
             .iter()
             .map(|seen| seen.authorization.clone())
@@ -399,7 +399,7 @@ impl Held {
 }
 
 /// The Authorization header for [`USER`] and [`PASSWORD`].
-pub const USER_HEADER: &str = "Basic YWRhOmNvcnJlY3QtaG9yc2UtYmF0dGVyeQ==";
+pub(super) const USER_HEADER: &str = "Basic YWRhOmNvcnJlY3QtaG9yc2UtYmF0dGVyeQ==";
 
 fn is_user(seen: &Seen) -> bool {
     seen.authorization.as_deref() == Some(USER_HEADER)

@@ -28,32 +28,32 @@ use windlass_addons::source::SecretData;
 use windlass_api::addon::RepositorySpec;
 use windlass_cluster::clock;
 
-pub const CA: &str = include_str!("../../pki/ca.crt");
-pub const SERVER: (&str, &str) = (
+pub(crate) const CA: &str = include_str!("../../pki/ca.crt");
+pub(crate) const SERVER: (&str, &str) = (
     include_str!("../../pki/server.crt"),
     include_str!("../../pki/server.key"),
 );
-pub const CLIENT: (&str, &str) = (
+pub(crate) const CLIENT: (&str, &str) = (
     include_str!("../../pki/client.crt"),
     include_str!("../../pki/client.key"),
 );
 
-pub const INDEX: &str = "apiVersion: v1\nentries:\n  app:\n  - name: app\n    version: 1.2.3\n    urls: [app-1.2.3.tgz]\n";
+pub(crate) const INDEX: &str = "apiVersion: v1\nentries:\n  app:\n  - name: app\n    version: 1.2.3\n    urls: [app-1.2.3.tgz]\n";
 
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub(crate) struct Seen {
     pub path: String,
     pub headers: HeaderMap,
 }
 
 impl Seen {
-    pub fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok()
     }
 }
 
 /// A running server. It stops on drop.
-pub struct Server {
+pub(crate) struct Server {
     pub url: String,
     seen: Arc<Mutex<Vec<Seen>>>,
     task: JoinHandle<()>,
@@ -67,7 +67,7 @@ impl Drop for Server {
 
 impl Server {
     /// Starts a plain HTTP server. `answer` gets the request and the number of earlier requests.
-    pub async fn start<F>(answer: F) -> Self
+    pub(crate) async fn start<F>(answer: F) -> Self
     where
         F: Fn(&Seen, usize) -> Response + Clone + Send + Sync + 'static,
     {
@@ -77,7 +77,7 @@ impl Server {
     }
 
     /// Starts a TLS server with a certificate from the test CA. `wants_client` makes it require a client certificate.
-    pub async fn start_tls<F>(wants_client: bool, answer: F) -> Self
+    pub(crate) async fn start_tls<F>(wants_client: bool, answer: F) -> Self
     where
         F: Fn(&Seen, usize) -> Response + Clone + Send + Sync + 'static,
     {
@@ -113,7 +113,7 @@ impl Server {
         Self { url, seen, task }
     }
 
-    pub fn seen(&self) -> Vec<Seen> {
+    pub(crate) fn seen(&self) -> Vec<Seen> {
         self.seen.lock().clone()
     }
 }
@@ -159,7 +159,7 @@ fn config(wants_client: bool) -> ServerConfig {
     builder.with_single_cert(vec![certificate], key).unwrap()
 }
 
-pub fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> Response {
+pub(crate) fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> Response {
     let mut response = Response::builder().status(status);
     for (name, value) in headers {
         response = response.header(*name, *value);
@@ -167,12 +167,12 @@ pub fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> R
     response.body(body.into()).unwrap()
 }
 
-pub fn index() -> Response {
+pub(crate) fn index() -> Response {
     answer(200, &[], INDEX)
 }
 
 /// Sends half of the index, then breaks the connection.
-pub fn cut() -> Response {
+pub(crate) fn cut() -> Response {
     let half = &INDEX.as_bytes()[..INDEX.len() / 2];
     let pieces = stream::iter([Ok(half), Err(std::io::Error::other("cut"))]);
     // Yield before the error, so that the server flushes the first half.
@@ -186,14 +186,18 @@ pub fn cut() -> Response {
 }
 
 /// Sends half of the index, then hangs.
-pub fn slow() -> Response {
+pub(crate) fn slow() -> Response {
     let half = &INDEX.as_bytes()[..INDEX.len() / 2];
     let pieces = stream::iter([Ok::<_, std::io::Error>(half)]).chain(stream::pending());
     answer(200, &[], Body::from_stream(pieces))
 }
 
 /// Builds a source from a URL and the key-value pairs of its two Secrets.
-pub fn source(url: &str, credentials: &[(&str, &str)], certificates: &[(&str, &str)]) -> Source {
+pub(crate) fn source(
+    url: &str,
+    credentials: &[(&str, &str)],
+    certificates: &[(&str, &str)],
+) -> Source {
     clock::install_crypto();
     let spec = RepositorySpec {
         url: url.to_owned(),

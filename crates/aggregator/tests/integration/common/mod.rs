@@ -26,11 +26,11 @@ use windlass_api::snapshot::{ClusterDecision, PolicySnapshotStatus};
 use windlass_status::Digest;
 
 /// Generation of the placement.
-pub const G: i64 = 25;
+pub(crate) const G: i64 = 25;
 /// Generation of every binding.
 const BINDING_G: i64 = 7;
 /// The last transition time of the bindings' conditions.
-pub const BINDING_TIME: i64 = 500;
+pub(crate) const BINDING_TIME: i64 = 500;
 
 const SHORT: [(&str, Stage); 6] = [
     ("RS", Stage::RolloutStarted),
@@ -41,17 +41,17 @@ const SHORT: [(&str, Stage); 6] = [
     ("DR", Stage::DiffReported),
 ];
 
-pub fn at(second: i64) -> Timestamp {
+pub(crate) fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()
 }
 
-pub fn desired() -> Digest {
+pub(crate) fn desired() -> Digest {
     Digest::of_bytes(b"desired")
 }
 
 /// Owns the data that an `AggregateView` borrows.
 #[derive(Clone, Debug)]
-pub struct World {
+pub(crate) struct World {
     pub strategy: RolloutStrategyType,
     pub mode: Mode,
     pub policy: Option<PlacementPolicy>,
@@ -72,7 +72,7 @@ pub struct World {
 }
 
 #[derive(Clone, Debug)]
-pub struct Bound {
+pub(crate) struct Bound {
     pub binding: Binding,
     pub index: Option<String>,
     pub current_policy: bool,
@@ -80,7 +80,7 @@ pub struct Bound {
 }
 
 impl World {
-    pub fn rolling(latest: &str) -> Self {
+    pub(crate) fn rolling(latest: &str) -> Self {
         let world = Self {
             strategy: RolloutStrategyType::RollingUpdate,
             mode: Mode::Apply,
@@ -100,36 +100,36 @@ impl World {
         world.scheduled("True", 1)
     }
 
-    pub fn external(latest: &str) -> Self {
+    pub(crate) fn external(latest: &str) -> Self {
         Self {
             strategy: RolloutStrategyType::External,
             ..Self::rolling(latest)
         }
     }
 
-    pub fn report_diff(mut self) -> Self {
+    pub(crate) fn report_diff(mut self) -> Self {
         self.mode = Mode::ReportDiff;
         self
     }
 
-    pub fn omit(mut self) -> Self {
+    pub(crate) fn omit(mut self) -> Self {
         self.form = StatusForm::Observed(ExternalUnset::Omit);
         self
     }
 
-    pub fn in_kubefleets_form(mut self) -> Self {
+    pub(crate) fn in_kubefleets_form(mut self) -> Self {
         self.form = StatusForm::KubeFleet;
         self
     }
 
-    pub fn previous(mut self, aggregate: &Aggregate) -> Self {
+    pub(crate) fn previous(mut self, aggregate: &Aggregate) -> Self {
         self.previous = Some(aggregate.status.clone());
         self
     }
 
     /// Sets the policy snapshot's Scheduled condition, with `observed` as its observed generation. The snapshot's
     /// generation is 1.
-    pub fn scheduled(mut self, status: &str, observed: i64) -> Self {
+    pub(crate) fn scheduled(mut self, status: &str, observed: i64) -> Self {
         self.policy_snapshot.metadata.generation = Some(1);
         let reason = if status == "True" {
             "SchedulingPolicyFulfilled"
@@ -145,7 +145,7 @@ impl World {
     }
 
     /// Sets a PickN policy.
-    pub fn pick_n(mut self, number: Option<i32>) -> Self {
+    pub(crate) fn pick_n(mut self, number: Option<i32>) -> Self {
         self.policy = Some(PlacementPolicy {
             placement_type: Some(PlacementType::PickN),
             number_of_clusters: number,
@@ -154,7 +154,7 @@ impl World {
         self
     }
 
-    pub fn pick_fixed(mut self, names: &str) -> Self {
+    pub(crate) fn pick_fixed(mut self, names: &str) -> Self {
         self.policy = Some(PlacementPolicy {
             placement_type: Some(PlacementType::PickFixed),
             cluster_names: Some(names.split_whitespace().map(str::to_owned).collect()),
@@ -163,27 +163,27 @@ impl World {
         self
     }
 
-    pub fn chosen(mut self, names: &str) -> Self {
+    pub(crate) fn chosen(mut self, names: &str) -> Self {
         self.decisions
             .extend(names.split_whitespace().map(|name| decision(name, true)));
         self
     }
 
-    pub fn refused(mut self, names: &str) -> Self {
+    pub(crate) fn refused(mut self, names: &str) -> Self {
         self.decisions
             .extend(names.split_whitespace().map(|name| decision(name, false)));
         self
     }
 
     /// Adds a selected cluster with a binding.
-    pub fn bound(mut self, text: &str) -> Self {
+    pub(crate) fn bound(mut self, text: &str) -> Self {
         let bound = parse(text);
         let cluster = bound.binding.spec.target_cluster.clone();
         self.bindings.push(bound);
         self.chosen(&cluster)
     }
 
-    pub fn run(&self, now: i64) -> Aggregate {
+    pub(crate) fn run(&self, now: i64) -> Aggregate {
         let views = self.bindings.iter().map(Bound::view);
         let bindings = bindings_by_cluster(views);
         let resources: BTreeMap<String, Vec<ResourceIdentifier>> = ["-1", "0", "1", "2", "3", "4"]
@@ -231,7 +231,7 @@ impl World {
 }
 
 impl Bound {
-    pub fn view(&self) -> BindingView<'_> {
+    pub(crate) fn view(&self) -> BindingView<'_> {
         BindingView {
             binding: &self.binding,
             desired_digest: Some(desired()),
@@ -243,7 +243,7 @@ impl Bound {
     }
 }
 
-pub fn parse(text: &str) -> Bound {
+pub(crate) fn parse(text: &str) -> Bound {
     let mut words = text.split_whitespace();
     let cluster = words.next().unwrap();
     let mut bound = Bound {
@@ -342,7 +342,7 @@ fn decision(cluster: &str, selected: bool) -> ClusterDecision {
     }
 }
 
-pub fn snapshot_name(index: &str) -> String {
+pub(crate) fn snapshot_name(index: &str) -> String {
     format!("web-{index}-snapshot")
 }
 
@@ -355,7 +355,7 @@ fn identifier(name: &str) -> ResourceIdentifier {
     }
 }
 
-pub fn failed(name: &str) -> FailedResourcePlacement {
+pub(crate) fn failed(name: &str) -> FailedResourcePlacement {
     FailedResourcePlacement {
         identifier: identifier(name),
         condition: condition("Applied", "False", "ManifestApplyFailed", 1),
@@ -384,7 +384,7 @@ fn diffed(name: &str) -> DiffedResourcePlacement {
 
 /// Formats a status as `idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown`. Reasons are shown for OV, and for conditions
 /// that are not True.
-pub fn placement(status: &PlacementStatus) -> String {
+pub(crate) fn placement(status: &PlacementStatus) -> String {
     let resources = status.selected_resources.iter().flatten();
     let names: Vec<_> = resources.map(|id| id.name.as_str()).collect();
     format!(
@@ -399,7 +399,7 @@ pub fn placement(status: &PlacementStatus) -> String {
 }
 
 /// Formats an entry as `east idx=0 | Sch=T RS=T OV=U/OverriddenPending | failed=a,b`.
-pub fn entry(entry: &PerClusterPlacementStatus) -> String {
+pub(crate) fn entry(entry: &PerClusterPlacementStatus) -> String {
     let mut text = format!(
         "{} idx={} | {}",
         entry.cluster_name.as_deref().unwrap_or("-"),
@@ -477,7 +477,7 @@ fn conditions(list: &[Condition], of_placement: bool) -> String {
 
 /// Checks the placement's status and its entries. `row` names the case in failure messages.
 #[track_caller]
-pub fn check(row: &str, world: &World, expected: &str, entries: &[&str]) -> Aggregate {
+pub(crate) fn check(row: &str, world: &World, expected: &str, entries: &[&str]) -> Aggregate {
     let result = world.run(1_000);
     assert_eq!(placement(&result.status), expected, "row {row}");
     let listed = result.status.placement_statuses.iter().flatten();

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 /// The rows of a section: each path with its sorted attributes.
-pub type Rows = BTreeMap<String, BTreeSet<String>>;
+pub(super) type Rows = BTreeMap<String, BTreeSet<String>>;
 
-pub fn tables() -> BTreeMap<String, Rows> {
+pub(super) fn tables() -> BTreeMap<String, Rows> {
     let mut sections: BTreeMap<String, Rows> = BTreeMap::new();
     let mut current = String::new();
     for line in include_str!("../../schema.txt").lines() {
@@ -31,7 +31,12 @@ pub fn tables() -> BTreeMap<String, Rows> {
 }
 
 /// Adds the rows of a section and of the sections that it refers to, with `prefix` before their paths.
-pub fn expand(sections: &BTreeMap<String, Rows>, section: &str, prefix: &str, rows: &mut Rows) {
+pub(super) fn expand(
+    sections: &BTreeMap<String, Rows>,
+    section: &str,
+    prefix: &str,
+    rows: &mut Rows,
+) {
     for (path, words) in &sections[section] {
         let path = format!("{prefix}{path}");
         let mut words = words.clone();
@@ -125,7 +130,7 @@ fn describe(node: &Value, words: &mut BTreeSet<String>) -> String {
     name
 }
 
-pub fn walk(node: &Value, prefix: &str, rows: &mut Rows) {
+pub(super) fn walk(node: &Value, prefix: &str, rows: &mut Rows) {
     for key in ["nullable", "title", "$ref", "oneOf", "allOf"] {
         assert!(node.get(key).is_none(), "{prefix} has {key}");
     }

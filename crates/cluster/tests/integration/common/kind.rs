@@ -17,16 +17,16 @@ use super::{LinesSender, Reply, Seen, lines, refusal, status};
 
 /// One kind on a server.
 #[derive(Clone, Default)]
-pub struct Kind {
+pub(crate) struct Kind {
     pub state: Arc<Mutex<State>>,
     /// Runs once, when a list is requested.
     pub during_list: Arc<Mutex<Option<Happening>>>,
 }
 
-pub type Happening = Box<dyn FnOnce() + Send>;
+pub(crate) type Happening = Box<dyn FnOnce() + Send>;
 
 #[derive(Default)]
-pub struct State {
+pub(crate) struct State {
     pub version: u64,
     pub objects: BTreeMap<String, Value>,
     pub watches: Vec<LinesSender>,
@@ -44,18 +44,18 @@ pub struct State {
 }
 
 /// The content of a backup.
-pub struct Backup {
+pub(crate) struct Backup {
     pub version: u64,
     pub objects: BTreeMap<String, Value>,
 }
 
 impl Kind {
-    pub fn client(&self) -> Client {
+    pub(crate) fn client(&self) -> Client {
         let kind = self.clone();
         super::server(move |seen| kind.answer(seen)).0
     }
 
-    pub fn answer(&self, seen: &Seen) -> Reply {
+    pub(crate) fn answer(&self, seen: &Seen) -> Reply {
         if !seen.query.contains("watch=")
             && let Some(happening) = self.during_list.lock().unwrap().take()
         {
@@ -117,16 +117,16 @@ impl Kind {
         )
     }
 
-    pub fn put(&self, name: &str, uid: &str) -> Value {
+    pub(crate) fn put(&self, name: &str, uid: &str) -> Value {
         self.put_with(name, uid, |_| ())
     }
 
     /// As [`Self::put`], with a value that is not a text, as a later version might write it.
-    pub fn put_unreadable(&self, name: &str, uid: &str) {
+    pub(crate) fn put_unreadable(&self, name: &str, uid: &str) {
         self.put_with(name, uid, |object| object["data"]["later"] = 1.into());
     }
 
-    pub fn put_with(&self, name: &str, uid: &str, change: impl FnOnce(&mut Value)) -> Value {
+    pub(crate) fn put_with(&self, name: &str, uid: &str, change: impl FnOnce(&mut Value)) -> Value {
         let mut state = self.state.lock().unwrap();
         state.version += 1;
         let mut object = json!({
@@ -144,7 +144,7 @@ impl Kind {
         object
     }
 
-    pub fn delete(&self, name: &str) {
+    pub(crate) fn delete(&self, name: &str) {
         let mut state = self.state.lock().unwrap();
         state.version += 1;
         let mut object = state.objects.remove(name).unwrap();
@@ -153,26 +153,26 @@ impl Kind {
     }
 
     /// Ends every watch.
-    pub fn cut(&self) {
+    pub(crate) fn cut(&self) {
         self.state.lock().unwrap().watches.clear();
     }
 
     /// Tells every watch that its version is too old.
-    pub fn expire(&self) {
+    pub(crate) fn expire(&self) {
         let mut state = self.state.lock().unwrap();
         state.send("ERROR", &status(410, "Expired", "too old resource version"));
         state.watches.clear();
     }
 
-    pub fn lists(&self) -> usize {
+    pub(crate) fn lists(&self) -> usize {
         self.state.lock().unwrap().lists
     }
 
-    pub fn probes(&self) -> usize {
+    pub(crate) fn probes(&self) -> usize {
         self.state.lock().unwrap().probes
     }
 
-    pub fn back_up(&self) -> Backup {
+    pub(crate) fn back_up(&self) -> Backup {
         let state = self.state.lock().unwrap();
         Backup {
             version: state.version,
@@ -181,7 +181,7 @@ impl Kind {
     }
 
     /// Restores a backup. Every watch ends.
-    pub fn restore(&self, backup: Backup) {
+    pub(crate) fn restore(&self, backup: Backup) {
         let mut state = self.state.lock().unwrap();
         state.version = backup.version;
         state.objects = backup.objects;
@@ -190,19 +190,19 @@ impl Kind {
     }
 
     /// Ends all watches, and fails every later request with `code`.
-    pub fn break_down(&self, code: u16) {
+    pub(crate) fn break_down(&self, code: u16) {
         let mut state = self.state.lock().unwrap();
         state.out_of_order = Some(code);
         state.watches.clear();
     }
 
-    pub fn recover(&self) {
+    pub(crate) fn recover(&self) {
         self.state.lock().unwrap().out_of_order = None;
     }
 }
 
 impl State {
-    pub fn send(&mut self, type_: &str, object: &Value) {
+    pub(crate) fn send(&mut self, type_: &str, object: &Value) {
         let line = format!("{}\n", json!({"type": type_, "object": object}));
         if type_ != "ERROR" {
             self.history.push((self.version, line.clone()));
@@ -212,19 +212,19 @@ impl State {
     }
 }
 
-pub struct Fixture {
+pub(crate) struct Fixture {
     pub kind: Kind,
     pub cache: Cache<ConfigMap>,
     pub told: UnboundedReceiver<String>,
 }
 
 impl Fixture {
-    pub fn start(kind: &Kind) -> Self {
+    pub(crate) fn start(kind: &Kind) -> Self {
         Self::start_with(kind, None)
     }
 
     /// Starts a cache of `kind`. The cache is packed if `similar` is given.
-    pub fn start_with(kind: &Kind, similar: Option<Similar>) -> Self {
+    pub(crate) fn start_with(kind: &Kind, similar: Option<Similar>) -> Self {
         let (tell, told) = unbounded_channel();
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<ConfigMap>| {
@@ -251,18 +251,18 @@ impl Fixture {
         }
     }
 
-    pub async fn next(&mut self) -> String {
+    pub(crate) async fn next(&mut self) -> String {
         self.told.recv().await.unwrap()
     }
 
     /// Waits until the server has a watch of the cache.
-    pub async fn watching(&self) {
+    pub(crate) async fn watching(&self) {
         while self.kind.state.lock().unwrap().watches.is_empty() {
             clock::sleep(Duration::from_millis(10)).await;
         }
     }
 
-    pub fn quiet(&mut self) -> bool {
+    pub(crate) fn quiet(&mut self) -> bool {
         self.told.try_recv().is_err()
     }
 }

@@ -1,7 +1,7 @@
 //! A server in this process: answers the requests of a client with a function, and records them.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-pub mod kind;
+pub(crate) mod kind;
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// A request as the server saw it.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub(crate) struct Seen {
     pub method: Method,
     pub path: String,
     pub query: String,
@@ -25,13 +25,13 @@ pub struct Seen {
 
 impl Seen {
     /// Method and path.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         format!("{} {}", self.method, self.path)
     }
 }
 
 /// How the fake server responds to a request.
-pub enum Reply {
+pub(crate) enum Reply {
     /// Responds with JSON.
     Json(u16, Value),
     /// Responds with a header and a text.
@@ -44,28 +44,30 @@ pub enum Reply {
     Break,
 }
 
-pub type Lines = UnboundedReceiver<Result<String, io::Error>>;
-pub type LinesSender = UnboundedSender<Result<String, io::Error>>;
+pub(crate) type Lines = UnboundedReceiver<Result<String, io::Error>>;
+pub(crate) type LinesSender = UnboundedSender<Result<String, io::Error>>;
 
 /// A stream of lines, with a sender to control it.
-pub fn lines() -> (LinesSender, Lines) {
+pub(crate) fn lines() -> (LinesSender, Lines) {
     unbounded()
 }
 
-pub type Log = Arc<Mutex<Vec<Seen>>>;
+pub(crate) type Log = Arc<Mutex<Vec<Seen>>>;
 
 /// A client for a server that answers with `handler`, and the requests that the server has received.
-pub fn server(handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static) -> (Client, Log) {
+pub(crate) fn server(handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static) -> (Client, Log) {
     let (service, log) = service(handler);
     (Client::new(service, "default"), log)
 }
 
 /// A server as a service.
-pub type FakeService =
+pub(crate) type FakeService =
     tower::util::BoxCloneService<Request<Body>, Response<axum::body::Body>, io::Error>;
 
 /// Like `server`, but returns a service that can be wrapped in layers.
-pub fn service(handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static) -> (FakeService, Log) {
+pub(crate) fn service(
+    handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static,
+) -> (FakeService, Log) {
     let log = Log::default();
     let handler = Arc::new(handler);
     let seen = Arc::clone(&log);
@@ -123,18 +125,18 @@ async fn answer(reply: Reply) -> Result<Response<axum::body::Body>, io::Error> {
 }
 
 /// An error in the form of API servers.
-pub fn refusal(code: u16, reason: &str, message: &str) -> Reply {
+pub(crate) fn refusal(code: u16, reason: &str, message: &str) -> Reply {
     Reply::Json(code, status(code, reason, message))
 }
 
 /// A Status object.
-pub fn status(code: u16, reason: &str, message: &str) -> Value {
+pub(crate) fn status(code: u16, reason: &str, message: &str) -> Value {
     json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
            "code": code, "reason": reason, "message": message})
 }
 
 /// The requests that a server has received, one line each. Clears the record.
-pub fn drain(log: &Log) -> Vec<String> {
+pub(crate) fn drain(log: &Log) -> Vec<String> {
     std::mem::take(&mut *log.lock().unwrap())
         .iter()
         .map(Seen::line)

@@ -24,14 +24,14 @@ struct RenderOfSpec {
 
 impl LastRenders {
     /// The render for the Addon's current spec.
-    pub fn get(&self, addon: &Addon) -> Option<LastRender> {
+    pub(crate) fn get(&self, addon: &Addon) -> Option<LastRender> {
         let (all, metadata) = (self.0.lock(), &addon.metadata);
         let found = all.get(&addon.name_any())?;
         (found.uid == metadata.uid && found.generation == metadata.generation)
             .then(|| found.render.clone())
     }
 
-    pub fn put(&self, addon: &Addon, render: LastRender) {
+    pub(crate) fn put(&self, addon: &Addon, render: LastRender) {
         let entry = RenderOfSpec {
             uid: addon.uid(),
             generation: addon.metadata.generation,
@@ -41,7 +41,7 @@ impl LastRenders {
     }
 
     /// Returns whether there was a render.
-    pub fn forget(&self, addon: &str) -> bool {
+    pub(crate) fn forget(&self, addon: &str) -> bool {
         self.0.lock().remove(addon).is_some()
     }
 }

@@ -104,7 +104,7 @@ impl Overrides {
     /// Whether any override may apply to a placement with this content. From now on, changes of such overrides wake
     /// the placement. `content` identifies the content; `objects` are read only if it has changed since the last
     /// time.
-    pub fn any_for<'a>(
+    pub(crate) fn any_for<'a>(
         &self,
         placement: &ObjectKey,
         content: &str,

@@ -14,9 +14,9 @@ mod catch_up;
 pub(crate) mod interest;
 #[cfg(test)]
 mod interest_test;
-pub mod newest;
-pub mod pending;
-pub mod resolve;
+pub(crate) mod newest;
+pub(crate) mod pending;
+pub(crate) mod resolve;
 pub mod without_effect;
 
 use std::collections::BTreeSet;
@@ -216,7 +216,7 @@ impl Overrides {
 }
 
 /// The overrides whose snapshots a binding no longer refers to. This may have been the last use of a snapshot.
-pub fn dropped(change: &Change<Binding>) -> BTreeSet<ObjectKey> {
+pub(crate) fn dropped(change: &Change<Binding>) -> BTreeSet<ObjectKey> {
     let names = |binding: &Option<Arc<Binding>>| -> BTreeSet<ObjectKey> {
         let spec = binding.as_ref().map(|binding| &binding.spec);
         spec.map(named_by).into_iter().flatten().collect()

@@ -44,7 +44,7 @@ impl Overrides {
     /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
     /// yet.
     #[must_use]
-    pub fn resolve_with_pending(
+    pub(crate) fn resolve_with_pending(
         &self,
         placement: &ObjectKey,
         objects: &[ObjectId<'_>],

@@ -175,7 +175,7 @@ impl Members {
     /// Whether nobody applies an agent's Works any more: the agent reports that it has left, or never joined, or the
     /// object with its instructions is deleted.
     #[must_use]
-    pub fn agent_is_gone(&self, name: &str) -> bool {
+    pub(crate) fn agent_is_gone(&self, name: &str) -> bool {
         match self.world.pull.agent(name) {
             None => true,
             Some(agent) => {
@@ -282,7 +282,7 @@ fn check_leave_progress(
 
 /// Whether the objects on a leaving cluster are removed, too.
 #[must_use]
-pub fn is_purged(cluster: &MemberCluster) -> bool {
+pub(crate) fn is_purged(cluster: &MemberCluster) -> bool {
     cluster
         .annotations()
         .get(labels::PURGE)

@@ -4,10 +4,10 @@
 //! slow to join.
 
 pub mod account;
-pub mod leave;
+pub(crate) mod leave;
 mod namespace;
-pub mod objects;
-pub mod status;
+pub(crate) mod objects;
+pub(crate) mod status;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -16,7 +16,7 @@ const DEFAULT_PERIOD: i32 = 60;
 
 /// The member's namespace.
 #[must_use]
-pub fn namespace(cluster: &MemberCluster) -> Namespace {
+pub(crate) fn namespace(cluster: &MemberCluster) -> Namespace {
     let name = names::member_namespace(&cluster.name_any());
     Namespace {
         metadata: ObjectMeta {
@@ -31,7 +31,7 @@ pub fn namespace(cluster: &MemberCluster) -> Namespace {
 /// fleet's API groups. The hub can grant only rights that it has (deploy/base/rights.yaml), and it must not have the
 /// right to delete clusters.
 #[must_use]
-pub fn role(cluster: &MemberCluster) -> Role {
+pub(crate) fn role(cluster: &MemberCluster) -> Role {
     let strings =
         |words: &[&str]| -> Vec<String> { words.iter().map(|w| (*w).to_owned()).collect() };
     let rule = |group: &str, resources: &[&str], verbs: &[&str]| PolicyRule {
@@ -71,7 +71,7 @@ pub fn role(cluster: &MemberCluster) -> Role {
 
 /// Grants the agent its Role.
 #[must_use]
-pub fn role_binding(cluster: &MemberCluster) -> RoleBinding {
+pub(crate) fn role_binding(cluster: &MemberCluster) -> RoleBinding {
     let name = cluster.name_any();
     build_role_binding(
         cluster,
@@ -83,7 +83,7 @@ pub fn role_binding(cluster: &MemberCluster) -> RoleBinding {
 
 /// Exempts the agent from the guard rails in its own namespace.
 #[must_use]
-pub fn bypass(cluster: &MemberCluster) -> RoleBinding {
+pub(crate) fn bypass(cluster: &MemberCluster) -> RoleBinding {
     let name = names::member_bypass(&cluster.name_any());
     build_role_binding(cluster, name, "ClusterRole", BYPASS_ROLE)
 }
@@ -107,7 +107,7 @@ fn build_role_binding(
 
 /// Whether a live binding grants another role than it should: too few rights or too many.
 #[must_use]
-pub fn is_of_another_role(live: &RoleBinding, wanted: &RoleBinding) -> bool {
+pub(crate) fn is_of_another_role(live: &RoleBinding, wanted: &RoleBinding) -> bool {
     live.role_ref != wanted.role_ref
 }
 
@@ -128,7 +128,7 @@ fn subject(identity: &Identity) -> Subject {
 
 /// The InternalMemberCluster, which holds the instructions for the agent.
 #[must_use]
-pub fn internal(cluster: &MemberCluster, state: MembershipState) -> InternalMemberCluster {
+pub(crate) fn internal(cluster: &MemberCluster, state: MembershipState) -> InternalMemberCluster {
     let name = cluster.name_any();
     let mut object = InternalMemberCluster::new(
         &name,
@@ -144,7 +144,7 @@ pub fn internal(cluster: &MemberCluster, state: MembershipState) -> InternalMemb
 
 /// How often the agent should report, in seconds.
 #[must_use]
-pub fn period(cluster: &MemberCluster) -> i32 {
+pub(crate) fn period(cluster: &MemberCluster) -> i32 {
     cluster
         .spec
         .heartbeat_period_seconds
@@ -171,7 +171,7 @@ fn metadata(cluster: &MemberCluster, name: String) -> ObjectMeta {
 
 /// Whether a live object has the desired labels and owners.
 #[must_use]
-pub fn is_marked(live: &ObjectMeta, wanted: &ObjectMeta) -> bool {
+pub(crate) fn is_marked(live: &ObjectMeta, wanted: &ObjectMeta) -> bool {
     let labels = live.labels.as_ref();
     let owners = live.owner_references.as_deref().unwrap_or_default();
     wanted
@@ -188,7 +188,7 @@ pub fn is_marked(live: &ObjectMeta, wanted: &ObjectMeta) -> bool {
 
 /// Sets the desired labels and owners on an object, and removes other owners of the same kind, such as an earlier
 /// cluster of that name.
-pub fn mark(live: &mut ObjectMeta, wanted: &ObjectMeta) {
+pub(crate) fn mark(live: &mut ObjectMeta, wanted: &ObjectMeta) {
     live.labels
         .get_or_insert_default()
         .extend(wanted.labels.clone().unwrap_or_default());

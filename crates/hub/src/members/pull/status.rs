@@ -25,7 +25,7 @@ use windlass_member::lifetime::TokenLifetime;
 use windlass_member::properties::usage::{moved, thousandths};
 use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
-use windlass_status::conditions::{NewCondition, find, is_true, remove, set, status};
+use windlass_status::conditions::{NewCondition, find, remove, set, status};
 
 use crate::members::status::{
     condition_setter, conditions_of, find_member_agent, member_agent_status_mut,
@@ -55,7 +55,7 @@ const OF_WINDLASS: [&str; 3] = [
 
 /// The known facts about a cluster with an agent.
 #[derive(Clone, Debug)]
-pub struct Facts<'a> {
+pub(crate) struct Facts<'a> {
     /// The agent's report.
     pub report: Option<&'a InternalMemberClusterStatus>,
     /// Generation of the InternalMemberCluster.
@@ -75,7 +75,7 @@ pub struct Facts<'a> {
 
 /// The status to write; none if the existing one is up to date.
 #[must_use]
-pub fn desired(
+pub(crate) fn desired(
     cluster: &MemberCluster,
     facts: &Facts<'_>,
     now: Timestamp,
@@ -121,7 +121,7 @@ fn is_heartbeat_due(previous: &MemberClusterStatus, facts: &Facts<'_>) -> bool {
 /// Whether the agent reports that it has joined; none if it reports neither. A report that it has left counts only if
 /// it is the answer to the current instructions: the agent may have left earlier, and been asked to join again.
 #[must_use]
-pub fn has_joined(
+pub(crate) fn has_joined(
     report: Option<&InternalMemberClusterStatus>,
     generation: Option<i64>,
 ) -> Option<bool> {
@@ -424,14 +424,8 @@ fn has_usage_changed_enough(old: Option<&ResourceUsage>, new: Option<&ResourceUs
 
 /// Whether an agent has ever reported the cluster's health, according to the written status.
 #[must_use]
-pub fn has_reported(cluster: &MemberCluster) -> bool {
+pub(crate) fn has_reported(cluster: &MemberCluster) -> bool {
     find(conditions_of(cluster), condition_types::HEALTHY).is_some()
-}
-
-/// Whether the agent has joined, according to the written status.
-#[must_use]
-pub fn is_joined(cluster: &MemberCluster) -> bool {
-    is_true(conditions_of(cluster), condition_types::JOINED)
 }
 
 #[cfg(test)]

@@ -176,7 +176,7 @@ pub(super) struct RolloutEndState {
 
 impl RolloutEndState {
     /// Computes the end state. Returns `None` if the selection is unknown, or the placement is being deleted.
-    pub fn of(live: &HubState) -> Option<Self> {
+    pub(super) fn of(live: &HubState) -> Option<Self> {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
         let goal = DesiredPlacement::of(&live.picture);

@@ -36,7 +36,7 @@ pub(super) struct ClusterDataState {
 }
 
 impl ClusterDataState {
-    pub fn of(
+    pub(super) fn of(
         placement: &Arc<Placement>,
         binding: &Arc<Binding>,
         delivery: DeliveryKind,
@@ -52,7 +52,7 @@ impl ClusterDataState {
     }
 
     /// The objects that the cluster retains already.
-    pub fn retained(&self) -> &[RetainedObject] {
+    pub(super) fn retained(&self) -> &[RetainedObject] {
         &self.record.retained
     }
 
@@ -61,7 +61,7 @@ impl ClusterDataState {
         self.retained().iter().find(|it| it.id.any_version() == id)
     }
 
-    pub fn retention(&self, id: &ManifestId, cause: Cause) -> DataRetention {
+    pub(super) fn retention(&self, id: &ManifestId, cause: Cause) -> DataRetention {
         let begun = self
             .find_retained(id)
             .map(|it| it.until.duration_since(it.since).unsigned_abs());
@@ -72,7 +72,7 @@ impl ClusterDataState {
 
     /// The objects on the hub whose deletion would keep a retention from beginning. `versions` are the placement's, the
     /// newest first.
-    pub fn hub_source_objects(
+    pub(crate) fn hub_source_objects(
         &self,
         id: &ManifestId,
         cause: Cause,
@@ -92,7 +92,7 @@ impl ClusterDataState {
     }
 
     /// What would be deleted with an object. `staying` are the dropped objects that are not deleted before it.
-    pub fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> AffectedVolumes {
+    pub(crate) fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> AffectedVolumes {
         let of = |id: &ManifestId| {
             self.find_retained(id)
                 .map_or_else(|| self.record.volumes_of(id), |_| AffectedVolumes::Bound)
@@ -123,7 +123,7 @@ impl ClusterDataState {
     }
 
     /// The facts that the cluster is expected to find at the end of the rollout.
-    pub fn deletion_facts<'a>(
+    pub(crate) fn deletion_facts<'a>(
         &self,
         placement: &'a ObjectKey,
         manifest: &'a Manifest,
@@ -166,7 +166,7 @@ pub(super) struct RetentionSpan {
 }
 
 impl RetentionSpan {
-    pub const fn of(verdict: &Verdict) -> Option<Self> {
+    pub(super) const fn of(verdict: &Verdict) -> Option<Self> {
         match *verdict {
             Verdict::Retain { until, .. } => Some(Self { since: None, until }),
             Verdict::Hold(Hold::Retained { since, until }) => Some(Self {
@@ -177,7 +177,7 @@ impl RetentionSpan {
         }
     }
 
-    pub fn merge(self, other: Self) -> Self {
+    pub(super) fn merge(self, other: Self) -> Self {
         Self {
             since: self.since.max(other.since),
             until: self.until.min(other.until),
@@ -185,7 +185,7 @@ impl RetentionSpan {
     }
 
     /// The deadline, how to keep the object, and how to delete it sooner. Completes "it is retained".
-    pub fn explain(self) -> String {
+    pub(super) fn explain(self) -> String {
         let until = deadline_text(self.until);
         match self.since {
             Some(since) => format!("until {until}; {}", retention_advice(since)),

@@ -423,6 +423,6 @@ pub(super) fn any_hub() -> impl Strategy<Value = Hub> {
 }
 
 /// The preview of a placement that has neither a class nor dependencies.
-pub fn preview(live: &HubState, now: Timestamp) -> Preview {
+pub(crate) fn preview(live: &HubState, now: Timestamp) -> Preview {
     crate::preview::preview(live, &GateState::default(), now).0
 }

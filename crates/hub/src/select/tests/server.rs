@@ -10,7 +10,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use windlass_cluster::clock;
 
 /// Group, version, kind, plural, whether namespaced.
-pub type Kind = (&'static str, &'static str, &'static str, &'static str, bool);
+pub(super) type Kind = (&'static str, &'static str, &'static str, &'static str, bool);
 
 #[derive(Default)]
 struct State {
@@ -25,13 +25,13 @@ struct State {
 }
 
 #[derive(Clone)]
-pub struct Server {
+pub(crate) struct Server {
     state: Arc<Mutex<State>>,
     pub client: kube::Client,
 }
 
 impl Server {
-    pub async fn start(kinds: &[Kind]) -> Self {
+    pub(super) async fn start(kinds: &[Kind]) -> Self {
         clock::install_crypto();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
@@ -54,7 +54,7 @@ impl Server {
     }
 
     /// Creates or replaces an object.
-    pub fn put(&self, plural: &str, mut object: Value) {
+    pub(super) fn put(&self, plural: &str, mut object: Value) {
         let mut state = self.state.lock().unwrap();
         state.version += 1;
         let version = state.version.to_string();
@@ -84,7 +84,7 @@ impl Server {
     }
 
     /// Creates or replaces an object that has nothing but a name.
-    pub fn create(&self, plural: &str, namespace: &str, name: &str) {
+    pub(super) fn create(&self, plural: &str, namespace: &str, name: &str) {
         let namespace = (!namespace.is_empty()).then_some(namespace);
         self.put(
             plural,
@@ -92,7 +92,7 @@ impl Server {
         );
     }
 
-    pub fn delete(&self, plural: &str, namespace: &str, name: &str) {
+    pub(super) fn delete(&self, plural: &str, namespace: &str, name: &str) {
         let mut state = self.state.lock().unwrap();
         state.version += 1;
         let version = state.version;
@@ -103,22 +103,22 @@ impl Server {
     }
 
     /// Changes an object without notifying the watches, as if they were behind.
-    pub fn change_unseen(&self, plural: &str, name: &str, change: impl FnOnce(&mut Value)) {
+    pub(crate) fn change_unseen(&self, plural: &str, name: &str, change: impl FnOnce(&mut Value)) {
         let key = (plural.to_owned(), String::new(), name.to_owned());
         change(self.state.lock().unwrap().objects.get_mut(&key).unwrap());
     }
 
-    pub fn add_kind(&self, kind: Kind) {
+    pub(crate) fn add_kind(&self, kind: Kind) {
         self.state.lock().unwrap().kinds.push(kind);
     }
 
-    pub fn remove_kind(&self, plural: &str) {
+    pub(crate) fn remove_kind(&self, plural: &str) {
         let mut state = self.state.lock().unwrap();
         state.kinds.retain(|kind| kind.3 != plural);
         state.watchers.retain(|(of, _)| of != plural);
     }
 
-    pub fn forbid(&self, plural: &str, yes: bool) {
+    pub(crate) fn forbid(&self, plural: &str, yes: bool) {
         let mut state = self.state.lock().unwrap();
         if yes {
             state.forbidden.insert(plural.to_owned());
@@ -128,7 +128,7 @@ impl Server {
     }
 
     /// Sets whether a GET of any object with this name is forbidden.
-    pub fn forbid_reading(&self, name: &str, yes: bool) {
+    pub(crate) fn forbid_reading(&self, name: &str, yes: bool) {
         let mut state = self.state.lock().unwrap();
         if yes {
             state.unreadable.insert(name.to_owned());
@@ -138,7 +138,7 @@ impl Server {
     }
 
     /// Sets whether the conversion webhook of a kind is down. If it is, lists that contain an object of the kind fail.
-    pub fn break_conversion(&self, plural: &str, yes: bool) {
+    pub(crate) fn break_conversion(&self, plural: &str, yes: bool) {
         let mut state = self.state.lock().unwrap();
         if yes {
             state.unconvertible.insert(plural.to_owned());
@@ -149,19 +149,19 @@ impl Server {
 
     /// The requests since the last call: `GET plural namespace/name`, `LIST …`, `WATCH …`, with a mark for metadata
     /// requests.
-    pub fn requests(&self) -> Vec<String> {
+    pub(super) fn requests(&self) -> Vec<String> {
         std::mem::take(&mut self.state.lock().unwrap().requests)
     }
 
     /// Whether a watch of the kind is open.
-    pub fn is_watched(&self, plural: &str) -> bool {
+    pub(crate) fn is_watched(&self, plural: &str) -> bool {
         let state = self.state.lock().unwrap();
         let mut open = state.watchers.iter().filter(|(_, to)| !to.is_closed());
         open.any(|(of, _)| of == plural)
     }
 
     /// How many watches are open.
-    pub fn watches(&self) -> usize {
+    pub(super) fn watches(&self) -> usize {
         let mut state = self.state.lock().unwrap();
         state.watchers.retain(|(_, sender)| !sender.is_closed());
         state.watchers.len()

@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the command waits before it reports anything, and how often it then looks at the Pod.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-pub struct AgentJoinWaiter {
+pub(crate) struct AgentJoinWaiter {
     /// The last report of an earlier agent. It says nothing about the new one. The heartbeat alone can't tell them
     /// apart, because it has only seconds.
     outdated: Option<InternalMemberClusterStatus>,
@@ -196,7 +196,7 @@ async fn is_rolled_out(member: &Writer) -> bool {
 }
 
 /// Why the agent's newest Pod does not run, if that is known.
-pub async fn read_pod_problem(member: &Writer) -> Option<String> {
+pub(crate) async fn read_pod_problem(member: &Writer) -> Option<String> {
     let deployment = read_agent_deployment(member).await?;
     if let Some(why) = condition_message(&deployment.data, "ReplicaFailure", "True") {
         return Some(format!("its Pod can't be created: {why}"));

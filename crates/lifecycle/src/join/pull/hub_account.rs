@@ -83,7 +83,7 @@ pub(super) struct HubAccount<'a> {
 
 impl HubAccount<'_> {
     /// Creates or updates the account, and returns a new token. An account that a user has made is used unchanged.
-    pub async fn ensure_and_issue_token(
+    pub(crate) async fn ensure_and_issue_token(
         &self,
         request: &AgentInstallRequest<'_>,
         live: Option<&ServiceAccount>,
@@ -118,7 +118,7 @@ impl HubAccount<'_> {
     }
 
     /// Records the address for the next `join`. Call this after its test, so that a mistake is not kept.
-    pub async fn record_address(
+    pub(crate) async fn record_address(
         &self,
         hub: &Writer,
         live: Option<&ServiceAccount>,

@@ -34,7 +34,7 @@ pub(super) struct HubAddress {
 
 impl HubAddress {
     /// Applies the flags to the hub's kubeconfig. A new server drops a certificate authority that was set earlier.
-    pub fn resolve(
+    pub(super) fn resolve(
         agent: &AgentInstallOptions,
         kubeconfig: &Files,
         account: Option<&ServiceAccount>,
@@ -76,7 +76,7 @@ impl HubAddress {
 
     /// Fails if an installed agent would get another server that no flag has chosen. The hub may have lost the flag
     /// with the agent's account, and the member may not reach the server that this machine uses.
-    pub fn refuse_silent_change(&self, name: &str, installed: &str) -> Result<(), Failure> {
+    pub(crate) fn refuse_silent_change(&self, name: &str, installed: &str) -> Result<(), Failure> {
         let server = &self.endpoint.server;
         if server == installed || self.chosen.contains_key(keys::HUB_SERVER) {
             return Ok(());
@@ -89,7 +89,7 @@ impl HubAddress {
     }
 
     /// What the flags of an earlier `join` have set.
-    pub fn recorded_overrides(account: Option<&ServiceAccount>) -> HubAddressOverrides {
+    pub(crate) fn recorded_overrides(account: Option<&ServiceAccount>) -> HubAddressOverrides {
         let earlier = |key: &'static str| Some((key, account?.annotations().get(key)?.clone()));
         [keys::HUB_SERVER, keys::HUB_CERTIFICATE_AUTHORITY]
             .into_iter()
@@ -98,7 +98,7 @@ impl HubAddress {
     }
 
     /// The agent's kubeconfig. It has none of the user's credentials.
-    pub fn kubeconfig(&self, cluster: &str, token: &str) -> String {
+    pub(super) fn kubeconfig(&self, cluster: &str, token: &str) -> String {
         let mut config: Value = credentials::kubeconfig("hub", &self.endpoint, token);
         let user = json!(format!("{AGENT}-{cluster}"));
         config["users"][0]["name"] = user.clone();
@@ -107,7 +107,7 @@ impl HubAddress {
     }
 
     /// Tests the agent's kubeconfig from this machine, and warns about what can't work in a Pod.
-    pub async fn test_kubeconfig(
+    pub(crate) async fn test_kubeconfig(
         &self,
         request: &AgentInstallRequest<'_>,
         kubeconfig: &str,

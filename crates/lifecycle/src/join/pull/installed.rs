@@ -44,7 +44,7 @@ const PARTS: [(&str, &str, Option<&str>, &str); 8] = [
 ];
 
 /// Whose agent it is. The record is on the agent's ClusterRole, which is created first and deleted last.
-pub struct AgentOwner {
+pub(crate) struct AgentOwner {
     pub(super) cluster: String,
     /// The UID of the hub's namespace `kube-system`.
     pub(super) hub_uid: String,
@@ -66,7 +66,7 @@ impl AgentOwner {
     }
 
     /// The address of the hub that a member's agent works for, if the record shows that its UID is not `hub_uid`.
-    pub async fn other_hub_address(member: &Writer, hub_uid: &str) -> Option<String> {
+    pub(crate) async fn other_hub_address(member: &Writer, hub_uid: &str) -> Option<String> {
         let record = Self::read(member).await.ok()??;
         (record.hub_uid != hub_uid).then_some(record.hub_server)
     }
@@ -118,7 +118,7 @@ pub(in crate::join) async fn has_leftover_agent(
 }
 
 /// Checks that a cluster that changes to push mode is the one with the agent. After `--print`, the hub has no UID for it.
-pub async fn check_for_push(
+pub(crate) async fn check_for_push(
     hub: &Writer,
     candidate: &mut JoinCandidate,
     known: &MemberCluster,
@@ -140,7 +140,11 @@ pub async fn check_for_push(
 }
 
 /// Uninstalls the agent that this hub has installed for `name`. Returns false if the member has no such agent.
-pub async fn uninstall_if_ours(hub: &Writer, member: &Files, name: &str) -> Result<bool, Failure> {
+pub(crate) async fn uninstall_if_ours(
+    hub: &Writer,
+    member: &Files,
+    name: &str,
+) -> Result<bool, Failure> {
     let member = &Writer::new(
         windlass_client::connect(member.read()?).await?,
         FIELD_MANAGER,
@@ -153,7 +157,7 @@ pub async fn uninstall_if_ours(hub: &Writer, member: &Files, name: &str) -> Resu
 }
 
 /// Uninstalls the agent from a member whose identity is checked. Returns false if it has none.
-pub async fn uninstall_if_present(member: &Writer, name: &str) -> Result<bool, Failure> {
+pub(crate) async fn uninstall_if_present(member: &Writer, name: &str) -> Result<bool, Failure> {
     if AgentOwner::read(member).await?.is_none() {
         return Ok(false);
     }
@@ -207,7 +211,7 @@ async fn delete(
 }
 
 /// The commands that uninstall the agent. They delete no app.
-pub fn uninstall_commands() -> String {
+pub(crate) fn uninstall_commands() -> String {
     format!(
         "  kubectl delete deployment,serviceaccount,role,rolebinding,secret,lease {AGENT} -n {HUB_NAMESPACE} \
          --ignore-not-found\n  \
@@ -218,7 +222,7 @@ pub fn uninstall_commands() -> String {
 }
 
 /// The warning about the agent on a replaced cluster.
-pub fn replaced_cluster_warning(name: &str) -> String {
+pub(crate) fn replaced_cluster_warning(name: &str) -> String {
     format!(
         "warning: {name} was another cluster before. Its agent has lost its access to the hub, and nothing was changed \
          there: its apps keep running. If it still exists, uninstall the agent and release the apps there with:\n{}\n  \

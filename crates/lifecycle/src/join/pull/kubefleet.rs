@@ -55,7 +55,7 @@ pub(super) struct KubeFleetAgents(Vec<AgentDeployment>);
 
 impl KubeFleetAgents {
     /// Looks in the namespace that KubeFleet's chart uses.
-    pub async fn find(member: &Writer) -> Result<Self, Failure> {
+    pub(super) async fn find(member: &Writer) -> Result<Self, Failure> {
         let api = dynamic_api(member.client(), &deployment_resource(), HUB_NAMESPACE);
         let list = api.list(&ListParams::default()).await;
         let list = list.map_err(ApiError::from_kube);
@@ -64,11 +64,11 @@ impl KubeFleetAgents {
     }
 
     /// Whether the member has an agent for the cluster of this name.
-    pub fn has_agent_for(&self, name: &str) -> bool {
+    pub(crate) fn has_agent_for(&self, name: &str) -> bool {
         self.0.iter().any(|it| it.cluster.as_deref() == Some(name))
     }
 
-    pub fn is_any_running(&self) -> bool {
+    pub(crate) fn is_any_running(&self) -> bool {
         self.running().next().is_some()
     }
 
@@ -79,7 +79,7 @@ impl KubeFleetAgents {
     }
 
     /// Fails if an agent runs for another MemberCluster than the one that joins.
-    pub async fn refuse_other_owner(
+    pub(crate) async fn refuse_other_owner(
         &self,
         request: &AgentInstallRequest<'_>,
     ) -> Result<(), Failure> {
@@ -103,7 +103,7 @@ impl KubeFleetAgents {
         Ok(())
     }
 
-    pub async fn stop(
+    pub(super) async fn stop(
         &self,
         request: &AgentInstallRequest<'_>,
         member: &Writer,

@@ -54,7 +54,7 @@ fn namespaced_rules() -> Value {
 /// The policy that protects AppliedWorks, as in push mode. Like every ServiceAccount, the agent is exempt.
 pub(super) fn guard_policy() -> [Value; 2] {
     install::guard("").map(|mut object| {
-        object["metadata"] = json!({ "name": install::GUARD });
+        object["metadata"] = json!({ "name": windlass_api::names::GUARD });
         if let Some(constraints) = object["spec"].get_mut("matchConstraints") {
             set_defaults(constraints);
         }
@@ -86,7 +86,7 @@ pub(super) struct AgentManifests<'a> {
 
 impl AgentManifests<'_> {
     /// The objects in the order of their installation, without [`guard_policy`].
-    pub fn objects(&self) -> Result<Vec<Value>, serde_json::Error> {
+    pub(super) fn objects(&self) -> Result<Vec<Value>, serde_json::Error> {
         let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": HUB_NAMESPACE } });
         let mut role = cluster_role(self.rules);
         role["metadata"]["annotations"] = self.record.annotations();

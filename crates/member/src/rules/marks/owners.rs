@@ -10,7 +10,7 @@ use windlass_render::deletion::CoOwner;
 use super::{FIELD_MANAGER, has_watch_label, precondition_op};
 
 /// Kind of the owner of all placed objects.
-pub const OWNER_KIND: &str = "AppliedWork";
+pub(crate) const OWNER_KIND: &str = "AppliedWork";
 
 /// The API version that an owner reference names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl OwnerVersion {
     /// Above this size of an inventory, the garbage collector's reads cost more than our applies.
     const SMALL_INVENTORY: usize = 100;
 
-    pub fn of(work: &AppliedWork) -> Self {
+    pub(crate) fn of(work: &AppliedWork) -> Self {
         let entries = work.status.iter().flat_map(|it| &it.applied_resources);
         match entries.map(Vec::len).sum::<usize>() {
             ..=Self::SMALL_INVENTORY => Self::KubeFleet,
@@ -33,7 +33,7 @@ impl OwnerVersion {
         }
     }
 
-    pub const fn api_version(self) -> &'static str {
+    pub(crate) const fn api_version(self) -> &'static str {
         match self {
             Self::KubeFleet => "placement.kubernetes-fleet.io/v1beta1",
             Self::Preferred => "placement.kubernetes-fleet.io/v1",
@@ -43,7 +43,7 @@ impl OwnerVersion {
 
 /// An owner reference to the AppliedWork. It blocks the owner's deletion, but is not a controller reference.
 #[must_use]
-pub fn owner_reference(work: &AppliedWork) -> Value {
+pub(crate) fn owner_reference(work: &AppliedWork) -> Value {
     versioned_owner_reference(OwnerVersion::of(work), work)
 }
 
@@ -105,7 +105,7 @@ pub(crate) fn owning_works(live: &DynamicObject) -> impl Iterator<Item = &OwnerR
 
 /// Whether an object is owned by that AppliedWork.
 #[must_use]
-pub fn is_owned_by(live: &DynamicObject, work_uid: &str) -> bool {
+pub(crate) fn is_owned_by(live: &DynamicObject, work_uid: &str) -> bool {
     owning_works(live).any(|owner| owner.uid == work_uid)
 }
 
@@ -183,7 +183,7 @@ pub(crate) fn co_owner(live: &DynamicObject, is_excluded: impl Fn(&str) -> bool)
 }
 
 /// Names of the AppliedWorks that own an object.
-pub fn works_of(live: &DynamicObject) -> impl Iterator<Item = &str> {
+pub(crate) fn works_of(live: &DynamicObject) -> impl Iterator<Item = &str> {
     owning_works(live).map(|owner| owner.name.as_str())
 }
 

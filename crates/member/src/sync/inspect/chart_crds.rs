@@ -41,7 +41,7 @@ pub(super) struct ChartCrdInspector<'a>(pub &'a Inspector<'a>);
 impl ChartCrdInspector<'_> {
     /// Decides the action for the items from such a folder that the caches have not settled. Returns the objects that
     /// stay.
-    pub async fn inspect(
+    pub(super) async fn inspect(
         &self,
         items: &mut [SyncItem<'_>],
     ) -> Result<Vec<UnplacedObject>, ApiError> {

@@ -77,7 +77,7 @@ struct ScheduledWorkload {
 
 impl DiagnosisSchedule {
     /// Records the workloads of a Work. Returns when its diagnoses change without a check.
-    pub fn record_workloads(
+    pub(crate) fn record_workloads(
         &mut self,
         work: &str,
         seen: Vec<WorkloadState>,
@@ -111,12 +111,12 @@ impl DiagnosisSchedule {
         again
     }
 
-    pub fn forget_work(&mut self, work: &str) {
+    pub(crate) fn forget_work(&mut self, work: &str) {
         self.known.remove(work);
         self.works.remove(work);
     }
 
-    pub fn diagnoses(&self, work: &str, now: Instant) -> Diagnoses {
+    pub(crate) fn diagnoses(&self, work: &str, now: Instant) -> Diagnoses {
         let mut diagnoses = Diagnoses::new();
         for (id, entry) in self.works.get(work).into_iter().flat_map(|it| &it.entries) {
             if entry.recovered.is_none() || entry.time_until_diagnosis_clears(now).is_some() {
@@ -129,12 +129,12 @@ impl DiagnosisSchedule {
     }
 
     /// What the last check of a workload has found, even if it looks healthy now.
-    pub fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
+    pub(crate) fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
         Some(self.works.get(work)?.entries.get(id)?.finding()?.cause)
     }
 
     /// Whether a workload looks healthy, but has crashed a moment ago.
-    pub fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
+    pub(crate) fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
         let entry = self.works.get(work).and_then(|it| it.entries.get(id));
         entry.is_some_and(|it| it.time_until_stable(now).is_some())
     }
@@ -143,11 +143,11 @@ impl DiagnosisSchedule {
         self.works.get_mut(work)?.entries.get_mut(id)
     }
 
-    pub fn take_stuck_pod(&mut self, work: &str, id: &ManifestId) -> Option<StuckPod> {
+    pub(crate) fn take_stuck_pod(&mut self, work: &str, id: &ManifestId) -> Option<StuckPod> {
         self.entry_mut(work, id)?.stuck.due.take()
     }
 
-    pub fn record_pod_deletion(
+    pub(crate) fn record_pod_deletion(
         &mut self,
         work: &str,
         id: &ManifestId,
@@ -166,14 +166,14 @@ impl DiagnosisSchedule {
     }
 
     /// When the next round is due; none if no workload needs one.
-    pub fn next_round(&self) -> Option<Instant> {
+    pub(crate) fn next_round(&self) -> Option<Instant> {
         let entries = self.works.values().flat_map(|work| work.entries.values());
         let first = entries.filter_map(ScheduledWorkload::next_check).min()?;
         Some(self.not_before.map_or(first, |at| at.max(first)))
     }
 
     /// The workloads of a round that starts now.
-    pub fn begin_round(&mut self, now: Instant) -> Vec<WorkloadCheck> {
+    pub(crate) fn begin_round(&mut self, now: Instant) -> Vec<WorkloadCheck> {
         let abandoned = |work: &ScheduledWork| now > work.noted + RENEWAL + LONGEST_PAUSE * 3;
         let mut ripe = Vec::new();
         self.works.retain(|name, work| {
@@ -201,7 +201,7 @@ impl DiagnosisSchedule {
     }
 
     /// Records the results of a round; none if its requests have failed. Returns the Works to wake.
-    pub fn finish_round(
+    pub(crate) fn finish_round(
         &mut self,
         checks: Vec<WorkloadCheck>,
         results: Option<Vec<Option<Diagnosis>>>,

@@ -24,7 +24,7 @@ pub(super) struct StuckPods {
 
 impl StuckPods {
     /// Records the result of a check. Returns whether the Work needs a sync.
-    pub fn record_check(&mut self, found: Option<StuckPod>) -> bool {
+    pub(crate) fn record_check(&mut self, found: Option<StuckPod>) -> bool {
         let before = self.obstacle.clone();
         self.due = None;
         match found {
@@ -45,7 +45,7 @@ impl StuckPods {
         self.due.is_some() || self.obstacle != before
     }
 
-    pub fn record_deletion(&mut self, pod: StuckPod, answer: PodDeletion<'_>) {
+    pub(crate) fn record_deletion(&mut self, pod: StuckPod, answer: PodDeletion<'_>) {
         match answer {
             PodDeletion::Accepted => {
                 self.obstacle = None;

@@ -89,7 +89,7 @@ pub(crate) struct EndpointWatches {
 }
 
 impl EndpointWatches {
-    pub fn new(client: Client, wake: Wake) -> Self {
+    pub(crate) fn new(client: Client, wake: Wake) -> Self {
         Self {
             client,
             wake,
@@ -98,7 +98,7 @@ impl EndpointWatches {
     }
 
     /// What a source shows now. Until [`Self::retain_watches`] ends the watch, a ready endpoint wakes the Work.
-    pub async fn watch_readiness(
+    pub(crate) async fn watch_readiness(
         &self,
         work: &str,
         source: EndpointSource,
@@ -129,7 +129,7 @@ impl EndpointWatches {
     }
 
     /// The Pods that match any query; none if a watch does not work. Ends the Work's other watches.
-    pub async fn watch_pods(
+    pub(crate) async fn watch_pods(
         &self,
         work: &str,
         queries: &[PodQuery],
@@ -155,7 +155,7 @@ impl EndpointWatches {
     }
 
     /// Ends the watches of a Work, except those for some Services.
-    pub fn retain_watches(&self, work: &str, awaited: &[&WebhookBackend]) {
+    pub(crate) fn retain_watches(&self, work: &str, awaited: &[&WebhookBackend]) {
         let mut by_work = self.by_work.lock();
         let Some(watches) = by_work.get_mut(work) else {
             return;
@@ -170,7 +170,7 @@ impl EndpointWatches {
     }
 
     /// Ends all watches.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.by_work.lock().clear();
     }
 

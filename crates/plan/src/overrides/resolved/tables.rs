@@ -23,7 +23,7 @@ pub(super) struct SnapshotClusterRules {
 
 impl SnapshotClusterRules {
     /// The selectors and variables of all rules, as text.
-    pub fn rules_text(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn rules_text(&self) -> impl Iterator<Item = String> {
         let all = self.stored.values().flatten().chain(&self.selected);
         all.map(ClusterRules::rules_text)
     }

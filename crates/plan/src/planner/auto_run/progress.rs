@@ -44,7 +44,7 @@ pub(super) struct AutoRunProgress<'a> {
 }
 
 impl<'a> AutoRunProgress<'a> {
-    pub fn of(context: &'a PlanContext<'a>, steps: &RunsPlan) -> Self {
+    pub(super) fn of(context: &'a PlanContext<'a>, steps: &RunsPlan) -> Self {
         let observed = context.observed;
         let mut runs: Vec<_> = observed.runs.iter().map(|it| Arc::clone(&it.run)).collect();
         for step in &steps.steps {
@@ -78,7 +78,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// The run that controls the placement, or is about to.
-    pub fn active_run(&self) -> Option<&UpdateRun> {
+    pub(crate) fn active_run(&self) -> Option<&UpdateRun> {
         let open: Vec<&UpdateRun> = self.runs.iter().map(|run| &**run).collect();
         let is_coming = |run: &&UpdateRun| {
             !is_initialized(run) && !is_over(run) && run.spec.state == Some(RunState::Run)
@@ -110,7 +110,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// The record, with everything that has happened since it was written.
-    pub fn updated_record(&self) -> AutoRunRecord {
+    pub(super) fn updated_record(&self) -> AutoRunRecord {
         let mut record = self.context.auto_runs.clone();
         self.record_successes(&mut record);
         let bindings = &self.context.observed.bindings;
@@ -338,7 +338,7 @@ impl<'a> AutoRunProgress<'a> {
 
     /// Whether all clusters have the latest version, and nothing says how its run has ended. It is no success, but
     /// needs a run only when the clusters change.
-    pub fn is_complete_without_record(&self) -> bool {
+    pub(crate) fn is_complete_without_record(&self) -> bool {
         let context = self.context;
         let mut staying = context.stored.iter().filter(|it| !it.is_deleting());
         context.auto_runs.started.is_none()
@@ -381,7 +381,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// The selected bindings that have a version.
-    pub fn bindings_with_version(&self) -> impl Iterator<Item = &StoredBinding<'a>> {
+    pub(crate) fn bindings_with_version(&self) -> impl Iterator<Item = &StoredBinding<'a>> {
         self.context
             .selected_bindings()
             .filter(|it| it.version.is_some())
@@ -463,7 +463,7 @@ impl<'a> AutoRunProgress<'a> {
 
     /// What `windlass run retry` needs for the latest version: its automatic run if that has failed last, because
     /// `windlass run show` has its details, or else the placement.
-    pub fn retry_target(&self) -> ObjectKey {
+    pub(crate) fn retry_target(&self) -> ObjectKey {
         let last = self.runs.iter().rfind(|run| is_over(run));
         let failed = last.filter(|run| {
             is_automatic(run)
@@ -476,7 +476,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// Says that a user has taken the latest version off the clusters, if that is the last thing that has happened.
-    pub fn rolled_back_message(&self) -> Option<String> {
+    pub(crate) fn rolled_back_message(&self) -> Option<String> {
         let mut runs = self.runs.iter();
         let last = runs.rfind(|run| is_over(run) && !is_catch_up(run))?;
         let bindings = &self.context.observed.bindings;
@@ -502,7 +502,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.
-    pub fn last_attempt_message(&self) -> String {
+    pub(crate) fn last_attempt_message(&self) -> String {
         let last = self.runs.iter().rfind(|run| is_over(run));
         // The record names no run if a tool has replaced the placement.
         let recorded = self.context.auto_runs.run.as_ref();
@@ -531,7 +531,7 @@ impl<'a> AutoRunProgress<'a> {
     }
 
     /// The oldest automatic runs beyond the limit. The last success stays, because it keeps its override snapshots.
-    pub fn expired_runs(&self) -> Vec<Arc<UpdateRun>> {
+    pub(super) fn expired_runs(&self) -> Vec<Arc<UpdateRun>> {
         let success = self.last_successful_run().map(|run| &run.metadata.uid);
         let ended = self
             .runs

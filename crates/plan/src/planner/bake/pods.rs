@@ -27,7 +27,7 @@ pub(super) struct PodComparison<'a> {
 }
 
 impl<'a> PodComparison<'a> {
-    pub const fn new(context: &'a PlanContext<'a>) -> Self {
+    pub(super) const fn new(context: &'a PlanContext<'a>) -> Self {
         Self {
             context,
             new_content: OnceCell::new(),
@@ -36,7 +36,7 @@ impl<'a> PodComparison<'a> {
     }
 
     /// Whether a version replaces running Pods on a cluster. In doubt, it does.
-    pub fn replaces_pods(&self, cluster: &ClusterPlan<'_>, next: &ResolvedVersion) -> bool {
+    pub(crate) fn replaces_pods(&self, cluster: &ClusterPlan<'_>, next: &ResolvedVersion) -> bool {
         let has = cluster
             .version_before_plan()
             .or(cluster.found_version.as_ref());
@@ -53,7 +53,7 @@ impl<'a> PodComparison<'a> {
     }
 
     /// Whether `canary` runs all the Pods that a version gives a cluster.
-    pub fn runs_pods_of(
+    pub(crate) fn runs_pods_of(
         &self,
         canary: &ClusterPlan<'_>,
         cluster: &ClusterPlan<'_>,

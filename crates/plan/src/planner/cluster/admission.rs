@@ -29,7 +29,7 @@ use crate::planner::version::ResolvedVersion;
 pub(in crate::planner) struct Permit(ResolvedVersion);
 
 impl Permit {
-    pub const fn version(&self) -> &ResolvedVersion {
+    pub(crate) const fn version(&self) -> &ResolvedVersion {
         &self.0
     }
 }
@@ -44,7 +44,7 @@ pub(in crate::planner) struct Admission<'a> {
 }
 
 impl<'a> Admission<'a> {
-    pub fn new(context: &'a PlanContext<'a>) -> Self {
+    pub(crate) fn new(context: &'a PlanContext<'a>) -> Self {
         Self {
             context,
             evidence: Evidence::new(context),
@@ -54,7 +54,7 @@ impl<'a> Admission<'a> {
     }
 
     /// The run itself waits for the approvals, waiting times and checks of its stages.
-    pub fn for_run(
+    pub(crate) fn for_run(
         context: &'a PlanContext<'a>,
         run: &'a UpdateRun,
         skipped: Vec<SkippableGate>,
@@ -88,7 +88,7 @@ impl<'a> Admission<'a> {
     ///
     /// # Errors
     /// What the cluster waits for.
-    pub fn admit(
+    pub(crate) fn admit(
         &self,
         cluster: &ClusterPlan<'_>,
         version: ResolvedVersion,

@@ -9,7 +9,7 @@ use windlass_scheduler::division::{Quota, divide};
 
 /// How a cluster takes part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DivisionRole {
+pub(crate) enum DivisionRole {
     /// It gets its share.
     Active,
     /// It is unhealthy, so it keeps its count. The others rely on that count, up to its share.
@@ -26,14 +26,14 @@ pub enum DivisionRole {
 
 /// The replicas of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplicaCount {
+pub(crate) struct ReplicaCount {
     pub all: u32,
     /// Those that are not pending.
     pub settled: u32,
 }
 
 impl ReplicaCount {
-    pub const fn pending(self) -> u32 {
+    pub(super) const fn pending(self) -> u32 {
         self.all.saturating_sub(self.settled)
     }
 
@@ -45,7 +45,7 @@ impl ReplicaCount {
 
 /// What a cluster reports about its replicas. The default is that nothing is known.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct ReplicaAvailability {
+pub(crate) struct ReplicaAvailability {
     /// So many serve for certain.
     pub least: u32,
     /// No more than these serve.
@@ -58,7 +58,7 @@ pub struct ReplicaAvailability {
 
 /// A cluster that takes part.
 #[derive(Clone, Copy, Debug)]
-pub struct ClusterAllocation<'a> {
+pub(crate) struct ClusterAllocation<'a> {
     pub cluster: &'a str,
     pub role: DivisionRole,
     /// None if no rule matches it.
@@ -71,7 +71,7 @@ pub struct ClusterAllocation<'a> {
 }
 
 impl ClusterAllocation<'_> {
-    pub fn total_replicas(&self) -> u32 {
+    pub(crate) fn total_replicas(&self) -> u32 {
         self.count.map_or(0, |count| count.all)
     }
 
@@ -80,7 +80,7 @@ impl ClusterAllocation<'_> {
     }
 
     /// The replicas that it has to give away.
-    pub fn excess_replicas(&self) -> u32 {
+    pub(crate) fn excess_replicas(&self) -> u32 {
         match self.role {
             DivisionRole::Active | DivisionRole::Outgoing { .. } => {
                 self.total_replicas().saturating_sub(self.target)
@@ -93,7 +93,7 @@ impl ClusterAllocation<'_> {
     }
 
     /// Whether others wait until it is available.
-    pub fn is_awaited(&self) -> bool {
+    pub(crate) fn is_awaited(&self) -> bool {
         self.role == DivisionRole::Active && self.count.is_some_and(|count| count.pending() > 0)
     }
 
@@ -103,7 +103,7 @@ impl ClusterAllocation<'_> {
     }
 
     /// The part of its target that it can't run.
-    pub fn shortfall(&self) -> u32 {
+    pub(crate) fn shortfall(&self) -> u32 {
         let room = self
             .supply
             .room
@@ -140,7 +140,7 @@ impl ClusterAllocation<'_> {
 
 /// The replicas that the clusters don't take.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct UnassignedReplicas {
+pub(crate) struct UnassignedReplicas {
     /// The rules give them to no cluster.
     pub no_room: u32,
     /// Those, and the ones that only clusters have which can't run them.
@@ -159,7 +159,7 @@ fn release_earlier_replicas(seats: &mut [ClusterAllocation<'_>]) {
 }
 
 /// Takes the next step towards the division of `total`. Without `is_gradual`, all counts go to their targets at once.
-pub fn advance_replica_counts(
+pub(crate) fn advance_replica_counts(
     workload: &str,
     total: u32,
     seats: &mut [ClusterAllocation<'_>],

@@ -16,7 +16,7 @@ use crate::planner::observed_state::ObservedState;
 use crate::shares::key_of;
 use crate::workloads::{Scale, Workload, Workloads};
 
-pub struct DividedVersions<'a> {
+pub(crate) struct DividedVersions<'a> {
     observed: &'a ObservedState,
     /// Name of the snapshot with the current selection, if there is one.
     current: Option<&'a str>,
@@ -29,7 +29,7 @@ pub struct DividedVersions<'a> {
 }
 
 impl<'a> DividedVersions<'a> {
-    pub fn new(
+    pub(super) fn new(
         context: &PlanContext<'a>,
         divided: &'a [Workload],
         parties: &'a [DivisionParticipant<'a>],
@@ -47,7 +47,11 @@ impl<'a> DividedVersions<'a> {
 
     /// Whether a binding's version divides a workload. If that is unknown, a new version does, so that it never starts
     /// with the total.
-    pub fn divides_workload(&mut self, party: &DivisionParticipant<'a>, workload: &str) -> bool {
+    pub(crate) fn divides_workload(
+        &mut self,
+        party: &DivisionParticipant<'a>,
+        workload: &str,
+    ) -> bool {
         let Some(snapshot) = party.snapshot() else {
             return false;
         };
@@ -68,7 +72,7 @@ impl<'a> DividedVersions<'a> {
 
     /// The divided Deployments of a binding's version, unless that is the current one. The path of a custom resource's
     /// count would need its CRD.
-    pub fn earlier_deployments(&mut self, party: &DivisionParticipant<'a>) -> Vec<Workload> {
+    pub(crate) fn earlier_deployments(&mut self, party: &DivisionParticipant<'a>) -> Vec<Workload> {
         let snapshot = party.snapshot().filter(|it| Some(*it) != self.current);
         let found = snapshot.and_then(|snapshot| self.snapshot_workloads(snapshot));
         let all = found.into_iter().flat_map(|all| &all.divided);
@@ -78,7 +82,7 @@ impl<'a> DividedVersions<'a> {
     }
 
     /// Whether a binding's version may divide a workload for which it has no count.
-    pub fn lacks_count(&mut self, party: &DivisionParticipant<'a>) -> bool {
+    pub(crate) fn lacks_count(&mut self, party: &DivisionParticipant<'a>) -> bool {
         let has_count = |key: &String| party.stored_replica_count(key).is_some();
         party
             .snapshot()

@@ -14,7 +14,7 @@ use crate::workloads::{Workload, Workloads};
 
 /// The former workloads. The total of each is the first of these that exists: the remembered one, the sum of the
 /// stored counts, and the count in the snapshot that a cluster returns to.
-pub fn of<'a>(
+pub(crate) fn of<'a>(
     all: &Workloads,
     parties: &'a [DivisionParticipant<'a>],
     versions: &mut DividedVersions<'a>,

@@ -21,7 +21,7 @@ use crate::planner::observed_state::ObservedState;
 use crate::planner::stored::ServingState;
 
 /// A cluster whose binding exists after the plan's writes, and is not being deleted.
-pub struct DivisionParticipant<'a> {
+pub(crate) struct DivisionParticipant<'a> {
     plan: &'a ClusterPlan<'a>,
     /// Its stored shares.
     pub stored: Option<&'a Shares>,
@@ -32,32 +32,32 @@ pub struct DivisionParticipant<'a> {
 }
 
 impl<'a> DivisionParticipant<'a> {
-    pub fn cluster(&self) -> &'a str {
+    pub(super) fn cluster(&self) -> &'a str {
         &self.plan.name
     }
 
-    pub const fn has_binding(&self) -> bool {
+    pub(super) const fn has_binding(&self) -> bool {
         self.plan.stored.is_some()
     }
 
     /// Name of its resource snapshot after the plan.
-    pub fn snapshot(&self) -> Option<&'a str> {
+    pub(super) fn snapshot(&self) -> Option<&'a str> {
         Some(&self.plan.version_after_plan()?.snapshot)
     }
 
     /// Whether the plan gives it another resource snapshot.
-    pub fn changes_version(&self) -> bool {
+    pub(crate) fn changes_version(&self) -> bool {
         self.plan.version_before_plan().map(|it| &*it.snapshot) != self.snapshot()
     }
 
-    pub fn reports_diff(&self) -> bool {
+    pub(super) fn reports_diff(&self) -> bool {
         self.plan
             .version_after_plan()
             .is_some_and(|it| it.apply.reports_diff())
     }
 
     /// Its stored count of a workload.
-    pub fn stored_replica_count(&self, workload: &str) -> Option<ReplicaCount> {
+    pub(crate) fn stored_replica_count(&self, workload: &str) -> Option<ReplicaCount> {
         let share = self.stored?.workloads.get(workload)?;
         Some(ReplicaCount {
             all: share.count,
@@ -69,12 +69,16 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// The last report about a workload.
-    pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
         self.plan.stored?.reported_replicas(workload)
     }
 
     /// How many of its replicas were available at the last report; none if that is unknown.
-    pub fn available_replicas(&self, context: &PlanContext<'_>, workload: &str) -> Option<u32> {
+    pub(super) fn available_replicas(
+        &self,
+        context: &PlanContext<'_>,
+        workload: &str,
+    ) -> Option<u32> {
         let stored = self
             .plan
             .stored
@@ -83,7 +87,7 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// What its cluster says about a workload. The report of one that is unhealthy or silent counts only for `earlier`.
-    pub fn replica_availability(
+    pub(crate) fn replica_availability(
         &self,
         context: &PlanContext<'_>,
         workload: &str,
@@ -134,7 +138,7 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// When the replicas that are not available count as lost. Only a class with `failover` has such a time.
-    pub fn availability_deadline(&self, context: &PlanContext<'_>) -> Option<Timestamp> {
+    pub(crate) fn availability_deadline(&self, context: &PlanContext<'_>) -> Option<Timestamp> {
         let since = self.plan.stored?.reported.as_ref()?.short_since?;
         since
             .checked_add(context.failover_settings()?.timeout())
@@ -142,14 +146,14 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// When its replicas count as available, if that can't be tracked.
-    pub fn available_at(&self) -> Option<Timestamp> {
+    pub(crate) fn available_at(&self) -> Option<Timestamp> {
         match self.served?.readiness {
             Readiness::ReadyAt(at) if self.stored.is_some() => Some(at),
             _ => None,
         }
     }
 
-    pub fn has_overrides(&self, observed: &ObservedState) -> bool {
+    pub(super) fn has_overrides(&self, observed: &ObservedState) -> bool {
         self.plan.version_after_plan().is_some_and(|it| {
             it.overrides != Lists::default()
                 || !observed.overrides.cluster_rules(&it.snapshot).is_empty()
@@ -157,7 +161,11 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// Whether an override keeps an object off its cluster.
-    pub fn is_excluded_by_override(&self, observed: &ObservedState, id: &ObjectId<'_>) -> bool {
+    pub(crate) fn is_excluded_by_override(
+        &self,
+        observed: &ObservedState,
+        id: &ObjectId<'_>,
+    ) -> bool {
         let (key, name, overrides) = (observed.key(), self.cluster(), &observed.overrides);
         let labels = self.plan.pinned_labels().unwrap_or(overrides.labels(name));
         let own = self.snapshot().map(|it| overrides.cluster_rules(it));
@@ -182,7 +190,7 @@ impl<'a> DivisionParticipant<'a> {
 }
 
 /// The parties of a plan, in the order of its clusters.
-pub fn of<'a>(
+pub(crate) fn of<'a>(
     context: &PlanContext<'_>,
     clusters: &'a ClusterPlans<'a>,
     rules: Option<&Rules<'_>>,
@@ -268,7 +276,7 @@ fn division_role(plan: &ClusterPlan<'_>, is_ill: bool) -> DivisionRole {
 }
 
 /// The workloads that a snapshot is known to divide, because a binding with that snapshot has a count for them.
-pub fn recorded_divided_workloads<'a>(
+pub(crate) fn recorded_divided_workloads<'a>(
     parties: &[DivisionParticipant<'a>],
 ) -> BTreeSet<(&'a str, &'a str)> {
     let mut known = BTreeSet::new();

@@ -15,7 +15,7 @@ use crate::workloads::Workload;
 const NAMED: usize = 5;
 
 /// The state of one workload.
-pub struct WorkloadDivisionStatus {
+pub(crate) struct WorkloadDivisionStatus {
     reason: Reason,
     message: String,
     /// The replicas that no cluster can run, with the workload's name.
@@ -24,7 +24,7 @@ pub struct WorkloadDivisionStatus {
 
 /// What a step of the division has found.
 #[derive(Default)]
-pub struct DivisionFindings<'a> {
+pub(crate) struct DivisionFindings<'a> {
     pub leftover: UnassignedReplicas,
     /// Selected clusters that take no part until they have a version.
     pub newcomers: Vec<&'a str>,
@@ -34,7 +34,7 @@ pub struct DivisionFindings<'a> {
 }
 
 impl WorkloadDivisionStatus {
-    pub fn new(reason: Reason, message: String) -> Self {
+    pub(super) fn new(reason: Reason, message: String) -> Self {
         Self {
             reason,
             message,
@@ -43,7 +43,7 @@ impl WorkloadDivisionStatus {
     }
 
     /// The counts of a workload that has no rules. The `outgoing` clusters can't give theirs away.
-    pub fn for_frozen_counts(workload: &Workload, sum: u64, outgoing: &[&str]) -> Self {
+    pub(crate) fn for_frozen_counts(workload: &Workload, sum: u64, outgoing: &[&str]) -> Self {
         let message = format!(
             "{} keeps its {}, for a total of {}, because the placement has no class with spec.replicas; name one, or \
              remove the annotation {DIVIDE_REPLICAS} to run the total on each cluster",
@@ -70,7 +70,7 @@ impl WorkloadDivisionStatus {
         finding
     }
 
-    pub fn of(
+    pub(super) fn of(
         workload: &Workload,
         seats: &[ClusterAllocation<'_>],
         facts: &DivisionFindings<'_>,
@@ -326,7 +326,7 @@ impl std::fmt::Display for ReplicaTally<'_> {
 }
 
 /// The reason and the message for all workloads, with the most urgent first; none without workloads.
-pub fn of(findings: &[WorkloadDivisionStatus]) -> Option<(Reason, String)> {
+pub(crate) fn of(findings: &[WorkloadDivisionStatus]) -> Option<(Reason, String)> {
     let sorted: BTreeSet<_> = findings.iter().map(|it| (it.reason, &it.message)).collect();
     let named = sorted.iter().take(NAMED);
     let mut parts: Vec<String> = named.map(|(_, message)| (*message).clone()).collect();

@@ -32,7 +32,7 @@ const CATCH_UP: &str = "catch-up";
 /// What has started and succeeded.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(default, rename_all = "camelCase")]
-pub struct AutoRunRecord {
+pub(crate) struct AutoRunRecord {
     /// UID of the last automatic run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
@@ -54,19 +54,19 @@ pub struct AutoRunRecord {
 
 /// Identifies a stage by its selector. A name would not do: another strategy may give it to other clusters.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StageId(String);
+pub(crate) struct StageId(String);
 
-pub type StageIds = BTreeSet<StageId>;
+pub(crate) type StageIds = BTreeSet<StageId>;
 
 impl StageId {
-    pub fn of(stage: &StageConfig) -> Self {
+    pub(crate) fn of(stage: &StageConfig) -> Self {
         Self(digest(&json!(stage.label_selector)))
     }
 }
 
 /// The last success.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
-pub struct LastSuccessRecord {
+pub(crate) struct LastSuccessRecord {
     /// Name of the last run that succeeded, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
@@ -99,7 +99,7 @@ impl LastSuccessRecord {
 
 /// A version of a placement for all its clusters, as it is stored.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
-pub struct RecordedVersion {
+pub(crate) struct RecordedVersion {
     /// Digest of the content of resources and overrides, and of the apply strategy. Unlike names and indexes, it is
     /// the same after a restore. It is empty if the version was never seen as the latest.
     pub digest: String,
@@ -117,7 +117,7 @@ pub struct RecordedVersion {
 /// Why the hub has created a run.
 #[derive(Serialize, Deserialize, Clone, Debug)]
 #[serde(rename_all = "camelCase")]
-pub struct AutoRunIntent {
+pub(crate) struct AutoRunIntent {
     /// UID of the previous automatic run, or else of the placement.
     pub after: String,
     pub version: RecordedVersion,
@@ -131,7 +131,7 @@ pub struct AutoRunIntent {
 
 /// Whether a run that is not initialized may start.
 #[derive(Debug)]
-pub enum RunAdmission {
+pub(crate) enum RunAdmission {
     /// A user has created it, or the record names it.
     Admitted,
     /// It is the next automatic run, and must be recorded first.
@@ -142,22 +142,22 @@ pub enum RunAdmission {
 
 impl AutoRunRecord {
     /// The record of a placement. If it is lost, the placement's runs and bindings show what has started.
-    pub fn of(placement: &Placement) -> Self {
+    pub(crate) fn of(placement: &Placement) -> Self {
         let text = placement.annotations().get(AUTO_RUN_RECORD);
         text.and_then(|text| serde_json::from_str(text).ok())
             .unwrap_or_default()
     }
 
-    pub fn last_succeeded_version(&self) -> Option<&RecordedVersion> {
+    pub(crate) fn last_succeeded_version(&self) -> Option<&RecordedVersion> {
         self.success.as_ref()?.version.as_ref()
     }
 
     /// [`AutoRunIntent::after`] of the next run.
-    pub fn last_uid(&self, observed: &ObservedState) -> String {
+    pub(crate) fn last_uid(&self, observed: &ObservedState) -> String {
         self.run.clone().unwrap_or_else(|| observed.uid())
     }
 
-    pub fn admission(&self, observed: &ObservedState, run: &UpdateRun) -> RunAdmission {
+    pub(crate) fn admission(&self, observed: &ObservedState, run: &UpdateRun) -> RunAdmission {
         if !is_automatic(run) || self.run.is_some() && self.run == run.metadata.uid {
             return RunAdmission::Admitted;
         }
@@ -168,7 +168,7 @@ impl AutoRunRecord {
     }
 
     /// The record with the next automatic run.
-    pub fn with_run(&self, run: &UpdateRun, intent: AutoRunIntent) -> Self {
+    pub(crate) fn with_run(&self, run: &UpdateRun, intent: AutoRunIntent) -> Self {
         let mut next = self.clone();
         next.run = run.uid();
         if intent.catch_up.is_none() {
@@ -181,7 +181,7 @@ impl AutoRunRecord {
 
 impl RecordedVersion {
     /// The version that is on the hub now.
-    pub fn latest(observed: &ObservedState, latest: &LatestSnapshot) -> Self {
+    pub(crate) fn latest(observed: &ObservedState, latest: &LatestSnapshot) -> Self {
         let current = observed.overrides.current_versions();
         let content =
             |version: &Version| json!([version.parent().to_string(), version.spec_json()]);
@@ -203,7 +203,7 @@ impl RecordedVersion {
 
     /// An earlier version, if its snapshot exists. `clusters` have had it, with these override snapshots. They show
     /// nothing about the overrides for other clusters, so the current ones count there.
-    pub fn earlier<'a>(
+    pub(crate) fn earlier<'a>(
         observed: &ObservedState,
         index: u64,
         apply: Option<&ApplyStrategy>,
@@ -235,7 +235,7 @@ impl RecordedVersion {
     }
 
     /// Name of the version's resource snapshot, if that exists.
-    pub fn snapshot(&self, observed: &ObservedState) -> Option<String> {
+    pub(crate) fn snapshot(&self, observed: &ObservedState) -> Option<String> {
         let (_, group) = observed.groups.iter().find(|(at, _)| **at == self.index)?;
         let is_it =
             group.is_complete() && group.hash().map(short_hash).as_ref() == Some(&self.hash);
@@ -243,17 +243,17 @@ impl RecordedVersion {
     }
 
     /// Whether two records are about the same version. Its index may have changed.
-    pub fn is_same_as(&self, other: &Self) -> bool {
+    pub(crate) fn is_same_as(&self, other: &Self) -> bool {
         self == other || !self.digest.is_empty() && self.digest == other.digest
     }
 
-    pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
+    pub(crate) fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
         self.overrides.iter().map(|text| key_of(text))
     }
 
     /// Whether this has the content of `latest`, whatever the snapshots are called. `find` looks up an override
     /// snapshot.
-    pub fn has_content_of(
+    pub(crate) fn has_content_of(
         &self,
         latest: &Self,
         find: &dyn Fn(&ObjectKey) -> Option<Version>,
@@ -274,7 +274,7 @@ impl RecordedVersion {
 }
 
 /// Reads `NAME` or `NAMESPACE/NAME`.
-pub fn key_of(text: &str) -> ObjectKey {
+pub(crate) fn key_of(text: &str) -> ObjectKey {
     match text.split_once('/') {
         Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
         None => ObjectKey::cluster(text),
@@ -282,12 +282,12 @@ pub fn key_of(text: &str) -> ObjectKey {
 }
 
 impl AutoRunIntent {
-    pub fn of(run: &UpdateRun) -> Option<Self> {
+    pub(crate) fn of(run: &UpdateRun) -> Option<Self> {
         serde_json::from_str(run.annotations().get(keys::AUTO_RUN_INTENT)?).ok()
     }
 
     /// Marks a run as automatic.
-    pub fn write_to(&self, run: &mut UpdateRun) {
+    pub(crate) fn write_to(&self, run: &mut UpdateRun) {
         let kind = self.catch_up.as_ref().map_or(VERSION, |_| CATCH_UP);
         run.labels_mut()
             .insert(AUTO_RUN.to_owned(), kind.to_owned());
@@ -302,15 +302,15 @@ fn non_default_apply_strategy(apply: Option<&ApplyStrategy>) -> Option<ApplyStra
     (apply != EffectiveApply::of(None)).then(|| apply.to_strategy())
 }
 
-pub fn is_automatic(run: &UpdateRun) -> bool {
+pub(crate) fn is_automatic(run: &UpdateRun) -> bool {
     run.labels().contains_key(AUTO_RUN)
 }
 
-pub fn is_catch_up(run: &UpdateRun) -> bool {
+pub(crate) fn is_catch_up(run: &UpdateRun) -> bool {
     run.labels().get(AUTO_RUN).is_some_and(|it| it == CATCH_UP)
 }
 
-pub fn digest(value: &serde_json::Value) -> String {
+pub(crate) fn digest(value: &serde_json::Value) -> String {
     short_hash(&Digest::of_json(value).to_string())
 }
 

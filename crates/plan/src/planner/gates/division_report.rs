@@ -16,7 +16,7 @@ const LONGEST: usize = 2048;
 
 /// The reasons of the condition ReplicasDivided, with the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
+pub(crate) enum Reason {
     /// A workload asks for division, but can't be divided.
     WorkloadRefused,
     /// An autoscaler on a cluster or an override sets a count, too.
@@ -112,21 +112,21 @@ const REASONS: [(Reason, &str, Status, Option<State>); 11] = [
 
 /// The state of a placement's division. By default it divides nothing, and has no condition.
 #[derive(Debug, Default)]
-pub struct DivisionReport {
+pub(crate) struct DivisionReport {
     note: Option<(Reason, String)>,
     /// The workloads with replicas that no cluster can run, and their number.
     pub missing: Vec<(String, u32)>,
 }
 
 impl DivisionReport {
-    pub fn new(reason: Reason, message: &str) -> Self {
+    pub(crate) fn new(reason: Reason, message: &str) -> Self {
         Self {
             note: Some((reason, text::shortened(message, LONGEST))),
             missing: Vec::new(),
         }
     }
 
-    pub fn reason(&self) -> Option<Reason> {
+    pub(crate) fn reason(&self) -> Option<Reason> {
         self.note.as_ref().map(|(reason, _)| *reason)
     }
 
@@ -138,7 +138,7 @@ impl DivisionReport {
     }
 
     /// Sets or removes the condition.
-    pub fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
+    pub(crate) fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
         let list = status.conditions.get_or_insert_default();
         let row = REASONS.iter().find(|row| Some(row.0) == self.reason());
         let Some(((_, reason, status, _), (_, message))) = row.zip(self.note.as_ref()) else {
@@ -160,7 +160,7 @@ impl DivisionReport {
 }
 
 /// Why its replicas keep a placement from being ready, according to the condition in its status.
-pub fn readiness_blocker(status: &PlacementStatus) -> Option<Readiness> {
+pub(crate) fn readiness_blocker(status: &PlacementStatus) -> Option<Readiness> {
     let condition = find(status.conditions.as_deref()?, REPLICAS_DIVIDED)?;
     let (_, reason, _, state) = REASONS.iter().find(|row| row.1 == condition.reason)?;
     Some(Readiness::new((*state)?, reason, &condition.message))

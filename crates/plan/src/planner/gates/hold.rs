@@ -12,7 +12,7 @@ use crate::planner::observed_state::ObservedState;
 
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RolloutChange {
+pub(crate) enum RolloutChange {
     /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
     /// version, or the rolling update heads for it. See [`ObservedState::allows_change`].
     NewTarget,
@@ -42,7 +42,7 @@ pub enum RolloutChange {
 
 /// Something that holds changes back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RolloutHold {
+pub(crate) enum RolloutHold {
     /// The class can't be used.
     ClassProblem,
     /// The dependencies can't be resolved.
@@ -77,7 +77,7 @@ pub enum RolloutHold {
 
 /// How much of an update run waits for a hold on one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HoldScope {
+pub(crate) enum HoldScope {
     /// Only that cluster. The run goes on with the others of its stage.
     Cluster,
     /// The whole run, unless it has started that cluster.
@@ -88,7 +88,7 @@ pub enum HoldScope {
 
 /// The upgrade of a dependency that a cluster waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DependencyUpgrade {
+pub(crate) struct DependencyUpgrade {
     pub dependency: String,
     pub has_failed: bool,
 }
@@ -105,7 +105,7 @@ impl DependencyUpgrade {
 }
 
 impl RolloutHold {
-    pub const fn blocks_change(&self, change: RolloutChange) -> bool {
+    pub(crate) const fn blocks_change(&self, change: RolloutChange) -> bool {
         use RolloutChange::{
             Adopt, CatchUp, Follow, NewCopy, NewTarget, Removal, Replacement, Rollback, Settings,
             Undo, Update,
@@ -131,7 +131,7 @@ impl RolloutHold {
     }
 
     /// The gate that a user can skip to end the hold.
-    pub const fn skippable_gate(&self) -> Option<SkippableGate> {
+    pub(crate) const fn skippable_gate(&self) -> Option<SkippableGate> {
         match self {
             Self::Window(_) | Self::TimeZone(_) => Some(SkippableGate::Windows),
             Self::DependencyProblem | Self::Dependency(_) | Self::Upgrade(_) | Self::Settling => {
@@ -149,16 +149,16 @@ impl RolloutHold {
         }
     }
 
-    pub fn is_window(&self) -> bool {
+    pub(crate) fn is_window(&self) -> bool {
         self.skippable_gate() == Some(SkippableGate::Windows)
     }
 
-    pub fn is_skipped(&self, skipped: &[SkippableGate]) -> bool {
+    pub(crate) fn is_skipped(&self, skipped: &[SkippableGate]) -> bool {
         self.skippable_gate()
             .is_some_and(|gate| skipped.contains(&gate))
     }
 
-    pub const fn scope(&self) -> HoldScope {
+    pub(crate) const fn scope(&self) -> HoldScope {
         match self {
             Self::ClassProblem | Self::DependencyProblem | Self::Paused => HoldScope::Placement,
             // The run must not pass the new copy over, because the next cluster may be the last one that serves.
@@ -179,7 +179,7 @@ impl RolloutHold {
 
     /// What an update run reports while it waits for this hold on a cluster; none if runs don't wait for it.
     #[allow(clippy::match_same_arms, reason = "the reasons differ")]
-    pub fn to_run_wait(&self, observed: &ObservedState, cluster: &str) -> Option<Wait> {
+    pub(crate) fn to_run_wait(&self, observed: &ObservedState, cluster: &str) -> Option<Wait> {
         let stuck = |problem: Option<&Problem>| {
             let why = problem.map_or("its gates are unknown", |it| &it.message);
             Wait::stuck(format!("because {why}"))
@@ -212,7 +212,7 @@ impl RolloutHold {
 
 /// The gates that clusters wait for.
 #[derive(Clone, Debug, Default)]
-pub struct BlockingGates {
+pub(crate) struct BlockingGates {
     pub by_problem: bool,
     pub by_pause: bool,
     /// The paused clusters that the rollout would change.
@@ -228,7 +228,7 @@ pub struct BlockingGates {
 }
 
 impl BlockingGates {
-    pub fn add(&mut self, cluster: &str, hold: &RolloutHold) {
+    pub(crate) fn add(&mut self, cluster: &str, hold: &RolloutHold) {
         match hold {
             RolloutHold::ClassProblem | RolloutHold::DependencyProblem => self.by_problem = true,
             RolloutHold::Paused => self.by_pause = true,
@@ -267,7 +267,7 @@ impl BlockingGates {
         }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !(self.by_problem || self.by_pause)
             && self.by_cluster_pause.is_empty()
             && self.by_window.is_none()

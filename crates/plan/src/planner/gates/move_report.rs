@@ -13,7 +13,7 @@ const LONGEST: usize = 2048;
 
 /// The state of each move. A condition without notes is removed.
 #[derive(Debug, Default)]
-pub struct MoveReport {
+pub(crate) struct MoveReport {
     notes: Vec<(MoveCondition, MoveState, String)>,
     /// No cluster is known to serve the app.
     pub serves_nothing: bool,
@@ -21,16 +21,21 @@ pub struct MoveReport {
 
 impl MoveReport {
     /// Adds a sentence to a condition.
-    pub fn add_message(&mut self, condition: MoveCondition, state: MoveState, sentence: String) {
+    pub(crate) fn add_message(
+        &mut self,
+        condition: MoveCondition,
+        state: MoveState,
+        sentence: String,
+    ) {
         self.notes.push((condition, state, sentence));
     }
 
-    pub fn has_condition(&self, condition: MoveCondition) -> bool {
+    pub(crate) fn has_condition(&self, condition: MoveCondition) -> bool {
         self.notes.iter().any(|(of, ..)| *of == condition)
     }
 
     /// A condition with the reason of its most urgent note.
-    pub fn condition(
+    pub(crate) fn condition(
         &self,
         condition: MoveCondition,
         generation: Option<i64>,

@@ -29,14 +29,14 @@ const LONGEST: usize = 1024;
 
 /// The state of one gate.
 #[derive(Clone, Debug)]
-pub struct GateNote {
+pub(crate) struct GateNote {
     is_true: bool,
     pub reason: GateReason,
     pub message: String,
 }
 
 impl GateNote {
-    pub fn new(reason: GateReason, message: &str) -> Self {
+    pub(crate) fn new(reason: GateReason, message: &str) -> Self {
         use GateReason::{ClassValid, DependenciesMet, RunInProgress, UpToDate};
         Self {
             is_true: [ClassValid, DependenciesMet, RunInProgress, UpToDate].contains(&reason),
@@ -50,7 +50,7 @@ impl GateNote {
     }
 
     /// Whether the placement needs a user's action. A missing object may come with the same apply.
-    pub const fn readiness_state(&self) -> State {
+    pub(crate) const fn readiness_state(&self) -> State {
         match self.reason {
             GateReason::ClassInvalid
             | GateReason::ClassNotAllowed
@@ -81,7 +81,7 @@ pub(crate) struct TurnWait {
 
 /// The state of a placement's gates. A gate without a note has no condition.
 #[derive(Debug, Default)]
-pub struct Report {
+pub(crate) struct Report {
     pub class: Option<GateNote>,
     pub auto_run: Option<GateNote>,
     /// The part of the class that can't apply.
@@ -126,7 +126,7 @@ pub struct Report {
 
 impl Report {
     /// Adds the notes about the class, a pause, the windows and the dependencies.
-    pub fn add_gate_notes(&mut self, observed: &ObservedState, held: BlockingGates) {
+    pub(crate) fn add_gate_notes(&mut self, observed: &ObservedState, held: BlockingGates) {
         self.class = observed.class.as_ref().map(|class| match class {
             Ok(class) => GateNote::new(
                 GateReason::ClassValid,
@@ -164,12 +164,12 @@ impl Report {
         self.held = held;
     }
 
-    pub const fn pause_note(&self) -> Option<&GateNote> {
+    pub(crate) const fn pause_note(&self) -> Option<&GateNote> {
         self.pause.as_ref()
     }
 
     /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.
-    pub fn rollout_blocker(&self, is_idle: bool) -> Option<&GateNote> {
+    pub(crate) fn rollout_blocker(&self, is_idle: bool) -> Option<&GateNote> {
         let per_cluster = [GateReason::DependencyNotReady, GateReason::DependencyFailed];
         let is_problem = |note: &&GateNote| !note.is_true && !per_cluster.contains(&note.reason);
         let problems = self.class.iter().chain(&self.dependencies);
@@ -191,14 +191,14 @@ impl Report {
     }
 
     /// Why a version that all clusters have is not accepted: its checks still measure, or its run did not succeed.
-    pub fn readiness_blocker(&self) -> Option<&GateNote> {
+    pub(crate) fn readiness_blocker(&self) -> Option<&GateNote> {
         let failed = self.auto_run.as_ref();
         let failed = failed.filter(|note| note.reason == GateReason::VersionNotRolledOut);
         self.measuring.as_ref().or(failed)
     }
 
     /// Sets and removes the conditions.
-    pub fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
+    pub(crate) fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
         let list = status.conditions.get_or_insert_default();
         let mut is_set = self.write_decisions(observed, list);
         for (type_, note) in [
@@ -290,7 +290,7 @@ impl Report {
 }
 
 /// Names the paused clusters that the rollout would change, with the first one's pause.
-pub fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
+pub(crate) fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
     let mut all = Vec::from_iter(&held.by_cluster_pause);
     all.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
     let ((first, pause), others) = all.split_first()?;

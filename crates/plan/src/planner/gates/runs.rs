@@ -61,7 +61,7 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
 }
 
 /// Why a class can't gate the runs of a strategy.
-pub fn unknown_stage_error(
+pub(crate) fn unknown_stage_error(
     class: &Class,
     name: &str,
     strategy: &UpdateStrategySpec,
@@ -96,7 +96,7 @@ pub fn metric_check_name(run: &UpdateRun, stage: &str, check: &str, is_dry_run: 
 
 /// Whether a check has let its stage go on, or has stopped it. A dry run does neither, so it only has to exist.
 #[must_use]
-pub fn has_verdict(object: &MetricCheck) -> bool {
+pub(crate) fn has_verdict(object: &MetricCheck) -> bool {
     let phase = object
         .status
         .as_ref()

@@ -63,7 +63,7 @@ pub(super) struct UnusedClassParts {
 
 impl UnusedClassParts {
     /// None if the whole class applies.
-    pub fn of(observed: &ObservedState) -> Option<Self> {
+    pub(super) fn of(observed: &ObservedState) -> Option<Self> {
         let class = observed.class()?;
         let name = class.name();
         let runs = unused_by_strategy(class, observed).map(|unused| Self {
@@ -82,7 +82,7 @@ impl UnusedClassParts {
         })
     }
 
-    pub fn condition(&self, observed_generation: Option<i64>) -> NewCondition<'static> {
+    pub(super) fn condition(&self, observed_generation: Option<i64>) -> NewCondition<'static> {
         NewCondition {
             type_: GateCondition::ClassApplied.as_str(),
             status: Status::False,

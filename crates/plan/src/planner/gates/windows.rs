@@ -13,7 +13,7 @@ use super::hold::RolloutHold;
 use crate::planner::observed_state::ObservedState;
 use crate::record::Labels;
 
-pub struct WindowStates<'a> {
+pub(crate) struct WindowStates<'a> {
     windows: Option<&'a Windows>,
     now: Timestamp,
     /// The stage of each cluster in the runs that have started.
@@ -24,7 +24,7 @@ pub struct WindowStates<'a> {
 }
 
 impl<'a> WindowStates<'a> {
-    pub fn new(observed: &'a ObservedState) -> Self {
+    pub(crate) fn new(observed: &'a ObservedState) -> Self {
         let windows = observed
             .class()
             .map(Class::windows)
@@ -61,7 +61,7 @@ impl<'a> WindowStates<'a> {
     }
 
     /// What holds a cluster if its windows allow no update now.
-    pub fn hold_for_cluster(&self, cluster: &str, labels: &Labels) -> Option<RolloutHold> {
+    pub(crate) fn hold_for_cluster(&self, cluster: &str, labels: &Labels) -> Option<RolloutHold> {
         self.hold_at(cluster, labels, self.now)
     }
 
@@ -78,7 +78,7 @@ impl<'a> WindowStates<'a> {
     }
 
     /// Whether a cluster's windows have been closed without a break since this time.
-    pub fn is_closed_since(&self, cluster: &str, labels: &Labels, since: Timestamp) -> bool {
+    pub(crate) fn is_closed_since(&self, cluster: &str, labels: &Labels, since: Timestamp) -> bool {
         self.hold_for_cluster(cluster, labels).is_some()
             && matches!(self.hold_at(cluster, labels, since), Some(RolloutHold::Window(it)) if it.opens_at.is_none_or(|at| at > self.now))
     }
@@ -106,7 +106,7 @@ impl<'a> WindowStates<'a> {
     }
 
     /// The state of the windows, if they are closed, and none of them depends on the cluster.
-    pub fn common_closed_window(&self) -> Option<Closed> {
+    pub(crate) fn common_closed_window(&self) -> Option<Closed> {
         self.windows.filter(|it| it.are_same_for_all_clusters())?;
         match self.hold_for_cluster("", &Labels::new())? {
             RolloutHold::Window(closed) => Some(closed),
@@ -115,7 +115,7 @@ impl<'a> WindowStates<'a> {
     }
 
     /// When to ask again for the clusters that were asked for so far.
-    pub fn next_change(&self) -> Option<Timestamp> {
+    pub(crate) fn next_change(&self) -> Option<Timestamp> {
         self.known
             .borrow()
             .values()

@@ -10,9 +10,8 @@ use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
-use windlass_scheduler::Unselected;
 use windlass_scheduler::division::{Quota, Rules};
-use windlass_scheduler::{ClusterView, Schedule};
+use windlass_scheduler::{ClusterView, Schedule, Unselected};
 
 use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
@@ -41,7 +40,7 @@ pub(super) struct NewCopyRequirements<'a> {
 }
 
 impl<'a> NewCopyRequirements<'a> {
-    pub fn of(context: &'a PlanContext<'a>) -> Self {
+    pub(super) fn of(context: &'a PlanContext<'a>) -> Self {
         let divides = replicas::workloads_to_divide(context.observed)
             .is_some_and(|it| !it.divided.is_empty());
         let spec = context
@@ -74,7 +73,7 @@ impl<'a> NewCopyRequirements<'a> {
     }
 
     /// Why a cluster can't get a new copy.
-    pub fn why_ineligible(&self, cluster: &str) -> Option<String> {
+    pub(crate) fn why_ineligible(&self, cluster: &str) -> Option<String> {
         if self
             .context
             .member(cluster)

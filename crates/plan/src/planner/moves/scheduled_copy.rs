@@ -81,12 +81,12 @@ impl<'a, 'b> ClusterCopy<'a, 'b> {
         })
     }
 
-    pub const fn is_healthy(&self) -> bool {
+    pub(super) const fn is_healthy(&self) -> bool {
         self.unhealthy.is_none()
     }
 
     /// Whether it is healthy, or only lacks nodes for a copy that has never run. That copy may be the very cause.
-    pub fn can_be_tried(&self) -> bool {
+    pub(crate) fn can_be_tried(&self) -> bool {
         self.unhealthy.is_none_or(|it| {
             it.cause == Cause::NoNodes
                 && self.is_pending_replacement()
@@ -95,46 +95,46 @@ impl<'a, 'b> ClusterCopy<'a, 'b> {
     }
 
     /// Whether the version and the replicas that it has been given are available.
-    pub fn is_available(&self) -> bool {
+    pub(super) fn is_available(&self) -> bool {
         self.is_healthy() && self.readiness == Readiness::Ready && self.update.is_none()
     }
 
-    pub fn is_failed_over(&self) -> bool {
+    pub(super) fn is_failed_over(&self) -> bool {
         self.record.failed_over.is_some()
     }
 
-    pub fn is_evicting(&self) -> bool {
+    pub(crate) fn is_evicting(&self) -> bool {
         self.record.evicting.is_some()
     }
 
-    pub fn is_divided(&self) -> bool {
+    pub(super) fn is_divided(&self) -> bool {
         self.record.replicas.is_some()
     }
 
-    pub const fn has_version(&self) -> bool {
+    pub(super) const fn has_version(&self) -> bool {
         self.stored.version.is_some()
     }
 
     /// Why the copy was added; none for an original.
-    pub fn move_reason(&self) -> Option<MoveReason> {
+    pub(crate) fn move_reason(&self) -> Option<MoveReason> {
         self.record.replacement.as_ref().map(|it| it.reason)
     }
 
-    pub fn is_pending_replacement(&self) -> bool {
+    pub(crate) fn is_pending_replacement(&self) -> bool {
         self.record.is_pending_replacement()
     }
 
-    pub fn is_pending_failover_replacement(&self) -> bool {
+    pub(crate) fn is_pending_failover_replacement(&self) -> bool {
         self.is_pending_replacement() && self.move_reason() == Some(MoveReason::Failover)
     }
 
     /// Whether it is a replacement that has never been available, and has a successor.
-    pub fn is_abandoned_replacement(&self) -> bool {
+    pub(crate) fn is_abandoned_replacement(&self) -> bool {
         self.is_pending_replacement() && self.is_failed_over()
     }
 
     /// Whether it is a replacement for a copy that had volumes.
-    pub fn has_recorded_volumes(&self) -> bool {
+    pub(crate) fn has_recorded_volumes(&self) -> bool {
         self.record
             .replacement
             .as_ref()
@@ -142,7 +142,7 @@ impl<'a, 'b> ClusterCopy<'a, 'b> {
     }
 
     /// A step of a move from this copy, which the write of its binding takes.
-    pub fn new_move_step(
+    pub(crate) fn new_move_step(
         &self,
         phase: Phase,
         reason: MoveReason,
@@ -172,7 +172,7 @@ pub(super) struct ScheduledCopy<'a, 'b> {
 
 impl<'a, 'b> ScheduledCopy<'a, 'b> {
     /// All scheduled copies, without the bindings that are no longer selected.
-    pub fn all(context: &PlanContext<'a>, clusters: &'b mut ClusterPlans<'a>) -> Vec<Self> {
+    pub(super) fn all(context: &PlanContext<'a>, clusters: &'b mut ClusterPlans<'a>) -> Vec<Self> {
         let own = clusters.partition_duplicates().0.into_iter();
         let own = own.filter(|it| it.role.is_selected() || !it.role.is_decided());
         let own = own.filter_map(|it| ClusterCopy::of(context, it));
@@ -191,19 +191,19 @@ impl<'a, 'b> ScheduledCopy<'a, 'b> {
             .collect()
     }
 
-    pub fn find(&self, cluster: &str) -> Option<&ClusterCopy<'a, 'b>> {
+    pub(super) fn find(&self, cluster: &str) -> Option<&ClusterCopy<'a, 'b>> {
         self.copies.iter().find(|copy| copy.name == cluster)
     }
 
     /// The binding of a cluster, and then the others, the one that has failed over last first.
-    pub fn lineage(&self, cluster: &str) -> Vec<&'a StoredBinding<'a>> {
+    pub(crate) fn lineage(&self, cluster: &str) -> Vec<&'a StoredBinding<'a>> {
         let mut all = Vec::from_iter(self.copies.iter().map(|it| it.stored));
         all.stable_sort_by_key(|it| (it.cluster != cluster, Reverse(it.record.failed_over)));
         all
     }
 
     /// The condition that reports the scheduled copy's moves.
-    pub fn condition(&self) -> MoveCondition {
+    pub(super) fn condition(&self) -> MoveCondition {
         let mut copies = self.copies.iter();
         match copies.any(|it| it.move_reason() == Some(MoveReason::Rebalance)) {
             true => MoveCondition::Rebalance,

@@ -42,7 +42,7 @@ impl Decided {
     }
 
     /// Makes the annotations of a policy snapshot a copy of these.
-    pub fn copy_to(&self, annotations: &mut BTreeMap<String, String>) {
+    pub(crate) fn copy_to(&self, annotations: &mut BTreeMap<String, String>) {
         for key in OF_PLACEMENT.into_iter().flatten() {
             match self.0.get(key) {
                 Some(value) => annotations.insert((*key).to_owned(), value.clone()),
@@ -63,12 +63,12 @@ impl Decided {
     }
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.
-    pub fn pause_description(&self) -> String {
+    pub(crate) fn pause_description(&self) -> String {
         Pause::new(self.get(keys::PAUSE_BY), self.get(keys::PAUSE_REASON)).to_string()
     }
 
     /// The version of the rollback that has paused the placement.
-    pub fn paused_for(&self) -> Option<u64> {
+    pub(crate) fn paused_for(&self) -> Option<u64> {
         self.get(keys::PAUSED_FOR)
             .filter(|_| self.is_paused())?
             .parse()
@@ -81,13 +81,16 @@ impl Decided {
     }
 
     /// Whether the version with this digest passes a gate.
-    pub fn skips_gate(&self, gate: SkippableGate, digest: &str) -> bool {
+    pub(crate) fn skips_gate(&self, gate: SkippableGate, digest: &str) -> bool {
         self.get(gate.skip_annotation()) == Some(digest)
     }
 }
 
 /// The name of the snapshot that a rollback names, if that exists.
-pub fn rollback_snapshot_name(observed: &ObservedState, target: &RollbackTarget) -> Option<String> {
+pub(crate) fn rollback_snapshot_name(
+    observed: &ObservedState,
+    target: &RollbackTarget,
+) -> Option<String> {
     let groups = observed
         .groups
         .iter()

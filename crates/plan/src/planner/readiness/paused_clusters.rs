@@ -17,7 +17,7 @@ pub(super) struct PausedClusters {
 }
 
 impl PausedClusters {
-    pub fn of(outdated: &HashSet<&str>, runs: &RunsPlan, gates: &Report) -> Self {
+    pub(super) fn of(outdated: &HashSet<&str>, runs: &RunsPlan, gates: &Report) -> Self {
         let note = paused_clusters_note(&gates.held);
         let as_gate = note.as_ref().and_then(|note| match &runs.rolling {
             Some(run) => stage_note(note, run, runs),

@@ -26,7 +26,7 @@ use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
 /// The facts for the runs of a placement.
-pub struct RunFacts<'a> {
+pub(crate) struct RunFacts<'a> {
     /// Everything that is known about the placement.
     pub picture: &'a ObservedState,
     /// Whether the clusters that the placement selects are known.
@@ -48,7 +48,7 @@ pub struct RunFacts<'a> {
 impl<'a> RunFacts<'a> {
     /// The facts for a scheduled placement. `policy_snapshot` names the latest policy snapshot.
     #[must_use]
-    pub fn decided(
+    pub(crate) fn decided(
         observed: &'a ObservedState,
         schedule: &'a Schedule,
         policy_snapshot: &str,
@@ -71,7 +71,7 @@ impl<'a> RunFacts<'a> {
     /// For a placement whose selection is unknown: content and clusters of its runs are fixed, so stopping a run,
     /// approving it or rolling it back does not depend on a broken selector. None if nothing was decided before.
     #[must_use]
-    pub fn undecided(
+    pub(crate) fn undecided(
         observed: &'a ObservedState,
         why: &SelectError,
         latest: &'a LatestSnapshot,
@@ -94,7 +94,7 @@ impl<'a> RunFacts<'a> {
 
     /// Index of the snapshot that a run rolls out, if that exists.
     #[must_use]
-    pub fn index_for(&self, run: &UpdateRun) -> Option<u64> {
+    pub(crate) fn index_for(&self, run: &UpdateRun) -> Option<u64> {
         match named_index(run) {
             None => (!self.latest.name.is_empty()).then_some(self.latest.index),
             Some(text) => text
@@ -150,7 +150,7 @@ pub fn wants_latest(run: &UpdateRun) -> bool {
 const GRACE: SignedDuration = SignedDuration::from_secs(10);
 
 /// Why a placement can't have update runs.
-pub fn unfit(placement: &Placement) -> Option<String> {
+pub(crate) fn unfit(placement: &Placement) -> Option<String> {
     let name = placement.name_any();
     match rollout_type(placement.spec.strategy.as_ref()) {
         RolloutStrategyType::External => None,
@@ -161,7 +161,7 @@ pub fn unfit(placement: &Placement) -> Option<String> {
 }
 
 /// What a run must wait for: versions of overrides that have no snapshot yet.
-pub fn unresolved(
+pub(crate) fn unresolved(
     overrides: &Resolved,
     selected: &BTreeSet<&str>,
     bindings: &[Arc<Binding>],
@@ -184,7 +184,7 @@ pub fn ended(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 
 /// Whether a status says that the run is initialized.
 #[must_use]
-pub fn is_initialized_by(status: &UpdateRunStatus) -> bool {
+pub(crate) fn is_initialized_by(status: &UpdateRunStatus) -> bool {
     runs::is(&status.conditions, RunCondition::Initialized)
 }
 
@@ -196,7 +196,7 @@ pub fn grace(run: &UpdateRun) -> Option<Timestamp> {
 
 /// Why a run waits for its strategy, if it may still be created.
 #[must_use]
-pub fn unknown_strategy(
+pub(crate) fn unknown_strategy(
     run: &UpdateRun,
     strategy: Option<&UpdateStrategy>,
     now: Timestamp,
@@ -209,14 +209,14 @@ pub fn unknown_strategy(
 }
 
 /// The policy may be fulfilled in a moment. Only a strict run ends because of it, as KubeFleet's runs do.
-pub fn unfulfilled(run: &UpdateRun, facts: &RunFacts<'_>) -> Option<String> {
+pub(crate) fn unfulfilled(run: &UpdateRun, facts: &RunFacts<'_>) -> Option<String> {
     let why = facts.unfulfilled?;
     let is_strict = run.spec.membership_changes == Some(MembershipChanges::Fail);
     (!is_strict).then(|| format!("Waiting for the placement's policy to be fulfilled: {why}"))
 }
 
 /// The clusters that exist and are not leaving.
-pub fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
+pub(crate) fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
     let staying = clusters
         .iter()
         .filter(|cluster| cluster.metadata.deletion_timestamp.is_none());
@@ -229,7 +229,7 @@ pub fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
 }
 
 /// The first condition about the current version that is not True.
-pub fn first_unmet_condition(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+pub(crate) fn first_unmet_condition(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
     let stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
     stages
         .filter_map(|stage| freshness::condition(binding, fresh, stage))

@@ -73,7 +73,7 @@ fn lacks_workload(context: &PlanContext<'_>, snapshot: &str) -> bool {
 }
 
 /// A snapshot whose content [`note_partial_installs`] needs before this step starts a rollback.
-pub fn missing_content(context: &PlanContext<'_>, step: &RunStep) -> Option<String> {
+pub(crate) fn missing_content(context: &PlanContext<'_>, step: &RunStep) -> Option<String> {
     if step.plan.status.rollback_status.is_none()
         || has_started_rollback(&step.run)
         || !is_installing(context)
@@ -91,7 +91,7 @@ pub fn missing_content(context: &PlanContext<'_>, step: &RunStep) -> Option<Stri
 /// Adds the clusters whose previous version may be only a part of the app: one without a workload from before the
 /// first success, or a snapshot that never ran, as after a restore. Going back to it would remove the rest, so they
 /// count as clusters that had no version.
-pub fn note_partial_installs<'a>(
+pub(crate) fn note_partial_installs<'a>(
     context: &'a PlanContext<'a>,
     run: &UpdateRun,
     input: &mut RunInput<'a>,
@@ -136,7 +136,7 @@ pub fn note_partial_installs<'a>(
 }
 
 /// Adds the clusters that must go to the last version that succeeded, instead of the one that they had.
-pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
+pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
     let is_new_version =
         |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.observed.bindings);
     let succeeded = context

@@ -63,7 +63,7 @@ pub(super) struct GatedRun<'a> {
 
 impl<'a> GatedRun<'a> {
     /// None if the run is a rollback for all its clusters.
-    pub fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Option<Self> {
+    pub(super) fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Option<Self> {
         let asked = asked_change(context, run);
         let (unproven, closed) = match asked {
             RolloutChange::Rollback => (
@@ -94,12 +94,12 @@ impl<'a> GatedRun<'a> {
     }
 
     /// If so, each cluster waits by itself, so that the others can go back.
-    pub fn asks_for_rollback(&self) -> bool {
+    pub(crate) fn asks_for_rollback(&self) -> bool {
         self.asked == RolloutChange::Rollback
     }
 
     /// The change that the run makes on a cluster of its stages.
-    pub fn change_on(&self, cluster: &str) -> RolloutChange {
+    pub(crate) fn change_on(&self, cluster: &str) -> RolloutChange {
         match self.unproven.contains(cluster) {
             true => gated_change(self.context, self.run, self.asked),
             false if self.paused.contains(cluster) => RolloutChange::Update,
@@ -108,7 +108,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// What one cluster waits for before the run makes this change.
-    pub fn wait_for_cluster(
+    pub(crate) fn wait_for_cluster(
         &self,
         cluster: &ClusterPlan<'_>,
         change: RolloutChange,
@@ -164,7 +164,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The gates of the run and its stages, and when they change even if no object does.
-    pub fn gates(
+    pub(super) fn gates(
         &self,
         status: &UpdateRunStatus,
         clusters: &ClusterPlans<'_>,
@@ -377,7 +377,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The metric checks that the run with this status needs and lacks.
-    pub fn missing_checks(&self, status: &UpdateRunStatus) -> Vec<MetricCheck> {
+    pub(crate) fn missing_checks(&self, status: &UpdateRunStatus) -> Vec<MetricCheck> {
         let missing = self
             .active_checks(status)
             .into_iter()
@@ -388,7 +388,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The clusters whose checks have not passed yet.
-    pub fn unverified_clusters<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str>
+    pub(crate) fn unverified_clusters<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str>
     where
         'a: 's,
     {
@@ -417,7 +417,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// A note about a run whose checks measure, so that it may still fail.
-    pub fn measuring_note(&self, status: &UpdateRunStatus) -> Option<GateNote> {
+    pub(crate) fn measuring_note(&self, status: &UpdateRunStatus) -> Option<GateNote> {
         // The checks of a class that can't be used are unknown, and hold the run, too.
         let is_checked = self.context.observed.class_problem().is_some()
             || self
@@ -435,7 +435,11 @@ impl<'a> GatedRun<'a> {
     }
 
     /// Lets the clusters of its current stage wait for their gates.
-    pub fn mark_waiting_clusters(&self, status: &UpdateRunStatus, clusters: &mut ClusterPlans<'_>) {
+    pub(crate) fn mark_waiting_clusters(
+        &self,
+        status: &UpdateRunStatus,
+        clusters: &mut ClusterPlans<'_>,
+    ) {
         let is_open =
             |it: &&StageStatus| runs::find(&it.conditions, RunCondition::Succeeded).is_none();
         let stage = runs::stages(status).find(is_open);

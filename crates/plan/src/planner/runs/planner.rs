@@ -46,7 +46,7 @@ pub(crate) struct RunPlanner<'a> {
 }
 
 impl<'a> RunPlanner<'a> {
-    pub fn new(context: &'a PlanContext<'a>, facts: &'a RunFacts<'a>) -> Self {
+    pub(crate) fn new(context: &'a PlanContext<'a>, facts: &'a RunFacts<'a>) -> Self {
         let (observed, stored) = (context.observed, context.stored.iter());
         let protected = stored.clone().filter(|it| {
             is_kept_if_deselected(&observed.placement, it.binding)
@@ -93,7 +93,7 @@ impl<'a> RunPlanner<'a> {
 
     /// Initializes a run, or says what it waits for. `overrides` apply to the snapshot that it rolls out.
     #[must_use]
-    pub fn initialize(
+    pub(crate) fn initialize(
         &self,
         run: &UpdateRun,
         strategy: Option<&UpdateStrategy>,
@@ -170,7 +170,7 @@ impl<'a> RunPlanner<'a> {
 
     /// The next step of a run.
     #[must_use]
-    pub fn advance(
+    pub(crate) fn advance(
         &self,
         clusters: &ClusterPlans<'a>,
         run: &UpdateRun,

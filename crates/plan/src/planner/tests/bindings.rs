@@ -30,7 +30,7 @@ use crate::snapshots::{Groups, LatestSnapshot};
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;
 
 /// A placement's bindings, and the facts that determine them.
-pub struct Fleet {
+pub(crate) struct Fleet {
     pub live: BTreeMap<String, Binding>,
     pub selected: Vec<&'static str>,
     pub members: BTreeSet<String>,
@@ -41,7 +41,7 @@ pub struct Fleet {
 }
 
 impl Fleet {
-    pub fn new(strategy: RolloutStrategyType) -> Self {
+    pub(super) fn new(strategy: RolloutStrategyType) -> Self {
         Self {
             live: BTreeMap::new(),
             selected: vec!["a", "b", "c"],
@@ -60,7 +60,7 @@ impl Fleet {
         }
     }
 
-    pub fn plan(&self) -> BindingPlan {
+    pub(super) fn plan(&self) -> BindingPlan {
         let existing: Vec<_> = self.live.values().cloned().map(Arc::new).collect();
         let selected: Vec<_> = self
             .selected
@@ -90,7 +90,7 @@ impl Fleet {
         writes::plan_binding_writes(context, &draft)
     }
 
-    pub fn carry_out(&mut self) -> BindingPlan {
+    pub(crate) fn carry_out(&mut self) -> BindingPlan {
         let plan = self.plan();
         for new in plan.create.iter().chain(&plan.replace) {
             let mut new = new.clone();
@@ -104,7 +104,7 @@ impl Fleet {
     }
 
     /// The clusters report their current content as available.
-    pub fn report(&mut self, clusters: &[&str]) {
+    pub(super) fn report(&mut self, clusters: &[&str]) {
         for cluster in clusters {
             let binding = self.live.get_mut(*cluster).unwrap();
             let digest = digest_of(binding, &Groups::default(), &self.latest, &self.overrides);
@@ -126,7 +126,7 @@ impl Fleet {
     }
 
     /// The desired content of each cluster, and the state of its binding.
-    pub fn shown(&self) -> Vec<String> {
+    pub(super) fn shown(&self) -> Vec<String> {
         self.live
             .values()
             .map(|binding| {
@@ -141,7 +141,7 @@ impl Fleet {
     }
 }
 
-pub fn snapshot(index: u64) -> LatestSnapshot {
+pub(crate) fn snapshot(index: u64) -> LatestSnapshot {
     LatestSnapshot {
         name: format!("p-{index}-snapshot"),
         index,
@@ -149,7 +149,7 @@ pub fn snapshot(index: u64) -> LatestSnapshot {
     }
 }
 
-pub fn is_quiet(plan: &BindingPlan) -> bool {
+pub(crate) fn is_quiet(plan: &BindingPlan) -> bool {
     plan.create.is_empty() && plan.replace.is_empty() && plan.delete.is_empty()
 }
 

@@ -27,13 +27,13 @@ use crate::render::Refusal;
 use crate::snapshots::Groups;
 
 /// A rule that sets a value on the clusters whose label `name` is one of these.
-pub fn rule(clusters: &[&str], value: &str) -> serde_json::Value {
+pub(crate) fn rule(clusters: &[&str], value: &str) -> serde_json::Value {
     let expression = json!({"key": "name", "operator": "In", "values": clusters});
     json!({"clusterSelector": {"clusterSelectorTerms": [{"labelSelector": {"matchExpressions": [expression]}}]},
         "jsonPatchOverrides": [{"op": "add", "path": "/data/a", "value": value}]})
 }
 
-pub fn cro(name: &str, rules: &[serde_json::Value]) -> Version {
+pub(crate) fn cro(name: &str, rules: &[serde_json::Value]) -> Version {
     let selector = json!({"group": "", "version": "v1", "kind": "Namespace", "name": "app"});
     let snapshot: ClusterResourceOverrideSnapshot = serde_json::from_value(json!({
         "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourceOverrideSnapshot",
@@ -54,7 +54,7 @@ fn ro(namespace: &str, name: &str, rules: &[serde_json::Value]) -> Version {
 }
 
 /// Clusters a, b and c, each with its name as a label.
-pub fn resolved(current: &[Version], named: &[Version]) -> Resolved {
+pub(crate) fn resolved(current: &[Version], named: &[Version]) -> Resolved {
     resolved_on(current, named, "stable")
 }
 
@@ -80,7 +80,7 @@ fn resolved_on(current: &[Version], named: &[Version], track: &str) -> Resolved 
 }
 
 /// The override snapshots that each binding refers to.
-pub fn named(fleet: &Fleet) -> Vec<String> {
+pub(crate) fn named(fleet: &Fleet) -> Vec<String> {
     let lists = fleet.live.values().map(|binding| {
         let spec = &binding.spec;
         let of_cluster = spec.cluster_resource_override_snapshots.clone();
@@ -96,7 +96,7 @@ pub fn named(fleet: &Fleet) -> Vec<String> {
     lists.collect()
 }
 
-pub fn rolling() -> Fleet {
+pub(crate) fn rolling() -> Fleet {
     Fleet::new(RolloutStrategyType::RollingUpdate)
 }
 
@@ -307,7 +307,7 @@ fn override_failure_on_first_delivery_does_not_block_others() {
 }
 
 /// Sets the status that delivery writes if the content of a cluster can't be built.
-pub fn say_refused(fleet: &mut Fleet, cluster: &str, refusal: &Refusal) {
+pub(crate) fn say_refused(fleet: &mut Fleet, cluster: &str, refusal: &Refusal) {
     let none = Groups::default();
     let digest = digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides).unwrap();
     let binding = fleet.live.get_mut(cluster).unwrap();

@@ -12,7 +12,7 @@ use windlass_render::parent::Parent;
 use super::{run_length_decode, run_length_encode};
 
 /// The most objects in one question. The agent asks about the others when these are removed.
-pub const MAX_OBJECTS: usize = 10_000;
+pub(crate) const MAX_OBJECTS: usize = 10_000;
 
 /// The objects that an agent may have to remove or replace.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -15,24 +15,24 @@ use windlass_render::{
 };
 
 /// A value of `--allowed-in-namespaced-placements` that grants no privilege.
-pub const REFUSED: &str = "";
+pub(crate) const REFUSED: &str = "";
 /// A value of `--allowed-in-namespaced-placements` that grants every privilege.
-pub const ALLOWED: &str = "rbac,pod-security,quota";
+pub(crate) const ALLOWED: &str = "rbac,pod-security,quota";
 
-pub const WEB: PlacementKey<'_> = PlacementKey {
+pub(crate) const WEB: PlacementKey<'_> = PlacementKey {
     namespace: None,
     name: "web",
 };
 
 /// An override of either kind, with the name of its snapshot.
 #[derive(Debug)]
-pub enum Source {
+pub(crate) enum Source {
     Cluster(&'static str, ClusterResourceOverrideSpec),
     Namespace(&'static str, &'static str, ResourceOverrideSpec),
 }
 
 impl Source {
-    pub fn view(&self) -> Override<'_> {
+    pub(crate) fn view(&self) -> Override<'_> {
         match self {
             Self::Cluster(name, spec) => Override::of_cluster(name, spec),
             Self::Namespace(namespace, name, spec) => Override::of_namespace(namespace, name, spec),
@@ -41,57 +41,57 @@ impl Source {
 }
 
 /// A ClusterResourceOverride that selects one object.
-pub fn cro(name: &'static str, selector: Value, rules: Value) -> Source {
+pub(crate) fn cro(name: &'static str, selector: Value, rules: Value) -> Source {
     let spec = json!({"clusterResourceSelectors": [selector], "policy": {"overrideRules": rules}});
     Source::Cluster(name, serde_json::from_value(spec).unwrap())
 }
 
 /// A ResourceOverride in namespace `app` that selects one object.
-pub fn ro(name: &'static str, selector: Value, rules: Value) -> Source {
+pub(crate) fn ro(name: &'static str, selector: Value, rules: Value) -> Source {
     let spec = json!({"resourceSelectors": [selector], "policy": {"overrideRules": rules}});
     Source::Namespace("app", name, serde_json::from_value(spec).unwrap())
 }
 
-pub fn selector(api_version: &str, kind: &str, name: &str) -> Value {
+pub(crate) fn selector(api_version: &str, kind: &str, name: &str) -> Value {
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     json!({"group": group, "version": version, "kind": kind, "name": name})
 }
 
-pub fn config_map() -> Value {
+pub(crate) fn config_map() -> Value {
     selector("v1", "ConfigMap", "web")
 }
 
-pub fn namespace() -> Value {
+pub(crate) fn namespace() -> Value {
     selector("v1", "Namespace", "app")
 }
 
 /// A rule for every cluster.
-pub fn everywhere(patches: Value) -> Value {
+pub(crate) fn everywhere(patches: Value) -> Value {
     json!({"clusterSelector": {"clusterSelectorTerms": []}, "jsonPatchOverrides": patches})
 }
 
 /// A rule for clusters with a label.
-pub fn where_label(key: &str, value: &str, patches: Value) -> Value {
+pub(crate) fn where_label(key: &str, value: &str, patches: Value) -> Value {
     let term = json!({"labelSelector": {"matchLabels": {key: value}}});
     json!({"clusterSelector": {"clusterSelectorTerms": [term]}, "jsonPatchOverrides": patches})
 }
 
-pub fn set(path: &str, value: Value) -> Value {
+pub(crate) fn set(path: &str, value: Value) -> Value {
     json!({"op": "add", "path": path, "value": value})
 }
 
 /// A Delete rule for every cluster.
-pub fn delete() -> Value {
+pub(crate) fn delete() -> Value {
     json!({"clusterSelector": {"clusterSelectorTerms": []}, "overrideType": "Delete"})
 }
 
 /// Returns the ConfigMap `app/web`.
-pub fn object() -> Value {
+pub(crate) fn object() -> Value {
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "app"},
         "data": {"a": "1", "list": ["x"]}})
 }
 
-pub fn labels() -> BTreeMap<String, String> {
+pub(crate) fn labels() -> BTreeMap<String, String> {
     BTreeMap::from([
         ("env".to_owned(), "prod".to_owned()),
         ("zone".to_owned(), "z1".to_owned()),
@@ -99,11 +99,11 @@ pub fn labels() -> BTreeMap<String, String> {
 }
 
 /// Renders one object for cluster `east`, with env=prod and zone=z1.
-pub fn render_one(object: &Value, sources: &[Source]) -> Result<Rendered, Vec<RenderError>> {
+pub(crate) fn render_one(object: &Value, sources: &[Source]) -> Result<Rendered, Vec<RenderError>> {
     render_in(WEB, Scope::Cluster, REFUSED, object, sources)
 }
 
-pub fn render_in(
+pub(crate) fn render_in(
     placement: PlacementKey<'_>,
     scope: Scope<'_>,
     allowed: &str,
@@ -114,7 +114,7 @@ pub fn render_in(
 }
 
 /// Renders one object, optionally as the content of an envelope.
-pub fn render_part(
+pub(crate) fn render_part(
     placement: PlacementKey<'_>,
     scope: Scope<'_>,
     allowed: &str,
@@ -143,7 +143,7 @@ pub fn render_part(
 }
 
 /// Returns the rendered object, or null if an override deletes it.
-pub fn result(object: &Value, sources: &[Source]) -> Value {
+pub(crate) fn result(object: &Value, sources: &[Source]) -> Value {
     match render_one(object, sources).unwrap() {
         Rendered::Same => object.clone(),
         Rendered::LeftOut => Value::Null,

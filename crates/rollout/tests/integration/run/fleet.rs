@@ -20,17 +20,17 @@ use windlass_status::conditions;
 use windlass_status::ready::Readiness;
 
 /// The start time of every test.
-pub const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
+pub(super) const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// The version that clusters have before a run.
-pub const OLD: &str = "p-0-snapshot";
+pub(super) const OLD: &str = "p-0-snapshot";
 /// The version that a run rolls out.
-pub const NEW: &str = "p-1-snapshot";
+pub(super) const NEW: &str = "p-1-snapshot";
 /// UID of the run.
-pub const UID: &str = "run-uid";
+pub(super) const UID: &str = "run-uid";
 
 /// A binding, with the state that its cluster reports.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Binding {
+pub(super) struct Binding {
     pub name: String,
     pub spec: BindingSpec,
     pub deleting: bool,
@@ -42,7 +42,7 @@ pub struct Binding {
 
 /// A placement named p, its clusters, and a run named r.
 #[derive(Clone, Debug)]
-pub struct Fleet {
+pub(super) struct Fleet {
     pub now: Timestamp,
     pub run: UpdateRun,
     pub strategy: Option<UpdateStrategySpec>,
@@ -66,7 +66,7 @@ pub struct Fleet {
 
 /// One write of a plan.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Write {
+pub(super) enum Write {
     Discard(String),
     Ask(Ask),
     Accept(String),
@@ -75,7 +75,7 @@ pub enum Write {
     Remove(String),
 }
 
-pub fn condition(type_: &str, status: Status, reason: &str, message: &str) -> Condition {
+pub(super) fn condition(type_: &str, status: Status, reason: &str, message: &str) -> Condition {
     Condition {
         type_: type_.to_owned(),
         status: status.as_str().to_owned(),
@@ -90,7 +90,7 @@ pub fn condition(type_: &str, status: Status, reason: &str, message: &str) -> Co
 impl Fleet {
     /// Builds a fleet from stages, each with its name, its number of clusters, and its other fields. The clusters of
     /// stage `a` are named `a1`, `a2` and so on, have the label `stage: a`, and are healthy with the old version.
-    pub fn new(stages: &[(&str, usize, Value)]) -> Self {
+    pub(super) fn new(stages: &[(&str, usize, Value)]) -> Self {
         let mut fleet = Self::empty();
         let mut list = Vec::new();
         for (name, size, fields) in stages {
@@ -108,7 +108,7 @@ impl Fleet {
     }
 
     /// A fleet without clusters or a strategy.
-    pub fn empty() -> Self {
+    pub(super) fn empty() -> Self {
         let mut run = UpdateRun::new(
             "r",
             UpdateRunSpec {
@@ -142,12 +142,12 @@ impl Fleet {
         }
     }
 
-    pub fn strategy(&mut self, text: Value) {
+    pub(super) fn strategy(&mut self, text: Value) {
         self.strategy = Some(serde_json::from_value(text).unwrap());
     }
 
     /// Sets fields of the run's spec.
-    pub fn spec(&mut self, fields: &Value) {
+    pub(super) fn spec(&mut self, fields: &Value) {
         let mut spec = serde_json::to_value(&self.run.spec).unwrap();
         let all = spec.as_object_mut().unwrap();
         all.extend(fields.as_object().unwrap().clone());
@@ -155,7 +155,7 @@ impl Fleet {
     }
 
     /// The user sets the state of the run.
-    pub fn state(&mut self, state: RunState) {
+    pub(super) fn state(&mut self, state: RunState) {
         if self.run.spec.state != Some(state) {
             self.run.spec.state = Some(state);
             self.run.metadata.generation = self.run.metadata.generation.map(|at| at + 1);
@@ -163,14 +163,14 @@ impl Fleet {
     }
 
     /// A cluster joins, is selected, and has the old version.
-    pub fn join(&mut self, cluster: &str, stage: &str) {
+    pub(super) fn join(&mut self, cluster: &str, stage: &str) {
         let labels = BTreeMap::from([("stage".to_owned(), stage.to_owned())]);
         self.members.insert(cluster.to_owned(), labels);
         self.selected.insert(cluster.to_owned());
         self.bind(cluster, OLD);
     }
 
-    pub fn bind(&mut self, cluster: &str, snapshot: &str) {
+    pub(super) fn bind(&mut self, cluster: &str, snapshot: &str) {
         let state = if snapshot.is_empty() {
             BindingState::Scheduled
         } else {
@@ -193,7 +193,7 @@ impl Fleet {
     }
 
     /// The placement no longer selects a cluster.
-    pub fn unselect(&mut self, cluster: &str) {
+    pub(super) fn unselect(&mut self, cluster: &str) {
         self.selected.remove(cluster);
         for binding in &mut self.bindings {
             if binding.spec.target_cluster == cluster {
@@ -202,13 +202,13 @@ impl Fleet {
         }
     }
 
-    pub fn binding(&mut self, cluster: &str) -> &mut Binding {
+    pub(super) fn binding(&mut self, cluster: &str) -> &mut Binding {
         let mut all = self.bindings.iter_mut();
         all.find(|b| b.spec.target_cluster == cluster).unwrap()
     }
 
     /// The clusters whose bindings name a snapshot.
-    pub fn asking(&self, snapshot: &str) -> Vec<&str> {
+    pub(super) fn asking(&self, snapshot: &str) -> Vec<&str> {
         let asking = self
             .bindings
             .iter()
@@ -216,13 +216,13 @@ impl Fleet {
         asking.map(|b| b.spec.target_cluster.as_str()).collect()
     }
 
-    pub fn later(&mut self, seconds: i64) {
+    pub(super) fn later(&mut self, seconds: i64) {
         self.now += SignedDuration::from_secs(seconds);
     }
 
     // Reports from clusters.
 
-    pub fn works(&mut self, clusters: &[&str]) {
+    pub(super) fn works(&mut self, clusters: &[&str]) {
         for cluster in clusters {
             let binding = self.binding(cluster);
             binding.readiness = Readiness::Ready;
@@ -230,7 +230,7 @@ impl Fleet {
         }
     }
 
-    pub fn fails(&mut self, cluster: &str, message: &str) {
+    pub(super) fn fails(&mut self, cluster: &str, message: &str) {
         // Wait long enough for a failure to count.
         self.later(5);
         let binding = self.binding(cluster);
@@ -239,26 +239,26 @@ impl Fleet {
         binding.why = Some(condition("Applied", Status::False, reason, message));
     }
 
-    pub fn times_out(&mut self, cluster: &str) {
+    pub(super) fn times_out(&mut self, cluster: &str) {
         let binding = self.binding(cluster);
         binding.readiness = Readiness::Failed(Stage::Available);
         binding.why = Some(condition("Available", Status::False, "Timeout", "10m over"));
     }
 
-    pub fn hangs(&mut self, cluster: &str, message: &str) {
+    pub(super) fn hangs(&mut self, cluster: &str, message: &str) {
         let binding = self.binding(cluster);
         binding.readiness = Readiness::InProgress;
         let reason = "NotAllWorkAreAvailable";
         binding.why = Some(condition("Available", Status::False, reason, message));
     }
 
-    pub fn unreachable(&mut self, cluster: &str) {
+    pub(super) fn unreachable(&mut self, cluster: &str) {
         self.binding(cluster).readiness = Readiness::Unreachable;
     }
 
     // Actions of the hub.
 
-    pub fn initialize(&self) -> Init {
+    pub(super) fn initialize(&self) -> Init {
         let members: Vec<Member<'_>> = self.members();
         let selected = self.selected.iter().map(String::as_str).collect();
         let bindings = self.run_bindings();
@@ -295,7 +295,7 @@ impl Fleet {
 
     /// Initializes the run, which must succeed.
     #[track_caller]
-    pub fn begun(mut self) -> Self {
+    pub(super) fn begun(mut self) -> Self {
         self.run.status = Some(self.initialize().into_status());
         assert!(
             windlass_rollout::run::is_initialized(&self.run),
@@ -325,7 +325,7 @@ impl Fleet {
         bindings.collect()
     }
 
-    pub fn plan(&self) -> RunPlan {
+    pub(super) fn plan(&self) -> RunPlan {
         let members = self.members();
         let selected = self.selected.iter().map(String::as_str).collect();
         let bindings = self.run_bindings();
@@ -346,7 +346,7 @@ impl Fleet {
     }
 
     /// The writes of a plan, in their order.
-    pub fn writes(&self, plan: &RunPlan) -> Vec<Write> {
+    pub(super) fn writes(&self, plan: &RunPlan) -> Vec<Write> {
         let mut all: Vec<Write> = plan.discard.iter().cloned().map(Write::Discard).collect();
         all.extend(plan.ask.iter().cloned().map(Write::Ask));
         all.extend(plan.accept.iter().cloned().map(Write::Accept));
@@ -358,7 +358,7 @@ impl Fleet {
         all
     }
 
-    pub fn write(&mut self, write: Write) {
+    pub(super) fn write(&mut self, write: Write) {
         match write {
             Write::Discard(name) => {
                 self.requests
@@ -388,7 +388,7 @@ impl Fleet {
     }
 
     /// Creates an approval request of this run.
-    pub fn request(&mut self, name: &str, stage: &str) {
+    pub(super) fn request(&mut self, name: &str, stage: &str) {
         let spec = windlass_api::run::ApprovalRequestSpec {
             parent_stage_rollout: "r".to_owned(),
             target_stage: stage.to_owned(),
@@ -399,7 +399,7 @@ impl Fleet {
         self.requests.push(request);
     }
 
-    pub fn answer(&mut self, name: &str, type_: RunCondition) {
+    pub(super) fn answer(&mut self, name: &str, type_: RunCondition) {
         let now = self.now;
         let request = self
             .requests
@@ -416,12 +416,12 @@ impl Fleet {
         conditions::set(status.conditions.get_or_insert_default(), new, now);
     }
 
-    pub fn approve(&mut self, name: &str) {
+    pub(super) fn approve(&mut self, name: &str) {
         self.answer(name, RunCondition::Approved);
     }
 
     /// One reconcile with all its writes. Returns the changed and removed bindings, in order.
-    pub fn pass(&mut self) -> Vec<String> {
+    pub(super) fn pass(&mut self) -> Vec<String> {
         let plan = self.plan();
         let moves = plan.moves.iter().map(|m| m.binding.clone());
         let done = moves.chain(plan.remove.iter().map(|name| format!("-{name}")));
@@ -433,7 +433,7 @@ impl Fleet {
     }
 
     /// Reconciles, and lets every reachable cluster become ready, until nothing changes any more.
-    pub fn run_on(&mut self) {
+    pub(super) fn run_on(&mut self) {
         for _ in 0..10 * self.bindings.len() + 50 {
             let before = (self.run.status.clone(), self.bindings.clone());
             self.pass();
@@ -452,37 +452,37 @@ impl Fleet {
 
     // Accessors for assertions.
 
-    pub fn status(&self) -> &UpdateRunStatus {
+    pub(super) fn status(&self) -> &UpdateRunStatus {
         self.run.status.as_ref().unwrap()
     }
 
-    pub fn stage(&self, name: &str) -> &StageStatus {
+    pub(super) fn stage(&self, name: &str) -> &StageStatus {
         let mut all = self.status().stages_status.iter().flatten();
         all.find(|stage| stage.stage_name == name).unwrap()
     }
 
-    pub fn back(&self, name: &str) -> &StageStatus {
+    pub(super) fn back(&self, name: &str) -> &StageStatus {
         let mut all = self.status().rollback_status.iter().flatten();
         all.find(|stage| stage.stage_name == name).unwrap()
     }
 
-    pub fn cluster(&self, name: &str) -> &ClusterStatus {
+    pub(super) fn cluster(&self, name: &str) -> &ClusterStatus {
         let stages = self.status().stages_status.iter().flatten();
         let mut all = stages.flat_map(|stage| &stage.clusters);
         all.find(|cluster| cluster.cluster_name == name).unwrap()
     }
 
     /// The status and reason of a run's condition, such as "True UpdateRunProgressing", or "none".
-    pub fn says(&self, type_: RunCondition) -> String {
+    pub(super) fn says(&self, type_: RunCondition) -> String {
         says(self.status().conditions.as_ref(), type_)
     }
 
-    pub fn message(&self, type_: RunCondition) -> String {
+    pub(super) fn message(&self, type_: RunCondition) -> String {
         message(self.status().conditions.as_ref(), type_)
     }
 
     #[track_caller]
-    pub fn expect(&self, status: Status, reason: RunReason) {
+    pub(super) fn expect(&self, status: Status, reason: RunReason) {
         assert_eq!(
             self.says(RunCondition::Progressing),
             format!("{} {reason}", status.as_str()),
@@ -493,14 +493,14 @@ impl Fleet {
 }
 
 /// Status and reason of a condition.
-pub fn says(list: Option<&Vec<Condition>>, type_: RunCondition) -> String {
+pub(super) fn says(list: Option<&Vec<Condition>>, type_: RunCondition) -> String {
     find(list, type_).map_or("none".to_owned(), |c| format!("{} {}", c.status, c.reason))
 }
 
-pub fn message(list: Option<&Vec<Condition>>, type_: RunCondition) -> String {
+pub(super) fn message(list: Option<&Vec<Condition>>, type_: RunCondition) -> String {
     find(list, type_).map_or(String::new(), |c| c.message.clone())
 }
 
-pub fn find(list: Option<&Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
+pub(super) fn find(list: Option<&Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
     conditions::find(list?, type_.as_str())
 }

@@ -18,7 +18,7 @@ use super::world::World;
 
 impl World {
     /// Checks the invariants before a binding is written.
-    pub fn check_move(&self, cluster: &str, snapshot: &str, back: bool) {
+    pub(super) fn check_move(&self, cluster: &str, snapshot: &str, back: bool) {
         let status = self.fleet.status();
         assert!(
             self.fleet.members.contains_key(cluster),
@@ -58,7 +58,7 @@ impl World {
     }
 
     /// Checks that a stage has finished, with its tasks, before a later one starts.
-    pub fn check_behind(&self, stage: &StageStatus, config: &StageConfig) {
+    pub(super) fn check_behind(&self, stage: &StageStatus, config: &StageConfig) {
         let name = &stage.stage_name;
         assert!(stage.clusters.iter().all(is_closed), "{name} is not done");
         if stage.clusters.is_empty() {
@@ -83,7 +83,7 @@ impl World {
     }
 
     /// Checks the invariants before a status is written.
-    pub fn check_status(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
+    pub(super) fn check_status(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
         let pairs = |old: &[StageStatus], new: &[StageStatus], back: bool| {
             assert_eq!(old.len(), new.len());
             for (old, new) in old.iter().zip(new) {
@@ -118,7 +118,7 @@ impl World {
         }
     }
 
-    pub fn check_stage(&self, old: &StageStatus, new: &StageStatus, back: bool) {
+    pub(super) fn check_stage(&self, old: &StageStatus, new: &StageStatus, back: bool) {
         check_times(old.conditions.as_ref(), new.conditions.as_ref());
         let tasks = |stage: &StageStatus| {
             let before = stage.before_stage_task_status.clone().unwrap_or_default();
@@ -148,7 +148,7 @@ impl World {
     }
 
     /// Checks a cluster that is being recorded as done.
-    pub fn check_done(&self, cluster: &str, back: bool) {
+    pub(super) fn check_done(&self, cluster: &str, back: bool) {
         let mut all = self.fleet.bindings.iter();
         let binding = all
             .find(|b| b.spec.target_cluster == cluster && !b.deleting)
@@ -163,7 +163,7 @@ impl World {
     }
 
     /// Checks that clusters are started only while the failures are within the thresholds.
-    pub fn check_threshold(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
+    pub(super) fn check_threshold(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
         let all = |status: &UpdateRunStatus| -> Vec<StageStatus> {
             status.stages_status.clone().unwrap_or_default()
         };
@@ -195,7 +195,7 @@ impl World {
     }
 
     /// Checks that every binding that the run changed, and that nobody else has changed, has its previous version.
-    pub fn check_rolled_back(&self, status: &UpdateRunStatus) {
+    pub(super) fn check_rolled_back(&self, status: &UpdateRunStatus) {
         let stages = status.stages_status.iter().flatten();
         for cluster in stages.flat_map(|stage| &stage.clusters) {
             let name = &cluster.cluster_name;
@@ -223,7 +223,7 @@ impl World {
 
     /// Checks after a status was written: there are never too many clusters in progress. In a rollback, an
     /// unreachable cluster does not count, and may come back at any time.
-    pub fn check_concurrency(&self) {
+    pub(super) fn check_concurrency(&self) {
         let status = self.fleet.status();
         let there = status.stages_status.iter().flatten();
         let there = there.map(|stage| (stage, true));
@@ -252,11 +252,11 @@ fn check_times(old: Option<&Vec<Condition>>, new: Option<&Vec<Condition>>) {
     }
 }
 
-pub fn is(list: Option<&Vec<Condition>>, type_: RunCondition) -> bool {
+pub(super) fn is(list: Option<&Vec<Condition>>, type_: RunCondition) -> bool {
     find(list, type_).is_some_and(|c| c.status == Status::True.as_str())
 }
 
-pub fn is_closed(cluster: &ClusterStatus) -> bool {
+pub(super) fn is_closed(cluster: &ClusterStatus) -> bool {
     let list = cluster.conditions.as_ref();
     find(list, Succeeded).is_some() || find(list, Skipped).is_some()
 }
@@ -272,7 +272,7 @@ fn share(field: &IntOrString, total: usize) -> usize {
 }
 
 /// How many clusters of a stage may be in progress.
-pub fn limit(config: &StageConfig, size: usize) -> usize {
+pub(super) fn limit(config: &StageConfig, size: usize) -> usize {
     let field = config.max_concurrency.as_ref();
     field.map_or(1, |field| share(field, size)).max(1)
 }

@@ -14,7 +14,7 @@ use super::laws::{is_closed, limit};
 
 /// What happens to a version on a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Quality {
+pub(super) enum Quality {
     #[default]
     Works,
     Fails,
@@ -24,13 +24,13 @@ pub enum Quality {
 
 /// How many times a binding was updated (`there`) and rolled back (`back`).
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Moved {
+pub(super) struct Moved {
     pub there: usize,
     pub back: usize,
 }
 
 #[derive(Clone, Debug)]
-pub struct World {
+pub(super) struct World {
     pub fleet: Fleet,
     pub quality: BTreeMap<(String, String), Quality>,
     /// Each cluster's snapshot before the run.
@@ -52,7 +52,7 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(fleet: Fleet, quality: BTreeMap<(String, String), Quality>) -> Self {
+    pub(super) fn new(fleet: Fleet, quality: BTreeMap<(String, String), Quality>) -> Self {
         let had = fleet.bindings.iter().map(|b| {
             let spec = &b.spec;
             (
@@ -79,7 +79,7 @@ impl World {
     // Events.
 
     /// Applies one event.
-    pub fn happen(&mut self, kind: u8, index: usize) {
+    pub(super) fn happen(&mut self, kind: u8, index: usize) {
         let bindings = self.fleet.bindings.len();
         let at = index.checked_rem(bindings);
         match (kind, at) {
@@ -107,7 +107,7 @@ impl World {
     }
 
     /// A cluster reports its state with its current version.
-    pub fn report(&mut self, at: usize) {
+    pub(super) fn report(&mut self, at: usize) {
         let spec = &self.fleet.bindings[at].spec;
         let cluster = spec.target_cluster.clone();
         let key = (cluster.clone(), spec.resource_snapshot_name.clone());
@@ -141,7 +141,7 @@ impl World {
         }
     }
 
-    pub fn regain(&mut self, at: usize) {
+    pub(super) fn regain(&mut self, at: usize) {
         let binding = &mut self.fleet.bindings[at];
         if binding.readiness == Readiness::Unreachable {
             binding.readiness = Readiness::InProgress;
@@ -259,7 +259,7 @@ impl World {
     // Actions of the hub.
 
     /// One reconcile, in which the hub dies after `kept` writes. Returns whether all writes were done.
-    pub fn look(&mut self, kept: usize) -> bool {
+    pub(super) fn look(&mut self, kept: usize) -> bool {
         self.looks += 1;
         let plan = self.fleet.plan();
         let was_over = is_over(&self.fleet.run);
@@ -390,7 +390,7 @@ impl World {
         )
     }
 
-    pub fn config(&self, stage: &str) -> &StageConfig {
+    pub(super) fn config(&self, stage: &str) -> &StageConfig {
         let strategy = self.fleet.status().strategy_snapshot.as_ref().unwrap();
         let mut all = strategy.stages.iter();
         all.find(|config| config.name == stage).unwrap()

@@ -15,15 +15,15 @@ use windlass_scheduler::{
     schedule,
 };
 
-pub const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+pub(crate) const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 
-pub fn ago(seconds: i64) -> Timestamp {
+pub(crate) fn ago(seconds: i64) -> Timestamp {
     NOW - SignedDuration::from_secs(seconds)
 }
 
 /// A cluster that owns its data. It is eligible by default.
 #[derive(Clone, Debug)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub name: String,
     pub deleting: bool,
     pub labels: BTreeMap<String, String>,
@@ -35,7 +35,7 @@ pub struct Cluster {
     pub membership: Membership,
 }
 
-pub fn cluster(name: &str) -> Cluster {
+pub(crate) fn cluster(name: &str) -> Cluster {
     Cluster {
         name: name.to_owned(),
         deleting: false,
@@ -57,12 +57,12 @@ pub fn cluster(name: &str) -> Cluster {
 }
 
 impl Cluster {
-    pub fn label(mut self, key: &str, value: &str) -> Self {
+    pub(crate) fn label(mut self, key: &str, value: &str) -> Self {
         self.labels.insert(key.to_owned(), value.to_owned());
         self
     }
 
-    pub fn taint(mut self, key: &str, value: &str) -> Self {
+    pub(crate) fn taint(mut self, key: &str, value: &str) -> Self {
         self.taints.push(Taint {
             key: key.to_owned(),
             value: Some(value.to_owned()),
@@ -71,7 +71,7 @@ impl Cluster {
         self
     }
 
-    pub fn property(mut self, name: &str, value: &str) -> Self {
+    pub(crate) fn property(mut self, name: &str, value: &str) -> Self {
         let value = PropertyValue {
             value: value.to_owned(),
             observation_time: Time(NOW),
@@ -80,7 +80,7 @@ impl Cluster {
         self
     }
 
-    pub fn allocatable(mut self, resource: &str, amount: &str) -> Self {
+    pub(crate) fn allocatable(mut self, resource: &str, amount: &str) -> Self {
         self.usage
             .allocatable
             .get_or_insert_default()
@@ -88,17 +88,17 @@ impl Cluster {
         self
     }
 
-    pub fn leaving(mut self) -> Self {
+    pub(crate) fn leaving(mut self) -> Self {
         self.deleting = true;
         self
     }
 
-    pub fn silent(mut self) -> Self {
+    pub(crate) fn silent(mut self) -> Self {
         self.membership.last_heartbeat = Some(ago(301));
         self
     }
 
-    pub fn view(&self) -> ClusterView<'_> {
+    pub(crate) fn view(&self) -> ClusterView<'_> {
         ClusterView {
             name: &self.name,
             deleting: self.deleting,
@@ -117,7 +117,7 @@ impl Cluster {
 }
 
 /// A binding of the latest policy.
-pub fn binding(cluster: &str, state: BindingState) -> ExistingBinding<'_> {
+pub(crate) fn binding(cluster: &str, state: BindingState) -> ExistingBinding<'_> {
     ExistingBinding {
         cluster,
         state,
@@ -127,18 +127,18 @@ pub fn binding(cluster: &str, state: BindingState) -> ExistingBinding<'_> {
     }
 }
 
-pub fn bound(cluster: &str) -> ExistingBinding<'_> {
+pub(crate) fn bound(cluster: &str) -> ExistingBinding<'_> {
     binding(cluster, BindingState::Bound)
 }
 
-pub fn obsolete(cluster: &str) -> ExistingBinding<'_> {
+pub(crate) fn obsolete(cluster: &str) -> ExistingBinding<'_> {
     ExistingBinding {
         current_policy: false,
         ..bound(cluster)
     }
 }
 
-pub fn scored(
+pub(crate) fn scored(
     cluster: &str,
     state: BindingState,
     spread: i32,
@@ -153,11 +153,11 @@ pub fn scored(
     }
 }
 
-pub fn policy(json: Value) -> PlacementPolicy {
+pub(crate) fn policy(json: Value) -> PlacementPolicy {
     serde_json::from_value(json).unwrap_or_default()
 }
 
-pub fn run(
+pub(crate) fn run(
     policy: &PlacementPolicy,
     clusters: &[Cluster],
     existing: &[ExistingBinding<'_>],
@@ -172,7 +172,7 @@ pub fn run(
     schedule(&view, NOW)
 }
 
-pub fn unselected_names(schedule: &windlass_scheduler::Schedule) -> Vec<&str> {
+pub(crate) fn unselected_names(schedule: &windlass_scheduler::Schedule) -> Vec<&str> {
     schedule
         .unselected
         .iter()
@@ -180,6 +180,6 @@ pub fn unselected_names(schedule: &windlass_scheduler::Schedule) -> Vec<&str> {
         .collect()
 }
 
-pub fn names(decisions: &[ClusterDecision]) -> Vec<&str> {
+pub(crate) fn names(decisions: &[ClusterDecision]) -> Vec<&str> {
     decisions.iter().map(|d| d.cluster_name.as_str()).collect()
 }

@@ -12,7 +12,7 @@ const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");
 const SHOP: &str = include_str!("shop.yaml");
 /// The version of the app `shop` that becomes available, but answers with errors.
-pub const FAULTY_IMAGE: &str = "example/shop:2";
+pub(crate) const FAULTY_IMAGE: &str = "example/shop:2";
 const IMAGE: &str = "/spec/template/spec/containers/0/image";
 const REGIONS: [&str; 3] = ["europe", "america", "asia"];
 
@@ -26,7 +26,7 @@ const COMMITS: [(&str, &str, &str); 5] = [
 ];
 
 /// The labels of the member cluster at this index. The first fifth of the clusters are canaries.
-pub fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
+pub(crate) fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
     let is_canary = position < clusters.div_ceil(5);
     let stage = if is_canary { "canary" } else { "prod" };
     let region = REGIONS[position % REGIONS.len()];
@@ -34,14 +34,14 @@ pub fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
 }
 
 /// Applies the app `web` with an image, and the placement that brings it to every cluster.
-pub async fn place_web(hub: &Writer, image: &str) -> Result<(), Failure> {
+pub(crate) async fn place_web(hub: &Writer, image: &str) -> Result<(), Failure> {
     let quick = json!({"maxUnavailable": "20%", "unavailablePeriodSeconds": 0});
     let rolling = "/spec/strategy/rollingUpdate";
     apply(hub, &[APP, PLACEMENT], image, rolling, quick).await
 }
 
 /// Applies the app `shop` with an image, its placement, and a class whose check asks the server at `prometheus`.
-pub async fn place_shop(hub: &Writer, image: &str, prometheus: &str) -> Result<(), Failure> {
+pub(crate) async fn place_shop(hub: &Writer, image: &str, prometheus: &str) -> Result<(), Failure> {
     let url = "/spec/checks/0/prometheus/url";
     apply(hub, &[SHOP], image, url, json!(prometheus)).await
 }

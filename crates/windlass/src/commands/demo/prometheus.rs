@@ -29,7 +29,7 @@ struct FakePrometheus {
 }
 
 /// Answers instant queries on 127.0.0.1 until the process ends. Returns the server's URL.
-pub async fn start(fleet: &SimulatedFleet) -> Result<String, Failure> {
+pub(crate) async fn start(fleet: &SimulatedFleet) -> Result<String, Failure> {
     let clusters = fleet.members().cloned().zip(fleet.servers().cloned());
     let stand_in = FakePrometheus {
         clusters: clusters.collect(),

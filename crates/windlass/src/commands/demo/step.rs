@@ -38,13 +38,13 @@ struct DemoStepProgress {
 }
 
 /// An update run that has rolled back.
-pub struct RolledBackRun {
+pub(crate) struct RolledBackRun {
     pub run: String,
     pub summary: String,
 }
 
 /// Watches the hub to show the progress of each step.
-pub struct StepWatcher {
+pub(crate) struct StepWatcher {
     members: Cache<MemberCluster>,
     placement: Cache<Placement>,
     runs: Cache<UpdateRun>,
@@ -53,7 +53,7 @@ pub struct StepWatcher {
 }
 
 impl StepWatcher {
-    pub fn watch(hub: &Client, clusters: usize) -> Self {
+    pub(super) fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
         let options = CacheOptions {
             on_change: Arc::new(wait::notify_on_change(&notifier)),
@@ -83,7 +83,7 @@ impl StepWatcher {
     }
 
     /// Waits until all clusters answer.
-    pub async fn wait_until_joined(&self, title: &str) -> Result<(), Failure> {
+    pub(crate) async fn wait_until_joined(&self, title: &str) -> Result<(), Failure> {
         self.show_progress(title, self.clusters, || {
             let members = self.members.list();
             let done = members
@@ -97,7 +97,7 @@ impl StepWatcher {
     }
 
     /// Waits until a version is available everywhere.
-    pub async fn wait_until_ready(&self, title: &str, index: u64) -> Result<(), Failure> {
+    pub(super) async fn wait_until_ready(&self, title: &str, index: u64) -> Result<(), Failure> {
         let is_over = |found: &Readiness, _: &Placement| found.state == State::Ready;
         self.show_progress(title, self.clusters, || {
             self.rollout_progress(index, is_over)
@@ -106,7 +106,7 @@ impl StepWatcher {
     }
 
     /// Waits until the rollout is blocked and `broken` clusters report a failing workload. Returns the summary.
-    pub async fn wait_until_blocked(
+    pub(crate) async fn wait_until_blocked(
         &self,
         title: &str,
         index: u64,
@@ -127,7 +127,7 @@ impl StepWatcher {
     }
 
     /// Waits, without a line of its own, until the automatic run of a version has succeeded.
-    pub async fn wait_until_run_succeeded(&self, index: u64) -> Result<(), Failure> {
+    pub(crate) async fn wait_until_run_succeeded(&self, index: u64) -> Result<(), Failure> {
         let (until, mut changes) = (clock::monotonic() + TIMEOUT, self.changes.clone());
         while !self.is_run_condition_true(index, RunCondition::Succeeded) {
             wait_for_change(&mut changes, until, &format!("Place the app {GATED}")).await?;
@@ -136,7 +136,7 @@ impl StepWatcher {
     }
 
     /// Waits until the automatic run of a version has updated the canaries. Returns their number.
-    pub async fn wait_until_canaries_updated(
+    pub(crate) async fn wait_until_canaries_updated(
         &self,
         title: &str,
         index: u64,
@@ -161,7 +161,7 @@ impl StepWatcher {
     }
 
     /// Waits until the automatic run of a version has rolled the canaries back.
-    pub async fn wait_until_rolled_back(
+    pub(crate) async fn wait_until_rolled_back(
         &self,
         title: &str,
         index: u64,

@@ -28,19 +28,19 @@ impl DistinctTexts {
 }
 
 #[derive(Default)]
-pub struct DiffReport {
+pub(crate) struct DiffReport {
     diffs: DistinctTexts,
     problems: DistinctTexts,
 }
 
 /// What the comparison of one cluster has found.
-pub struct ClusterFindings {
+pub(crate) struct ClusterFindings {
     pub differs: bool,
     pub is_incomplete: bool,
 }
 
 impl DiffReport {
-    pub fn add(&mut self, compared: &Compared) -> ClusterFindings {
+    pub(super) fn add(&mut self, compared: &Compared) -> ClusterFindings {
         let (cluster, diffs) = (&compared.cluster, text::object_diffs(compared));
         diffs.iter().for_each(|it| self.diffs.add(cluster, it));
         let objects = || compared.objects.iter();
@@ -59,13 +59,13 @@ impl DiffReport {
         }
     }
 
-    pub fn problems(&self) -> impl Iterator<Item = String> {
+    pub(super) fn problems(&self) -> impl Iterator<Item = String> {
         let all = self.problems.all.iter();
         all.map(|(text, clusters)| format!("{}: {}", counted(clusters), text.on(clusters)))
     }
 
     /// A unified diff. A comment precedes each part that several clusters have.
-    pub fn diffs(&self) -> String {
+    pub(crate) fn diffs(&self) -> String {
         let part = |(text, clusters): &(SharedText, Vec<String>)| match clusters.len() {
             1 => text.on(clusters),
             _ => format!("# on {}\n{}", counted(clusters), text.on(clusters)),

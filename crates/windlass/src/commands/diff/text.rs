@@ -11,7 +11,7 @@ use windlass_views::manifest::versions;
 use windlass_views::table::line;
 
 /// The diff of each object that differs on a cluster.
-pub fn object_diffs(compared: &Compared) -> Vec<String> {
+pub(crate) fn object_diffs(compared: &Compared) -> Vec<String> {
     let cluster = &compared.cluster;
     let objects = compared
         .objects
@@ -69,7 +69,7 @@ fn header(cluster: &str, source: &str, id: &ManifestId) -> String {
 }
 
 /// The lines before the diff of an object between two versions.
-pub fn version_header(versions: [u64; 2], id: &ManifestId) -> String {
+pub(crate) fn version_header(versions: [u64; 2], id: &ManifestId) -> String {
     header_in(versions.map(|it| format!("version-{it}")), id)
 }
 
@@ -82,7 +82,7 @@ fn header_in(folders: [String; 2], id: &ManifestId) -> String {
 }
 
 /// Shows removed lines in red, and added lines in green.
-pub fn colour_diff(diff: &str) -> String {
+pub(crate) fn colour_diff(diff: &str) -> String {
     let colour = |line: &str| match line.chars().next() {
         Some('-') => format!("\x1b[31m{line}\x1b[0m\n"),
         Some('+') => format!("\x1b[32m{line}\x1b[0m\n"),

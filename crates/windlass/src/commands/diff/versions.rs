@@ -14,7 +14,7 @@ use super::text::version_header;
 const NAMED: usize = 10;
 
 /// The diff of all objects; empty if none differs. `to` defaults to the latest version.
-pub async fn read_diff(
+pub(crate) async fn read_diff(
     hub: &Client,
     placement: &ObjectKey,
     from: u64,

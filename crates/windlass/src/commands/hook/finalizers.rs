@@ -35,13 +35,13 @@ const FINALIZERS: [&str; 9] = [
 
 /// The hub implementation that runs after Windlass is uninstalled.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum SuccessorHub {
+pub(crate) enum SuccessorHub {
     None,
     /// KubeFleet, which uses the same finalizers on all kinds that it knows.
     KubeFleet,
 }
 
-pub async fn remove(hub: &Writer, successor: SuccessorHub) -> Result<(), Failure> {
+pub(crate) async fn remove(hub: &Writer, successor: SuccessorHub) -> Result<(), Failure> {
     let mut kinds = vec![ApiResource::erase::<Addon>(&())];
     if successor == SuccessorHub::None {
         kinds.extend(kinds_to_watch::<UpdateRun>(""));

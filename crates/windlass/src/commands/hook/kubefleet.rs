@@ -39,7 +39,7 @@ async fn read_deployment(hub: &Writer, name: &str) -> Result<Option<Deployment>,
 }
 
 /// Stops KubeFleet's hub. `flags` are the flags of the Windlass hub that takes over.
-pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
+pub(crate) async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
     crate::serve::hub::validate_flags(flags)
         .map_err(|why| format!("Windlass's hub would not start: {why}. Nothing was changed"))?;
     let spec = read_deployment(hub, name)
@@ -111,7 +111,7 @@ async fn delete_lease(hub: &Writer) {
 }
 
 /// The name of the Deployment that [`stop`] has stopped.
-pub async fn stopped_deployment_name(hub: &Writer) -> Result<Option<String>, Failure> {
+pub(crate) async fn stopped_deployment_name(hub: &Writer) -> Result<Option<String>, Failure> {
     let api: Api<Deployment> = Api::namespaced(hub.client().clone(), HUB_NAMESPACE);
     let all = objects::list_metadata(&api)
         .await
@@ -127,7 +127,7 @@ pub async fn stopped_deployment_name(hub: &Writer) -> Result<Option<String>, Fai
 }
 
 /// Starts KubeFleet's hub again, which recreates its webhooks. The annotation stays, so that the hook can be repeated.
-pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
+pub(crate) async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     edit_deployment(hub, name, |deployment| {
         let before = deployment
             .annotations()

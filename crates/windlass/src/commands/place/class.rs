@@ -30,7 +30,7 @@ const CHOOSE: &str = "add --strategy External if the class has autoRun or checks
                       or set spec.strategy.type in the placement among the files";
 
 /// The placement that the command is about to write.
-pub struct PlacementDraft<'a> {
+pub(crate) struct PlacementDraft<'a> {
     version: &'a AppVersion,
     existing: Option<&'a Placement>,
     policy: &'a PolicyFlags,
@@ -41,7 +41,7 @@ pub struct PlacementDraft<'a> {
 }
 
 impl<'a> PlacementDraft<'a> {
-    pub fn new(
+    pub(super) fn new(
         version: &'a AppVersion,
         existing: Option<&'a Placement>,
         policy: &'a PolicyFlags,
@@ -67,7 +67,7 @@ impl<'a> PlacementDraft<'a> {
     }
 
     /// Chooses or checks the strategy, if the user may read the class.
-    pub async fn fit_to_class(&mut self, client: &Client) -> Result<(), Failure> {
+    pub(crate) async fn fit_to_class(&mut self, client: &Client) -> Result<(), Failure> {
         let Some(name) = self.unchecked.take() else {
             return Ok(());
         };
@@ -133,7 +133,7 @@ impl<'a> PlacementDraft<'a> {
     }
 
     /// For a command that writes nothing, and so can't ask the hub.
-    pub fn warn_without_writing(&self) {
+    pub(crate) fn warn_without_writing(&self) {
         if let Some(name) = &self.unchecked {
             self.warn_about_strategy(&format!("PlacementClass {name} was not read"));
         }
@@ -152,7 +152,7 @@ impl<'a> PlacementDraft<'a> {
 
     /// Chooses or checks the strategy by the placement's status, if the user may not read the class. For that, the
     /// placement gets the class before the new version. Returns the placement if that has created it.
-    pub async fn fit_to_status(
+    pub(crate) async fn fit_to_status(
         &mut self,
         hub: &Writer,
         stored: &StoredApp,
@@ -211,7 +211,7 @@ impl<'a> PlacementDraft<'a> {
     }
 
     /// The placement, if it has a class and the hub reports on that within a moment.
-    pub async fn first_report(&self, client: &Client) -> Result<Option<Placement>, Failure> {
+    pub(crate) async fn first_report(&self, client: &Client) -> Result<Option<Placement>, Failure> {
         if class_of(&self.wanted).is_none() {
             return Ok(None);
         }
@@ -255,7 +255,7 @@ impl<'a> PlacementDraft<'a> {
 }
 
 /// Prints why the class, or a part of it, doesn't apply, and why it can't start a run.
-pub fn print_warnings(placement: &Placement) {
+pub(crate) fn print_warnings(placement: &Placement) {
     let unstarted = condition(placement, GateCondition::AutoRun)
         .filter(|it| it.reason == GateReason::RunNotStarted.as_str());
     for warning in current_class_warnings(placement).chain(unstarted.map(|it| it.message.as_str()))

@@ -27,7 +27,7 @@ use crate::app::version::{AppVersion, envelope_list_of};
 const NAMED: usize = 20;
 
 /// The workloads and the objects with data that the placement has now, and `version` lacks.
-pub async fn dropped_workloads_and_data(
+pub(crate) async fn dropped_workloads_and_data(
     client: &Client,
     existing: &Placement,
     stored: &StoredApp,
@@ -75,7 +75,7 @@ pub async fn dropped_workloads_and_data(
 }
 
 /// The selectors that an app's placement loses to that in its files, unless the files have the object.
-pub fn describe_dropped_selectors(
+pub(crate) fn describe_dropped_selectors(
     existing: &Placement,
     wanted: &Placement,
     version: &AppVersion,
@@ -101,7 +101,7 @@ pub fn describe_dropped_selectors(
 }
 
 /// The clusters that a new policy takes the app from.
-pub fn describe_dropped_clusters(plan: &View) -> Option<String> {
+pub(crate) fn describe_dropped_clusters(plan: &View) -> Option<String> {
     let Some(decided) = &plan.preview.decided else {
         return Some("has another policy, which may remove the app from clusters".to_owned());
     };
@@ -114,7 +114,7 @@ pub fn describe_dropped_clusters(plan: &View) -> Option<String> {
 }
 
 /// Asks on the terminal. Without one, a loss is an error.
-pub async fn confirm(losses: &[String], version: &AppVersion) -> Result<(), Failure> {
+pub(crate) async fn confirm(losses: &[String], version: &AppVersion) -> Result<(), Failure> {
     if losses.is_empty() {
         return Ok(());
     }

@@ -13,7 +13,7 @@ use crate::app::version::AppVersion;
 use crate::ready::warn;
 
 /// Creates the app's namespace on the hub if it needs one. It stays after the app, because others may use it.
-pub async fn create_namespace(hub: &Writer, version: &AppVersion) -> Result<(), Failure> {
+pub(crate) async fn create_namespace(hub: &Writer, version: &AppVersion) -> Result<(), Failure> {
     let Some(manifest) = version.hub_namespace() else {
         return Ok(());
     };
@@ -31,7 +31,7 @@ pub async fn create_namespace(hub: &Writer, version: &AppVersion) -> Result<(), 
 }
 
 /// Applies the objects that create the app's Secrets on the hub. They are deleted with their `owner`.
-pub async fn apply_secret_sources(
+pub(crate) async fn apply_secret_sources(
     hub: &Writer,
     version: &AppVersion,
     owner: &OwnerReference,

@@ -22,7 +22,7 @@ const KEEP_MARKS: [(&str, &str); 3] = [
     (FLUX_PRUNE, "disabled"),
 ];
 
-pub fn to_yaml(version: &AppVersion, mut placement: Value) -> Result<String, Failure> {
+pub(crate) fn to_yaml(version: &AppVersion, mut placement: Value) -> Result<String, Failure> {
     let mut admitted = placement.clone();
     drop(crd::admit(&crd::hub_crds()?, &mut admitted));
     copy_lists(&admitted, &mut placement);
@@ -54,7 +54,7 @@ fn copy_lists(from: &Value, to: &mut Value) {
     }
 }
 
-pub fn warnings(version: &AppVersion) -> Vec<String> {
+pub(crate) fn warnings(version: &AppVersion) -> Vec<String> {
     let mut sizes = version.envelopes.iter().map(stored_size);
     let too_large = sizes.any(|it| it > LARGEST_ANNOTATION).then(|| {
         "an object is too large for a client-side apply; use kubectl apply --server-side".to_owned()

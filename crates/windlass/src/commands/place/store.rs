@@ -34,13 +34,13 @@ use crate::app::version::AppVersion;
 const AT_ONCE: usize = 4;
 
 /// What the hub has of an app.
-pub struct StoredApp {
+pub(crate) struct StoredApp {
     pub placement: Option<Placement>,
     /// By name.
     pub envelopes: BTreeMap<String, DynamicObject>,
 }
 
-pub enum AppWriteOutcome {
+pub(crate) enum AppWriteOutcome {
     Created,
     Configured,
     Unchanged,
@@ -62,7 +62,7 @@ fn name_of(envelope: &Value) -> &str {
 
 impl StoredApp {
     /// Fails if an envelope that is not the app's has a name that the version needs.
-    pub async fn read(hub: &Writer, version: &AppVersion) -> Result<Self, Failure> {
+    pub(super) async fn read(hub: &Writer, version: &AppVersion) -> Result<Self, Failure> {
         let (kind, client, app) = (
             version.envelope_kind(),
             hub.client().clone(),
@@ -100,7 +100,7 @@ impl StoredApp {
         })
     }
 
-    pub async fn write(
+    pub(super) async fn write(
         &self,
         hub: &Writer,
         version: &AppVersion,
@@ -210,7 +210,7 @@ fn reference_to(owner: &Placement) -> OwnerReference {
 }
 
 /// Gives the placement its new spec. The hub's own writes in the meantime are no conflict, but another spec is.
-pub async fn update_placement(
+pub(crate) async fn update_placement(
     hub: &Writer,
     read: &Placement,
     mut wanted: Placement,

@@ -11,7 +11,7 @@ use crate::flags::app::AppName;
 use crate::flags::connection::ConnectionFlags;
 
 /// The placement that a word with a kind or a namespace names. For a name alone, the files can have the namespace.
-pub fn parse_qualified(
+pub(crate) fn parse_qualified(
     word: Option<&str>,
     chosen: &str,
     connection: &ConnectionFlags,
@@ -27,7 +27,7 @@ pub fn parse_qualified(
 }
 
 /// Fails if the name is that of an Addon, or of the placement that an Addon owns.
-pub async fn refuse_addon(
+pub(crate) async fn refuse_addon(
     hub: &Client,
     key: &ObjectKey,
     existing: Option<&Placement>,

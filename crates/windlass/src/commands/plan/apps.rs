@@ -26,12 +26,12 @@ use crate::app::version::envelope_list_of;
 use crate::flags::app::{App, AppName};
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
-pub fn is_placeable_object(value: &Value) -> bool {
+pub(crate) fn is_placeable_object(value: &Value) -> bool {
     is_app_object(value) && ObjectId::of(value).group != PLACEMENT_GROUP
 }
 
 /// Whether `windlass place` would read a value as a part of this app.
-pub fn is_packed(value: &Value, app: RequestedApp<'_>) -> bool {
+pub(crate) fn is_packed(value: &Value, app: RequestedApp<'_>) -> bool {
     let is_own_override = match app.name {
         Some(name) => is_override_for(value, name),
         None => is_override(value),
@@ -40,7 +40,7 @@ pub fn is_packed(value: &Value, app: RequestedApp<'_>) -> bool {
 }
 
 /// The app with a name. An Addon among `values` counts as applied.
-pub async fn resolve_among(
+pub(crate) async fn resolve_among(
     client: &Client,
     name: &AppName,
     values: &[Value],
@@ -62,7 +62,7 @@ pub async fn resolve_among(
 }
 
 /// Fails for an Addon whose deletion would leave its placement.
-pub fn require_own_placement(app: &App) -> Result<(), Failure> {
+pub(crate) fn require_own_placement(app: &App) -> Result<(), Failure> {
     let key = &app.placement;
     match &app.addon {
         Some(addon) if key.name.strip_prefix(ADDON_PLACEMENT_PREFIX) != Some(addon) => Err(format!(
@@ -76,7 +76,7 @@ pub fn require_own_placement(app: &App) -> Result<(), Failure> {
 }
 
 /// Whose objects some files have.
-pub enum FilesOf {
+pub(crate) enum FilesOf {
     /// They are applied on the hub as they are.
     Hub,
     AppWithPlacement,
@@ -85,7 +85,7 @@ pub enum FilesOf {
 }
 
 /// Finds out whether files are those of an app from `windlass place`. `placements` are among their `values`.
-pub async fn identify(
+pub(crate) async fn identify(
     client: &Client,
     values: &[Value],
     placements: &[Value],
@@ -148,7 +148,7 @@ async fn is_whole_app(
 }
 
 /// The apps that have an object of the printed envelopes among `objects`. Apps can share a CRD.
-pub async fn find_apps_overlapping(
+pub(crate) async fn find_apps_overlapping(
     client: &Client,
     objects: &[DynamicObject],
 ) -> Result<BTreeSet<ObjectKey>, Failure> {

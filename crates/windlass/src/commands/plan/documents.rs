@@ -11,7 +11,7 @@ use crate::app::mistakes::{Mistakes, first_few, located, warn};
 use crate::plans::Format;
 
 /// What a plan says about its files, each with its file and line.
-pub struct FileRemarks {
+pub(crate) struct FileRemarks {
     pub warnings: Vec<String>,
     /// The objects that can't be identified. Without them, the preview is incomplete.
     ignored: Vec<String>,
@@ -19,7 +19,7 @@ pub struct FileRemarks {
 
 impl FileRemarks {
     /// Fails if the files have a mistake that no cluster would accept.
-    pub fn of(all: &[LocatedManifest]) -> Result<Self, String> {
+    pub(super) fn of(all: &[LocatedManifest]) -> Result<Self, String> {
         let nameless_placement = |it: &Value| skipped_reason(it).filter(|_| is_placement(it));
         let mut warnings = Mistakes::find(all, nameless_placement).into_warnings()?;
         let (mut ignored, mut foreign) = (Vec::new(), Vec::new());
@@ -40,12 +40,12 @@ impl FileRemarks {
     }
 
     /// Adds the remarks to an error about the files, because an ignored document may be its cause.
-    pub fn explain(&self, error: &Failure) -> String {
+    pub(super) fn explain(&self, error: &Failure) -> String {
         let remarks = self.ignored.iter().chain(&self.warnings);
         remarks.fold(error.to_string(), |all, it| format!("{all}\nwarning: {it}"))
     }
 
-    pub fn report(self, review: &mut ProposedFiles, format: Format) {
+    pub(super) fn report(self, review: &mut ProposedFiles, format: Format) {
         warn(&self.warnings);
         if format.is_document() {
             review.add_warnings(self.warnings);

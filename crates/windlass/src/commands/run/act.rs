@@ -15,7 +15,7 @@ use windlass_views::table::line;
 
 use super::subject::{CurrentRun, RunRefArgs};
 
-pub async fn stop(mut of: RunRefArgs) -> Result<(), Failure> {
+pub(crate) async fn stop(mut of: RunRefArgs) -> Result<(), Failure> {
     let (hub, run) = of.read(CurrentRun::OnlyInProgress).await?;
     let flags = of.at.suggested_flags();
     match stopping(&run)?.into_state() {
@@ -33,7 +33,7 @@ pub async fn stop(mut of: RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn resume(mut of: RunRefArgs) -> Result<(), Failure> {
+pub(crate) async fn resume(mut of: RunRefArgs) -> Result<(), Failure> {
     let (hub, run) = of.read(CurrentRun::OnlyOpen).await?;
     let flags = of.at.suggested_flags();
     match resuming(&run)?.into_state() {
@@ -61,7 +61,7 @@ pub async fn resume(mut of: RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn approve(mut of: RunRefArgs, stage: Option<&str>) -> Result<(), Failure> {
+pub(crate) async fn approve(mut of: RunRefArgs, stage: Option<&str>) -> Result<(), Failure> {
     let (hub, run) = of.read(CurrentRun::OnlyInProgress).await?;
     let view = view::of(&run);
     let flags = of.at.suggested_flags();

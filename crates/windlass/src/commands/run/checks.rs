@@ -20,7 +20,7 @@ use super::subject::{CurrentRun, RunRefArgs};
 const READING: &str = "reading the metric checks";
 
 /// Reads the checks of a run, if it may have any.
-pub async fn read(
+pub(crate) async fn read(
     hub: &Client,
     run: &UpdateRun,
     placement: Option<&Placement>,
@@ -39,14 +39,14 @@ fn warn(error: &ApiError) {
 }
 
 /// A watch of a run's checks. It starts only when the run may have any.
-pub struct MetricCheckWatch {
+pub(crate) struct MetricCheckWatch {
     hub: Client,
     notifier: watch::Sender<()>,
     cache: Option<Cache<MetricCheck>>,
 }
 
 impl MetricCheckWatch {
-    pub const fn new(hub: Client, notifier: watch::Sender<()>) -> Self {
+    pub(super) const fn new(hub: Client, notifier: watch::Sender<()>) -> Self {
         Self {
             hub,
             notifier,
@@ -55,7 +55,11 @@ impl MetricCheckWatch {
     }
 
     /// The checks that are known so far.
-    pub fn get(&mut self, run: &UpdateRun, placement: Option<&Placement>) -> Vec<Arc<MetricCheck>> {
+    pub(super) fn get(
+        &mut self,
+        run: &UpdateRun,
+        placement: Option<&Placement>,
+    ) -> Vec<Arc<MetricCheck>> {
         if self.cache.is_none() && may_have_checks(run, placement) {
             let (api, selector) = checks::of_run(&self.hub, run);
             let options = CacheOptions {
@@ -69,7 +73,11 @@ impl MetricCheckWatch {
     }
 
     /// Waits for the first list, because a run that has ended is shown only once.
-    pub async fn wait_for_first_list(&mut self, run: &UpdateRun, placement: Option<&Placement>) {
+    pub(crate) async fn wait_for_first_list(
+        &mut self,
+        run: &UpdateRun,
+        placement: Option<&Placement>,
+    ) {
         self.get(run, placement);
         let Some(cache) = &self.cache else { return };
         let until = clock::monotonic() + DETAILS_TIMEOUT;
@@ -89,7 +97,11 @@ impl Drop for MetricCheckWatch {
     }
 }
 
-pub async fn skip(mut of: RunRefArgs, check: &str, stage: Option<&str>) -> Result<(), Failure> {
+pub(crate) async fn skip(
+    mut of: RunRefArgs,
+    check: &str,
+    stage: Option<&str>,
+) -> Result<(), Failure> {
     let (hub, run) = of.read(CurrentRun::NewestInProgress).await?;
     let class = match of.read_placement(&hub, &run).await {
         Some(placement) => checks::class(hub.client(), &placement).await,

@@ -21,7 +21,7 @@ use super::due;
 use super::subject::{CurrentRun, RunOrApp, RunRefArgs};
 use crate::flags::placement::UNCONFIRMED;
 
-pub async fn abort(mut of: RunRefArgs) -> Result<(), Failure> {
+pub(crate) async fn abort(mut of: RunRefArgs) -> Result<(), Failure> {
     let (hub, run) = of.read(CurrentRun::NewestInProgress).await?;
     let (view, flags) = (view::of(&run), of.at.suggested_flags());
     let placement = match of.run == view.run {
@@ -54,7 +54,7 @@ pub async fn abort(mut of: RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
+pub(crate) async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
     let (hub, subject) = of.read_subject().await?;
     let (placement, app, first) = match subject {
         RunOrApp::Run(run) => (
@@ -88,7 +88,7 @@ pub async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn skip(mut of: RunRefArgs, gates: &[SkippableGate]) -> Result<(), Failure> {
+pub(crate) async fn skip(mut of: RunRefArgs, gates: &[SkippableGate]) -> Result<(), Failure> {
     let (hub, subject) = of.read_subject().await?;
     let which = Vec::from_iter(gates.iter().map(|it| it.display_name())).join(" and the ");
     let run = match subject {

@@ -29,7 +29,7 @@ use crate::terminal::follow::with_timeout;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Gives the hub a moment to start a run that is due. Fails if that still doesn't exist, or can't start.
-pub async fn wait_briefly(hub: &Writer, app: &App, flags: &str) -> Result<(), Failure> {
+pub(crate) async fn wait_briefly(hub: &Writer, app: &App, flags: &str) -> Result<(), Failure> {
     let placement = rollback::read_placement(hub, &app.placement).await;
     if !placement.is_ok_and(|it| is_run_coming(&it)) {
         return Ok(());
@@ -38,7 +38,7 @@ pub async fn wait_briefly(hub: &Writer, app: &App, flags: &str) -> Result<(), Fa
     with_timeout(Some(PATIENCE), waiting, |_| starts_soon(&app.name, flags)).await
 }
 
-pub fn starts_soon(name: &str, flags: &str) -> String {
+pub(crate) fn starts_soon(name: &str, flags: &str) -> String {
     format!(
         "the automatic update run of {name} has not started yet; to wait for it and follow it: windlass run watch \
          {name}{flags}"
@@ -46,7 +46,7 @@ pub fn starts_soon(name: &str, flags: &str) -> String {
 }
 
 /// Returns when a run is in progress, or none is due. Users who can't read the placement don't wait.
-pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
+pub(crate) async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
     let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
     let cache = wait::watch_one(
@@ -88,7 +88,7 @@ pub async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(),
 }
 
 /// Whether a placement without a run is about to get one.
-pub fn is_run_coming(placement: &Placement) -> bool {
+pub(crate) fn is_run_coming(placement: &Placement) -> bool {
     may_need_run(placement) && why_no_run_starts(placement).is_none()
 }
 
@@ -103,7 +103,11 @@ fn current_message(placement: &Placement, reason: GateReason) -> Option<String> 
 }
 
 /// Fails if a change waits for a run that nobody has started, because the last run's result is not about it.
-pub async fn refuse_earlier_run(hub: &Writer, app: &App, run: &UpdateRun) -> Result<(), Failure> {
+pub(crate) async fn refuse_earlier_run(
+    hub: &Writer,
+    app: &App,
+    run: &UpdateRun,
+) -> Result<(), Failure> {
     if !has_ended(run) {
         return Ok(());
     }

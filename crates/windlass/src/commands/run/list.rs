@@ -24,7 +24,7 @@ use crate::terminal::output::Output;
 
 /// Whose runs are listed.
 #[derive(Default)]
-pub struct RunFilter {
+pub(crate) struct RunFilter {
     /// A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
     placements: Option<Reference>,
     /// The name, if it can be that of an Addon.
@@ -33,7 +33,7 @@ pub struct RunFilter {
 
 impl RunFilter {
     /// Also sets the namespace to list.
-    pub fn parse(
+    pub(super) fn parse(
         at: &mut HubNamespaceFlags,
         word: Option<&str>,
         all_namespaces: bool,
@@ -74,7 +74,7 @@ impl RunFilter {
 }
 
 /// Lists the runs of one app, or of all.
-pub async fn run(
+pub(crate) async fn run(
     mut at: HubNamespaceFlags,
     of: RunFilter,
     output: Output,

@@ -19,7 +19,7 @@ use crate::flags::reference;
 
 /// Which run a command is about.
 #[derive(clap::Args)]
-pub struct RunRefArgs {
+pub(crate) struct RunRefArgs {
     /// An app, for its current run, or a run: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp, addon, csur or sur. If
     /// both have the name, it means the run.
     #[arg(value_name = "APP | RUN")]
@@ -28,14 +28,14 @@ pub struct RunRefArgs {
     pub at: HubNamespaceFlags,
 }
 
-pub enum RunOrApp {
+pub(crate) enum RunOrApp {
     Run(Box<UpdateRun>),
     App(App),
 }
 
 /// Which of an app's runs a command means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CurrentRun {
+pub(crate) enum CurrentRun {
     /// The newest one in progress, or else the last one.
     Latest,
     /// The newest one in progress. It takes over from the others.
@@ -63,18 +63,18 @@ impl CurrentRun {
 }
 
 impl RunRefArgs {
-    pub fn api(&self, hub: &Writer) -> Api<UpdateRun> {
+    pub(super) fn api(&self, hub: &Writer) -> Api<UpdateRun> {
         api_in(hub.client().clone(), &self.at.namespace)
     }
 
     /// The run's placement. Users who can't read it still see the run's own status.
-    pub async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
+    pub(crate) async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
         let api: Api<Placement> = api_in(hub.client().clone(), &self.at.namespace);
         once::get_opt(&api, &run.spec.placement_name).await.ok()?
     }
 
     /// Connects to the hub, and reads the run.
-    pub async fn read(&mut self, which: CurrentRun) -> Result<(Writer, UpdateRun), Failure> {
+    pub(super) async fn read(&mut self, which: CurrentRun) -> Result<(Writer, UpdateRun), Failure> {
         let (hub, subject) = self.read_subject().await?;
         let run = match subject {
             RunOrApp::Run(run) => *run,
@@ -85,7 +85,7 @@ impl RunRefArgs {
 
     /// Connects to the hub, and finds out what the word names. Afterwards, the arguments are those for suggested
     /// commands.
-    pub async fn read_subject(&mut self) -> Result<(Writer, RunOrApp), Failure> {
+    pub(crate) async fn read_subject(&mut self) -> Result<(Writer, RunOrApp), Failure> {
         let (word, at) = (&self.run, &self.at);
         let kind = word.split_once('/').map_or("", |(kind, _)| kind);
         let app = AppName::parse(word, &at.namespace, &at.connection);
@@ -122,7 +122,7 @@ impl RunRefArgs {
         Ok((hub, subject))
     }
 
-    pub async fn current_run(
+    pub(crate) async fn current_run(
         &self,
         hub: &Writer,
         app: &App,

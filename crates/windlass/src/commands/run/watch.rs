@@ -24,7 +24,7 @@ use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 
 /// The run to follow.
-pub struct FollowedRun {
+pub(crate) struct FollowedRun {
     pub key: ObjectKey,
     pub placement: ObjectKey,
     /// The flags that suggested commands need to reach the same hub and namespace.
@@ -32,7 +32,7 @@ pub struct FollowedRun {
 }
 
 /// Follows a run. Fails unless it succeeds.
-pub async fn follow(
+pub(crate) async fn follow(
     runs: Api<UpdateRun>,
     placements: Api<Placement>,
     target: &FollowedRun,

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use kube::Client;
 use windlass_api::ObjectKey;
-use windlass_api::addon::Addon;
-use windlass_api::addon::GROUP as ADDON_GROUP;
+use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::Placement;
 use windlass_client::plan::left_out;
 use windlass_client::{Failure, fleeting_marks, lease};
@@ -21,7 +20,7 @@ use super::read::{self, BindingDetails};
 use super::{StatusArgs, silence};
 use crate::terminal::output::Output;
 
-pub async fn show_placement(
+pub(crate) async fn show_placement(
     client: &Client,
     mut found: Placement,
     args: &StatusArgs,
@@ -58,7 +57,11 @@ pub async fn show_placement(
         .print(&text, &view, [placement::name(placement)])
 }
 
-pub async fn show_addon(client: &Client, addon: &Addon, output: Output) -> Result<(), Failure> {
+pub(crate) async fn show_addon(
+    client: &Client,
+    addon: &Addon,
+    output: Output,
+) -> Result<(), Failure> {
     let placed = placement_of(client, addon).await;
     let (details, mut tables) = match &placed {
         Some(placed) => {

@@ -20,12 +20,12 @@ use windlass_views::table::line;
 
 use self::changes::PrintedLines;
 use self::feeds::FleetFeeds;
-pub use self::subject::{has_cluster_word, of_cluster_words, of_unhealthy};
+pub(crate) use self::subject::{has_cluster_word, of_cluster_words, of_unhealthy};
 use super::StatusArgs;
 use crate::terminal::follow::{self, FollowProgress};
 use crate::terminal::screen::Screen;
 
-pub async fn show(
+pub(crate) async fn show(
     client: &Client,
     subject: FleetSubject,
     args: &StatusArgs,
@@ -63,7 +63,7 @@ pub async fn show(
 }
 
 /// Names the clusters that are paused or cordoned, if the user may list them.
-pub async fn held_clusters_note(client: &Client) -> String {
+pub(crate) async fn held_clusters_note(client: &Client) -> String {
     let found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await;
     let clusters = found.map(|it| it.objects).unwrap_or_default();
     fleet::held_clusters_note(&clusters, suggest::flags())

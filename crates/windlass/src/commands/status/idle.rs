@@ -16,7 +16,7 @@ use windlass_render::Placed;
 
 /// Whether the caller passes all placements of the hub.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum PlacementCoverage {
+pub(crate) enum PlacementCoverage {
     /// An override that matches none of the placements has no effect.
     All,
     /// Only overrides that may target one of the placements are reported.
@@ -24,7 +24,7 @@ pub enum PlacementCoverage {
 }
 
 /// Returns one line for each override without effect. Users who can read only placements see none.
-pub async fn report_unused_overrides(
+pub(crate) async fn report_unused_overrides(
     client: &Client,
     placements: &[Placement],
     among: PlacementCoverage,

@@ -14,7 +14,11 @@ use windlass_views::naming::{AppNames, fleet_name};
 use super::{StatusArgs, list_placements, missing, read, silence};
 
 /// An object that can't be read is an error, because the answer would lack its clusters.
-pub async fn show(client: &Client, query: &ImageQuery, args: &StatusArgs) -> Result<(), Failure> {
+pub(crate) async fn show(
+    client: &Client,
+    query: &ImageQuery,
+    args: &StatusArgs,
+) -> Result<(), Failure> {
     let found = list_placements::<Placement>(client, &args.namespace).await?;
     let gone = missing::find_missing_placements(client, &args.namespace, &found).await?;
     let mut placements = found.complete().context("reading the placements")?;

@@ -14,7 +14,7 @@ use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
 /// both scopes.
-pub async fn find_missing_placements<K: Resource + Sync>(
+pub(crate) async fn find_missing_placements<K: Resource + Sync>(
     client: &Client,
     namespace: &str,
     placements: &Found<K>,
@@ -62,7 +62,7 @@ async fn count_bindings(
 }
 
 /// Reports placements that have bindings but don't exist.
-pub fn format_missing_placements(missing: &BTreeMap<ObjectKey, usize>) -> String {
+pub(crate) fn format_missing_placements(missing: &BTreeMap<ObjectKey, usize>) -> String {
     let describe = |(placement, clusters): (&ObjectKey, &usize)| {
         let clusters = text::count(clusters, "cluster");
         format!(

@@ -32,7 +32,7 @@ const NO_CLOCKS: &str = "can't determine when clusters time out";
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
+pub(crate) async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
     let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
     let mut found = found.context("reading the Addons")?;
     found
@@ -45,7 +45,7 @@ pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
+pub(crate) async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
     let api: Api<Addon> = Api::all(client.clone());
     let found = objects::get(&api, name)
         .await
@@ -56,7 +56,7 @@ pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
 }
 
 /// Reads the clusters if an Addon has variants. Without the right to, the status only has their number.
-pub async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<MemberCluster> {
+pub(crate) async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<MemberCluster> {
     if addon
         .status
         .as_ref()
@@ -69,7 +69,10 @@ pub async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<MemberC
 }
 
 /// Reads a placement with the further fields of its status.
-pub async fn placement(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
+pub(crate) async fn placement(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<Option<Placement>, Failure> {
     objects::placement(client, key)
         .await
         .context("reading the placement")
@@ -77,7 +80,7 @@ pub async fn placement(client: &Client, key: &ObjectKey) -> Result<Option<Placem
 
 /// What only the bindings of a placement tell.
 #[derive(Default)]
-pub struct BindingDetails {
+pub(crate) struct BindingDetails {
     pub evidence: ClusterEvidence,
     pub retained: Vec<retained::RetainedObjectRow>,
     pub running: RunningByCluster,
@@ -85,7 +88,11 @@ pub struct BindingDetails {
     pub unknown: String,
 }
 
-pub async fn details(client: &Client, placement: &Placement, output: Output) -> BindingDetails {
+pub(crate) async fn details(
+    client: &Client,
+    placement: &Placement,
+    output: Output,
+) -> BindingDetails {
     let mut details = BindingDetails::default();
     let found = match bindings::<Binding>(client, placement).await {
         Ok(found) => found,
@@ -145,7 +152,7 @@ async fn runs(client: &Client, placement: &Placement) -> Vec<Arc<UpdateRun>> {
     own.map(Arc::new).collect()
 }
 
-pub async fn bindings<K: Scoped>(
+pub(crate) async fn bindings<K: Scoped>(
     client: &Client,
     placement: &Placement,
 ) -> Result<Found<K>, ApiError> {
@@ -184,7 +191,7 @@ async fn clocks(
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn object(
+pub(crate) async fn object(
     client: &Client,
     meant: &KindArgument,
     namespace: &str,
@@ -226,7 +233,7 @@ pub async fn object(
 }
 
 /// The kinds that the API server has.
-pub async fn kinds(client: &Client) -> Result<Vec<KnownKind>, Failure> {
+pub(crate) async fn kinds(client: &Client) -> Result<Vec<KnownKind>, Failure> {
     let kinds = Discovery::new(client.clone()).preferred().await;
     kinds.context("listing the API server's kinds")
 }

@@ -11,7 +11,7 @@ use windlass_client::objects;
 use windlass_cluster::cache::once;
 
 /// Marks the entries of unreachable clusters. Users who can't read the clusters see the statuses as they are.
-pub async fn mark_unreachable_clusters(client: &Client, placements: Vec<&mut Placement>) {
+pub(crate) async fn mark_unreachable_clusters(client: &Client, placements: Vec<&mut Placement>) {
     let is_unmarked = |placement: &&mut Placement| Readiness::reported(placement).is_none();
     if !placements.iter().any(is_unmarked) {
         return;

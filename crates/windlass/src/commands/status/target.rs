@@ -19,7 +19,7 @@ const FORMS: &str = "use NAME for an app, and KIND.GROUP/NAME for another kind, 
                      such as runtimes.workloads.windlass.dev/web";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StatusTarget {
+pub(super) enum StatusTarget {
     Placements,
     Placement(Reference),
     Addons,
@@ -30,7 +30,7 @@ pub enum StatusTarget {
 
 /// A kind as the user wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KindArgument {
+pub(super) struct KindArgument {
     /// The kind's name or its plural.
     kind: String,
     group: Option<String>,
@@ -41,7 +41,7 @@ impl StatusTarget {
     ///
     /// # Errors
     /// The arguments have none of the valid forms.
-    pub fn parse(what: Option<&str>, name: Option<&str>) -> Result<Self, String> {
+    pub(super) fn parse(what: Option<&str>, name: Option<&str>) -> Result<Self, String> {
         let Some(what) = what else {
             return Ok(Self::Placements);
         };
@@ -95,7 +95,7 @@ impl KindArgument {
     ///
     /// # Errors
     /// No kind matches, or several do. The message lists the alternatives.
-    pub fn find<'a>(&self, known: &'a [KnownKind]) -> Result<&'a KnownKind, String> {
+    pub(super) fn find<'a>(&self, known: &'a [KnownKind]) -> Result<&'a KnownKind, String> {
         let is_meant = |found: &&KnownKind| {
             found.resource.plural == self.kind
                 || found.resource.kind.eq_ignore_ascii_case(&self.kind)

@@ -25,7 +25,7 @@ use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
 
-pub async fn follow(
+pub(crate) async fn follow(
     api: Api<Placement>,
     key: &ObjectKey,
     output: Output,

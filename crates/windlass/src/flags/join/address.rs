@@ -6,7 +6,7 @@ use url::Url;
 use windlass_lifecycle::join::AddressOptions;
 
 #[derive(clap::Args)]
-pub struct AddressFlags {
+pub(crate) struct AddressFlags {
     /// URL at which the hub reaches the member's API server. Default: the one that this flag set earlier, or else the
     /// one in the member's kubeconfig.
     #[arg(long, value_name = "URL", value_parser = parse_server_url)]
@@ -37,7 +37,7 @@ pub(super) fn parse_server_url(text: &str) -> Result<String, String> {
 }
 
 impl AddressFlags {
-    pub fn options(&self) -> AddressOptions {
+    pub(crate) fn options(&self) -> AddressOptions {
         AddressOptions {
             server: self.server.clone(),
             certificate_authority: self.certificate_authority.clone(),

@@ -16,7 +16,7 @@ const NAME_LIMIT: usize = 50;
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Options for the agent")]
-pub struct AgentFlags {
+pub(crate) struct AgentFlags {
     /// Print the member's manifests instead of applying them, and don't wait. They contain a token. This needs no
     /// access to the member, and still changes the hub.
     #[arg(long, conflicts_with = "member_context")]
@@ -45,7 +45,7 @@ pub(super) fn parse_image(text: &str) -> Result<String, String> {
 }
 
 impl AgentFlags {
-    pub fn options(&self) -> AgentInstallOptions {
+    pub(crate) fn options(&self) -> AgentInstallOptions {
         AgentInstallOptions {
             print: self.print,
             image: self.image.clone(),
@@ -56,7 +56,7 @@ impl AgentFlags {
     }
 
     /// Fails if one of these flags is given to a command that installs no agent. `needs` says what it requires.
-    pub fn refuse_if_given(&self, needs: &str) -> Result<(), Failure> {
+    pub(crate) fn refuse_if_given(&self, needs: &str) -> Result<(), Failure> {
         let flags = [
             ("print", self.print),
             ("image", self.image.is_some()),
@@ -74,7 +74,7 @@ impl AgentFlags {
     }
 
     /// Checks the arguments of a command that installs the agent.
-    pub fn check(
+    pub(crate) fn check(
         &self,
         name: &str,
         member: &MemberConnectionFlags,

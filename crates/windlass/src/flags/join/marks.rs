@@ -10,7 +10,7 @@ const FORM: &str =
     "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
 
 #[derive(clap::Args)]
-pub struct ClusterMetadataFlags {
+pub(crate) struct ClusterMetadataFlags {
     /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
     /// Repeat the flag, or separate labels with commas.
     #[arg(
@@ -38,7 +38,7 @@ pub struct ClusterMetadataFlags {
 }
 
 impl ClusterMetadataFlags {
-    pub fn options(&self) -> ClusterMetadataEdits {
+    pub(crate) fn options(&self) -> ClusterMetadataEdits {
         ClusterMetadataEdits {
             labels: self.labels.clone(),
             values: self.values.clone(),
@@ -48,7 +48,7 @@ impl ClusterMetadataFlags {
     }
 
     /// Fails if two flags contradict each other.
-    pub fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<(), String> {
         for (flag, edits) in [
             ("label", &self.labels),
             ("value", &self.values),
@@ -67,23 +67,23 @@ impl ClusterMetadataFlags {
         Ok(())
     }
 
-    pub fn has_label(&self, key: &str) -> bool {
+    pub(crate) fn has_label(&self, key: &str) -> bool {
         self.labels.iter().any(|edit| edit.key == key)
     }
 
-    pub fn has_value(&self, key: &str) -> bool {
+    pub(crate) fn has_value(&self, key: &str) -> bool {
         self.values.iter().any(|edit| edit.key == key)
     }
 }
 
 /// Parses the key of a label that a user may set.
-pub fn parse_label_key(text: &str) -> Result<String, String> {
+pub(crate) fn parse_label_key(text: &str) -> Result<String, String> {
     let key = validate_edit(text.trim(), None)?.key;
     parse_label(&format!("{key}-")).map(|_| key)
 }
 
 /// Parses the key of a value. It is the part of an annotation's key after the slash.
-pub fn parse_value_key(text: &str) -> Result<String, String> {
+pub(crate) fn parse_value_key(text: &str) -> Result<String, String> {
     match is_label_segment(text) {
         true => Ok(text.to_owned()),
         false => Err(format!("a key must have {FORM}")),

@@ -18,7 +18,7 @@ const EVERYBODY: [&str; 4] = [
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Options for the credentials")]
-pub struct AuthMethodFlags {
+pub(crate) struct AuthMethodFlags {
     /// Let the hub get its tokens from this provider in its --credential-providers-file. No token is stored. Default:
     /// the one that this flag set earlier.
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
@@ -79,7 +79,7 @@ fn parse_subject(text: &str) -> Result<Subject, String> {
 }
 
 impl AuthMethodFlags {
-    pub fn options(&self) -> AuthMethodOptions {
+    pub(crate) fn options(&self) -> AuthMethodOptions {
         AuthMethodOptions {
             credential_provider: self.credential_provider.clone(),
             subject: self.subject.clone(),
@@ -90,7 +90,7 @@ impl AuthMethodFlags {
     }
 
     /// Fails if a provider is named without its subject, or the other way around.
-    pub fn check_for_push(&self) -> Result<(), Failure> {
+    pub(crate) fn check_for_push(&self) -> Result<(), Failure> {
         Err(
             ExitError::usage(match (&self.credential_provider, &self.subject) {
                 (Some(_), None) => {
@@ -104,7 +104,7 @@ impl AuthMethodFlags {
     }
 
     /// Fails if a provider is named for a cluster with an agent.
-    pub fn check_for_pull(&self) -> Result<(), Failure> {
+    pub(crate) fn check_for_pull(&self) -> Result<(), Failure> {
         if self.credential_provider.is_none() && self.subject.is_none() {
             return Ok(());
         }

@@ -15,7 +15,7 @@ use crate::flags::connection::HubConnectionFlags;
 
 /// The flags of `join` that apply to many clusters.
 #[derive(clap::Args)]
-pub struct UnattendedJoinFlags {
+pub(crate) struct UnattendedJoinFlags {
     #[command(flatten)]
     hub: HubConnectionFlags,
     /// Rights of the hub or the agent on a new member: all, or a YAML file with a list of RBAC rules or a ClusterRole.
@@ -46,7 +46,7 @@ pub struct UnattendedJoinFlags {
 }
 
 impl UnattendedJoinFlags {
-    pub fn options(&self) -> UnattendedOptions {
+    pub(crate) fn options(&self) -> UnattendedOptions {
         UnattendedOptions {
             hub: self.hub_files(),
             rights: self.rights.clone(),
@@ -63,12 +63,12 @@ impl UnattendedJoinFlags {
         }
     }
 
-    pub fn hub_files(&self) -> Files {
+    pub(crate) fn hub_files(&self) -> Files {
         self.hub.files()
     }
 
     /// Fails if flags contradict each other. `labels` and `values` are the keys that come from the sources.
-    pub fn check(&self, labels: &[String], values: &[String]) -> Result<(), Failure> {
+    pub(crate) fn check(&self, labels: &[String], values: &[String]) -> Result<(), Failure> {
         self.marks.check()?;
         if self.pull && self.method.subject.is_some() {
             let why = "--subject has no effect with --pull, because the hub does not connect to a cluster with an agent";
@@ -89,7 +89,7 @@ impl UnattendedJoinFlags {
     }
 
     /// Fails if agents would get an address that works only in the hub's cluster.
-    pub fn check_hub_server(&self) -> Result<(), Failure> {
+    pub(crate) fn check_hub_server(&self) -> Result<(), Failure> {
         let in_cluster = windlass_cluster::kubeconfig::in_cluster();
         let server = windlass_cluster::kubeconfig::server;
         let own = server(&self.hub_files().read()?);

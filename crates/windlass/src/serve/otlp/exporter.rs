@@ -12,10 +12,10 @@ use windlass_client::Failure;
 const FLUSH: Duration = Duration::from_secs(2);
 
 /// Exports spans on a thread of its own, and sends the last ones when it is dropped.
-pub struct Exporter(SdkTracerProvider);
+pub(crate) struct Exporter(SdkTracerProvider);
 
 impl Exporter {
-    pub fn start(endpoint: &Url) -> Result<Self, Failure> {
+    pub(crate) fn start(endpoint: &Url) -> Result<Self, Failure> {
         let exporter = SpanExporter::builder()
             .with_http()
             .with_endpoint(endpoint.as_str())

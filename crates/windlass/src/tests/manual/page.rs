@@ -8,7 +8,7 @@ use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 use crate::tests::repository::{files, root};
 
 #[derive(Default)]
-pub struct Page {
+pub(crate) struct Page {
     /// Relative to the repository.
     pub path: String,
     pub text: String,
@@ -24,12 +24,12 @@ pub struct Page {
 }
 
 /// A file of the repository that a link leads to.
-pub struct Target {
+pub(crate) struct Target {
     pub path: String,
     pub anchor: Option<String>,
 }
 
-pub fn pages() -> &'static [Page] {
+pub(crate) fn pages() -> &'static [Page] {
     static PAGES: LazyLock<Vec<Page>> = LazyLock::new(|| {
         let is_page = |path: &&String| Path::new(path).extension().is_some_and(|end| end == "md");
         let read =
@@ -46,7 +46,7 @@ fn anchor(heading: &str) -> String {
 }
 
 impl Page {
-    pub fn new(path: &str, text: &str) -> Self {
+    pub(super) fn new(path: &str, text: &str) -> Self {
         let mut page = Self {
             path: path.to_owned(),
             text: text.to_owned(),
@@ -91,12 +91,12 @@ impl Page {
         page
     }
 
-    pub fn folder(&self) -> &str {
+    pub(super) fn folder(&self) -> &str {
         self.path.rsplit_once('/').map_or("", |(folder, _)| folder)
     }
 
     /// Where a link on this page leads, unless that is another site.
-    pub fn resolve(&self, link: &str) -> Option<Target> {
+    pub(super) fn resolve(&self, link: &str) -> Option<Target> {
         if link.contains("://") {
             return None;
         }
@@ -121,7 +121,7 @@ impl Page {
 }
 
 impl Target {
-    pub fn new(link: &str) -> Self {
+    pub(super) fn new(link: &str) -> Self {
         let (path, anchor) = link
             .split_once('#')
             .map_or((link, None), |(path, anchor)| (path, Some(anchor)));

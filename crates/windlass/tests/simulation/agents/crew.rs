@@ -17,7 +17,7 @@ use crate::script::{Setting, Trait};
 /// The longest partition, in milliseconds.
 const LONGEST_CUT: u64 = 90_000;
 
-pub struct Crew {
+pub(crate) struct Crew {
     pub(super) fleet: Fleet,
     pub(super) net: Arc<Net>,
     pub(super) random: Random,
@@ -35,7 +35,7 @@ impl Drop for Crew {
 
 impl Crew {
     /// Starts a kubelet on each member, which runs our agent while it is installed.
-    pub fn start(fleet: &Fleet, net: &Arc<Net>, setting: &Setting) -> Self {
+    pub(crate) fn start(fleet: &Fleet, net: &Arc<Net>, setting: &Setting) -> Self {
         let mut crew = Self {
             fleet: fleet.clone(),
             net: Arc::clone(net),
@@ -65,7 +65,7 @@ impl Crew {
     }
 
     /// Starts the faults that hit only our agents.
-    pub fn disturb(&mut self, observer: &Arc<impl Observer>) {
+    pub(crate) fn disturb(&mut self, observer: &Arc<impl Observer>) {
         let pause = one_of(&mut self.random, &[40_000, 200_000]);
         for member in self.fleet.agents() {
             let (net, observer) = (Arc::clone(&self.net), Arc::clone(observer));
@@ -82,12 +82,12 @@ impl Crew {
     }
 
     /// Holds back new faults, or lets them start again.
-    pub fn pause_faults(&self, is_paused: bool) {
+    pub(crate) fn pause_faults(&self, is_paused: bool) {
         self.is_paused.store(is_paused, Ordering::Relaxed);
     }
 
     /// Starts no more faults, and ends the current ones.
-    pub fn calm_down(&mut self) {
+    pub(crate) fn calm_down(&mut self) {
         self.faults = Tasks::default();
         for member in self.fleet.members() {
             self.net.cut_agent(member, None);

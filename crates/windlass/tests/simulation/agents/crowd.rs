@@ -23,7 +23,7 @@ use crate::scale::{PLACEMENTS, is_available, servers, start, write};
 const DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
-pub struct Sent {
+pub(super) struct Sent {
     pub at: Instant,
     pub server: String,
     /// The token of the agent that has sent the request; none for the hub.
@@ -33,16 +33,16 @@ pub struct Sent {
 }
 
 impl Sent {
-    pub fn is_periodic(&self) -> bool {
+    pub(super) fn is_periodic(&self) -> bool {
         let of_hub = ["/leases/", "/memberclusters/"];
         is_periodic(&self.uri) || of_hub.iter().any(|it| self.uri.path().contains(it))
     }
 
-    pub fn is_write(&self) -> bool {
+    pub(super) fn is_write(&self) -> bool {
         self.method != Method::GET && !self.is_periodic()
     }
 
-    pub fn is_from_agent_to_hub(&self) -> bool {
+    pub(super) fn is_from_agent_to_hub(&self) -> bool {
         self.agent.is_some() && self.server == HUB
     }
 }
@@ -71,7 +71,7 @@ fn wire(name: &str, server: &Server, log: &Log) -> Wire {
     })
 }
 
-pub struct Crowd {
+pub(super) struct Crowd {
     pub hub: Server,
     pub members: Vec<Server>,
     pub process: Process,
@@ -89,7 +89,7 @@ impl Drop for Crowd {
 
 impl Crowd {
     /// Runs steps on an idle fleet whose apps are on all clusters.
-    pub fn play<T: Send + 'static>(
+    pub(super) fn play<T: Send + 'static>(
         clusters: usize,
         apps: usize,
         steps: impl AsyncFnOnce(&mut Self) -> T + Send + 'static,
@@ -135,26 +135,26 @@ impl Crowd {
         crowd
     }
 
-    pub fn place(&self, app: &str) {
+    pub(super) fn place(&self, app: &str) {
         write(&self.hub, app, 0);
         let policy = json!({ "placementType": "PickAll" });
         placement(&self.hub, app, &policy, &rolling(&json!("100%")));
     }
 
-    pub fn restart_agents(&self) {
+    pub(super) fn restart_agents(&self) {
         std::mem::take(&mut *self.agents.lock())
             .iter()
             .for_each(Process::kill);
     }
 
-    pub async fn requests_within(&self, seconds: u64) -> Vec<Sent> {
+    pub(super) async fn requests_within(&self, seconds: u64) -> Vec<Sent> {
         self.log.lock().clear();
         clock::sleep(Duration::from_secs(seconds)).await;
         std::mem::take(&mut *self.log.lock())
     }
 
     /// For each member, the version of an app's ConfigMap; empty if that is missing.
-    pub fn versions(&self, app: &str) -> Vec<String> {
+    pub(super) fn versions(&self, app: &str) -> Vec<String> {
         let version = |member: &Server| {
             let all = member.objects("configmaps");
             let mut all = all.iter().filter(|it| it["metadata"]["namespace"] == app);

@@ -32,12 +32,12 @@ struct Drift {
 
 impl Crew {
     /// The first violation by a request of an agent.
-    pub fn conduct(&self) -> Result<(), String> {
+    pub(crate) fn conduct(&self) -> Result<(), String> {
         self.net.conduct().broken.clone().map_or(Ok(()), Err)
     }
 
     /// Waits until agents send only heartbeats and watches. The error is the last request of one that goes on.
-    pub async fn rest(&self) -> Result<(), Box<Request>> {
+    pub(crate) async fn rest(&self) -> Result<(), Box<Request>> {
         let end = clock::monotonic() + PATIENCE;
         loop {
             let last = self.net.conduct().last_request.clone();
@@ -51,7 +51,7 @@ impl Crew {
 
     /// Stops the hub's API server for good, and edits the placed Deployments before and after a restart of the agents.
     /// The agents must repair them, and delete nothing.
-    pub async fn repair_without_hub(&mut self) -> Result<(), String> {
+    pub(crate) async fn repair_without_hub(&mut self) -> Result<(), String> {
         let drifts = Vec::from_iter(
             self.fleet
                 .agents()

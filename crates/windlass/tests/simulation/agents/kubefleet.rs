@@ -18,7 +18,7 @@ use crate::world::troubles::Troubles;
 const CLUSTERS: &str = "internalmemberclusters.cluster.kubernetes-fleet.io";
 const HEARTBEAT: Duration = Duration::from_secs(15);
 
-pub fn start(stage: &Stage, troubles: &Troubles, member: &'static str) {
+pub(crate) fn start(stage: &Stage, troubles: &Troubles, member: &'static str) {
     let to = |server| Judged {
         stage: stage.clone(),
         server,

@@ -12,9 +12,9 @@ mod costs;
 mod crew;
 mod crowd;
 mod ending;
-pub mod kubefleet;
+pub(crate) mod kubefleet;
 mod large;
 mod outages;
 mod pod;
 
-pub use self::crew::Crew;
+pub(crate) use self::crew::Crew;

@@ -27,7 +27,7 @@ struct Installed {
 
 /// One replica of a member's agent.
 #[derive(Clone)]
-pub struct Pod {
+pub(super) struct Pod {
     pub member: String,
     pub server: Server,
     /// The folder for the files that the Pod mounts.
@@ -39,7 +39,7 @@ pub struct Pod {
 }
 
 impl Pod {
-    pub fn new(member: &str, server: &Server, folder: PathBuf) -> Self {
+    pub(super) fn new(member: &str, server: &Server, folder: PathBuf) -> Self {
         Self {
             member: member.to_owned(),
             server: server.clone(),
@@ -50,7 +50,7 @@ impl Pod {
     }
 
     /// Runs the agent while it is installed. Starts it again when it has ended, or has got other credentials.
-    pub async fn run(self, started: impl Fn(&Process), ended: impl Fn(String)) {
+    pub(super) async fn run(self, started: impl Fn(&Process), ended: impl Fn(String)) {
         let mut mounted = None;
         loop {
             let installed = self.installed();

@@ -37,7 +37,7 @@ impl Wish {
     }
 
     /// An Addon with its status, and its envelope. The ConfigMap `variant` names its cluster and its rules.
-    pub fn variants(&self) -> Vec<Manifest> {
+    pub(crate) fn variants(&self) -> Vec<Manifest> {
         if !self.has(Feature::Variants) {
             return Vec::new();
         }

@@ -8,9 +8,9 @@ use super::{API, gadget_definition, path, path_of, rolling};
 use crate::fleet::apply;
 use crate::scale::write;
 
-pub const NAME: &str = "large";
-pub const DEFINITIONS: usize = 12;
-pub const CONFIGS: usize = 40;
+pub(crate) const NAME: &str = "large";
+pub(crate) const DEFINITIONS: usize = 12;
+pub(crate) const CONFIGS: usize = 40;
 
 /// Text that compresses to about a quarter, as descriptions do.
 fn noise(seed: usize, lines: usize) -> String {
@@ -19,7 +19,7 @@ fn noise(seed: usize, lines: usize) -> String {
     (0..lines).map(|at| line(at) + words).collect()
 }
 
-pub fn definition(number: usize) -> Value {
+pub(crate) fn definition(number: usize) -> Value {
     let mut definition = gadget_definition();
     let plural = format!("thing{number}s");
     definition["metadata"] =
@@ -37,13 +37,13 @@ pub fn definition(number: usize) -> Value {
     definition
 }
 
-pub fn config(number: usize) -> Value {
+pub(crate) fn config(number: usize) -> Value {
     json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": format!("config-{number}"), "namespace": NAME },
         "data": { "text": noise(number, 12) } })
 }
 
 /// Places the app on all clusters, and returns its size. [`write`] changes it.
-pub fn place(hub: &Server) -> usize {
+pub(crate) fn place(hub: &Server) -> usize {
     write(hub, NAME, 0);
     let objects = Vec::from_iter(
         (0..DEFINITIONS)

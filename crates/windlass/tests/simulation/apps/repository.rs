@@ -12,7 +12,7 @@ use crate::script::synced::{Files, Habit, SHOP, SyncedApp, Tool};
 use crate::sharing::objects::claim_spec;
 
 #[derive(Clone)]
-pub struct Repository {
+pub(crate) struct Repository {
     pub app: SyncedApp,
     /// The tag of the image, which is also the number in the ConfigMap.
     pub revision: u64,
@@ -26,7 +26,7 @@ fn object(version: &str, kind: &str, name: &str, mut rest: Value) -> Value {
     rest
 }
 
-pub fn namespace() -> Value {
+pub(crate) fn namespace() -> Value {
     json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": SHOP } })
 }
 
@@ -65,7 +65,7 @@ fn flux_objects() -> [Value; 7] {
 }
 
 impl Repository {
-    pub fn new(app: &SyncedApp) -> Self {
+    pub(crate) fn new(app: &SyncedApp) -> Self {
         Self {
             app: app.clone(),
             revision: 1,
@@ -74,7 +74,7 @@ impl Repository {
         }
     }
 
-    pub fn has(&self, files: Files) -> bool {
+    pub(crate) fn has(&self, files: Files) -> bool {
         !self.removed.contains(&files)
             && !self.removed.contains(&Files::All)
             && (files != Files::Kept || self.app.has(Habit::Kept))
@@ -88,7 +88,7 @@ impl Repository {
         self.app.tool == Tool::ArgoCd && self.app.has(Habit::Unmarked)
     }
 
-    pub fn field_manager(&self) -> &'static str {
+    pub(crate) fn field_manager(&self) -> &'static str {
         match self.app.tool {
             _ if self.app.has(Habit::OtherManager) && !self.is_unmarked() => "deployer",
             Tool::ArgoCd => "argocd-controller",
@@ -97,7 +97,7 @@ impl Repository {
     }
 
     /// Adds the tool's tracking marks.
-    pub fn tracked(&self, mut object: Value) -> Value {
+    pub(crate) fn tracked(&self, mut object: Value) -> Value {
         if self.app.tool == Tool::Flux {
             let labels = &mut object["metadata"]["labels"];
             labels[FLUX_NAME] = json!(SHOP);
@@ -120,7 +120,7 @@ impl Repository {
     }
 
     /// What an administrator creates on the hub before the first sync.
-    pub fn prerequisites(&self) -> Vec<Value> {
+    pub(crate) fn prerequisites(&self) -> Vec<Value> {
         let mut all = Vec::from_iter(flux_objects().into_iter().filter(|_| self.is_tenant()));
         if self.app.has(Habit::AutoRuns) {
             all.push(class_object(
@@ -137,14 +137,14 @@ impl Repository {
         json!([{ "name": "c", "image": format!("i:{}", self.revision) }])
     }
 
-    pub fn deployment(&self) -> Value {
+    pub(crate) fn deployment(&self) -> Value {
         let labels = json!({ "app": "app" });
         let spec = json!({ "spec": { "replicas": 1, "selector": { "matchLabels": labels },
             "template": { "metadata": { "labels": labels }, "spec": { "containers": self.containers() } } } });
         object("apps/v1", "Deployment", "app", spec)
     }
 
-    pub fn hook(&self) -> Option<Value> {
+    pub(crate) fn hook(&self) -> Option<Value> {
         let pod = json!({ "restartPolicy": "Never", "containers": self.containers() });
         let mut job = object(
             "batch/v1",
@@ -235,7 +235,7 @@ impl Repository {
     }
 
     /// What the tool applies, in its order.
-    pub fn manifests(&self) -> Vec<Value> {
+    pub(crate) fn manifests(&self) -> Vec<Value> {
         if !self.has(Files::All) {
             return Vec::new();
         }

@@ -12,7 +12,7 @@ use crate::sharing::objects::Kind;
 use crate::wish::{Version, Wish};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Authored {
+pub(super) struct Authored {
     pub content: Content,
     tunings: Vec<Tuned>,
     /// None if the placement is missing, or is being deleted.
@@ -22,13 +22,13 @@ pub struct Authored {
 
 /// Users have asked to move a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Rebalance {
+pub(super) struct Rebalance {
     pub from: Cluster,
     pub to: Cluster,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Policy {
+pub(super) struct Policy {
     /// The clusters that it allows, best first.
     pub eligible: Vec<Cluster>,
     /// The N of PickN.
@@ -51,19 +51,19 @@ impl Policy {
     }
 
     /// The clusters that it would choose if all were healthy, and none had a taint.
-    pub fn best(&self) -> &[Cluster] {
+    pub(super) fn best(&self) -> &[Cluster] {
         let count = self.picks.unwrap_or(usize::MAX).min(self.eligible.len());
         &self.eligible[..count]
     }
 
-    pub const fn picks_all(&self) -> bool {
+    pub(super) const fn picks_all(&self) -> bool {
         self.picks.is_none() && !self.is_fixed
     }
 }
 
 impl Authored {
     /// Leaves out what the hub's flags exclude.
-    pub fn read(fleet: &Fleet, app: &str, flags: Flags) -> Self {
+    pub(super) fn read(fleet: &Fleet, app: &str, flags: Flags) -> Self {
         let hub = fleet.server(HUB);
         let resources = [
             "deployments.apps",
@@ -103,7 +103,7 @@ impl Authored {
     }
 
     /// The latest version, as a cluster would get it. None without a workload.
-    pub fn version(&self, wish: &Wish, cluster: &str) -> Option<Version> {
+    pub(super) fn version(&self, wish: &Wish, cluster: &str) -> Option<Version> {
         let is_canary = wish.members[cluster].stage == 0;
         Some(Version {
             image: self.content.workload?,

@@ -43,7 +43,7 @@ const STALE: Duration = Duration::from_secs(120);
 const UNNOTICED: Duration = Duration::from_secs(55);
 
 #[derive(Default)]
-pub struct Availability {
+pub(super) struct Availability {
     promised: u64,
     /// When a user has last changed the total.
     scaled: Option<Instant>,
@@ -116,7 +116,7 @@ fn as_reported(scene: &Scene<'_>, server: &str) -> Copies {
 }
 
 impl Availability {
-    pub fn new(wish: &Wish) -> Self {
+    pub(super) fn new(wish: &Wish) -> Self {
         let runs = wish.has(Feature::Running) && wish.is_divided();
         Self {
             promised: if runs { wish.total } else { 0 },
@@ -125,7 +125,7 @@ impl Availability {
         }
     }
 
-    pub fn expect(&mut self, old: &Wish, new: &Wish) {
+    pub(super) fn expect(&mut self, old: &Wish, new: &Wish) {
         self.silence.expect(old, new);
         if old.total != new.total {
             self.scaled = Some(clock::monotonic());
@@ -144,18 +144,18 @@ impl Availability {
     }
 
     /// A run has ended, so another one may begin while the clusters that it has updated are unavailable.
-    pub fn interrupt(&mut self) {
+    pub(super) fn interrupt(&mut self) {
         let under_way = self.bindings.iter().filter(|it| !it.is_available());
         self.excused.extend(under_way.map(|it| it.cluster));
         self.updating.clear();
     }
 
     /// The next change on a cluster is no step of a rollout.
-    pub fn excuse(&mut self, cluster: Cluster) {
+    pub(super) fn excuse(&mut self, cluster: Cluster) {
         self.excused.insert(cluster);
     }
 
-    pub fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>, copies: &Copies) {
+    pub(super) fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>, copies: &Copies) {
         let has_version = |cluster: &Cluster| {
             bindings
                 .iter()
@@ -180,15 +180,15 @@ impl Availability {
         self.silence.forget();
     }
 
-    pub const fn rebound(&self) -> &BTreeSet<Cluster> {
+    pub(super) const fn rebound(&self) -> &BTreeSet<Cluster> {
         &self.rebound
     }
 
-    pub fn homes(&self) -> &[Cluster] {
+    pub(super) fn homes(&self) -> &[Cluster] {
         self.homes.as_deref().unwrap_or_default()
     }
 
-    pub fn is_rebuilt_after_scaling(&self) -> bool {
+    pub(super) fn is_rebuilt_after_scaling(&self) -> bool {
         self.was_recounted && self.replaced == Some(Replaced::Rebuilt)
     }
 

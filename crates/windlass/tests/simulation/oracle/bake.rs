@@ -23,7 +23,7 @@ struct FirstUpdate {
 }
 
 #[derive(Default)]
-pub struct Bake {
+pub(super) struct Bake {
     bindings: Vec<Bound>,
     /// By image.
     first_updates: BTreeMap<u64, FirstUpdate>,
@@ -58,7 +58,7 @@ impl Bake {
     }
 
     /// A restore changes bindings without a rollout.
-    pub fn forget_bindings(&mut self) {
+    pub(super) fn forget_bindings(&mut self) {
         self.bindings.clear();
         self.first_updates.clear();
     }

@@ -14,7 +14,7 @@ use super::view;
 use crate::fleet::{Fleet, HUB};
 
 #[derive(Default)]
-pub struct Brake {
+pub(super) struct Brake {
     /// The last moment at which it was certainly engaged.
     engaged: Option<Instant>,
     /// The time in each cluster's condition `FailoverAllowed`.
@@ -31,7 +31,7 @@ fn are_most(fleet: &Fleet, health: &Health, is_one: impl Fn(Cluster) -> bool) ->
 }
 
 /// Whether the brake may have been engaged at some moment of the last `lasts`.
-pub fn may_be_engaged(fleet: &Fleet, health: &Health, lasts: Duration) -> bool {
+pub(super) fn may_be_engaged(fleet: &Fleet, health: &Health, lasts: Duration) -> bool {
     let now = clock::monotonic();
     are_most(fleet, health, |it| {
         health.may_be_unhealthy(it, now) || health.may_be_unhealthy(it, now - lasts)
@@ -39,7 +39,7 @@ pub fn may_be_engaged(fleet: &Fleet, health: &Health, lasts: Duration) -> bool {
 }
 
 impl Brake {
-    pub fn look(&mut self, fleet: &Fleet, health: &Health, verdicts: &mut Verdicts) {
+    pub(super) fn look(&mut self, fleet: &Fleet, health: &Health, verdicts: &mut Verdicts) {
         let now = clock::monotonic();
         let is_down = |it| {
             health
@@ -53,7 +53,7 @@ impl Brake {
     }
 
     /// Judges the permissions that the hub has written since the last call.
-    pub fn judge_turns(&mut self, fleet: &Fleet, health: &Health, verdicts: &mut Verdicts) {
+    pub(super) fn judge_turns(&mut self, fleet: &Fleet, health: &Health, verdicts: &mut Verdicts) {
         let now = clock::monotonic();
         for member in fleet.members() {
             let cluster = view::member_cluster(fleet.server(HUB), member).unwrap_or_default();
@@ -80,7 +80,7 @@ impl Brake {
     }
 
     /// Whether the brake is engaged, or a timer of this length that its release has restarted is still running.
-    pub fn holds(&self, health: &Health, timer: Duration, at: Instant) -> bool {
+    pub(super) fn holds(&self, health: &Health, timer: Duration, at: Instant) -> bool {
         self.engaged
             .is_some_and(|last| at + RACE < last + timer && is_undisturbed(health, last))
     }

@@ -14,7 +14,7 @@ use super::{Scene, Sight};
 use crate::script::Feature;
 
 #[derive(Default)]
-pub struct Hooks {
+pub(super) struct Hooks {
     /// The images of the post hooks that have succeeded on each cluster since its workload last changed.
     announced: BTreeSet<(Cluster, u64)>,
     /// The UIDs of the install hooks so far.

@@ -16,7 +16,7 @@ use windlass_sim::text;
 use super::view::items;
 use crate::fleet::{Fleet, HUB};
 
-pub const WORKS: &str = "works.placement.kubernetes-fleet.io";
+pub(crate) const WORKS: &str = "works.placement.kubernetes-fleet.io";
 const ORDER: &str = "windlass.dev/order";
 const ANSWER: &str = "windlass.dev/answer";
 const ALLOW_RECREATE: &str = "windlass.dev/allow-recreate";
@@ -29,7 +29,7 @@ type Spot = (String, String, String, String);
 
 /// A request of a member's agent.
 #[derive(Clone)]
-pub struct Request {
+pub(crate) struct Request {
     pub at: Instant,
     pub member: String,
     pub server: String,
@@ -38,7 +38,7 @@ pub struct Request {
 }
 
 #[derive(Default)]
-pub struct Conduct {
+pub(crate) struct Conduct {
     /// When the hub last answered that no placement wants each object.
     answered: BTreeMap<Spot, Instant>,
     /// Objects that the hub has allowed to recreate, and hooks that it has ordered.
@@ -56,7 +56,7 @@ pub struct Conduct {
 }
 
 /// Whether an idle agent may send this request regularly.
-pub fn is_periodic(uri: &Uri) -> bool {
+pub(crate) fn is_periodic(uri: &Uri) -> bool {
     let path = uri.path();
     uri.query().is_some_and(|it| it.contains("watch=true"))
         || path.ends_with("/leases/windlass-agent")
@@ -69,14 +69,14 @@ fn message(text: &Value) -> Option<Value> {
 }
 
 /// Whether the order on a Work has this task: `Deliver` or `Remove`.
-pub fn has_task(work: &Value, task: &str) -> bool {
+pub(crate) fn has_task(work: &Value, task: &str) -> bool {
     let order = message(&work["metadata"]["annotations"][ORDER]);
     let names = [task.to_owned(), format!("{task}Packs")];
     order.is_some_and(|order| names.iter().any(|name| order["task"][name].is_object()))
 }
 
 /// The objects in a Work, which may be a pack.
-pub fn objects_in(work: &Value) -> Vec<Value> {
+pub(crate) fn objects_in(work: &Value) -> Vec<Value> {
     let manifests = &work["spec"]["workload"]["manifests"];
     let pack = &manifests[0];
     let objects = match pack["zstd"].as_str() {
@@ -91,7 +91,7 @@ pub fn objects_in(work: &Value) -> Vec<Value> {
 }
 
 /// The report, order or answer in a request for a Work, for the log.
-pub fn message_in(body: &[u8]) -> String {
+pub(crate) fn message_in(body: &[u8]) -> String {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let order = &body["metadata"]["annotations"][ORDER];
     let all = [order, &body["status"]["report"], &body[0]["value"]];
@@ -121,7 +121,7 @@ fn spot_of_path(member: &str, path: &str) -> Spot {
 
 impl Conduct {
     /// Records the orders and answers in a member's Works, after the hub has written to this path.
-    pub fn hub_has_written(&mut self, fleet: &Fleet, path: &str) {
+    pub(crate) fn hub_has_written(&mut self, fleet: &Fleet, path: &str) {
         let rest = path.split_once("/namespaces/fleet-member-");
         let Some((member, _)) = rest.and_then(|(_, rest)| rest.split_once("/works")) else {
             return;
@@ -176,7 +176,7 @@ impl Conduct {
     }
 
     /// Records the hub's response to the agent of a member.
-    pub fn agent_got(&mut self, member: &'static str, status: StatusCode) {
+    pub(crate) fn agent_got(&mut self, member: &'static str, status: StatusCode) {
         match status {
             StatusCode::UNAUTHORIZED => self.locked_out.insert(member),
             _ => self.locked_out.remove(member),
@@ -184,7 +184,7 @@ impl Conduct {
     }
 
     /// Finds the AppliedWorks that our agent has merged into another. Call it before the agent deletes one.
-    pub fn note_merged_works(&mut self, member: &str, works: &[Arc<Value>]) {
+    pub(crate) fn note_merged_works(&mut self, member: &str, works: &[Arc<Value>]) {
         self.merged.clear();
         for work in works
             .iter()
@@ -204,7 +204,7 @@ impl Conduct {
     }
 
     /// Checks a request that the agent of a member is sending.
-    pub fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
+    pub(crate) fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
         let (now, what) = (clock::monotonic(), || format!("{server} {method} {uri}"));
         if !is_periodic(uri) {
             self.last_request = Some(Request {

@@ -3,8 +3,8 @@
 //! The oracle reads the model and the objects on the clusters. It reads no bindings and no snapshots.
 
 mod data;
-pub mod finding;
-pub mod model;
+pub(crate) mod finding;
+pub(crate) mod model;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 use windlass_cluster::clock::{self, Instant};
 
 use self::data::Placed;
-pub use self::data::RETENTION;
+pub(crate) use self::data::RETENTION;
 use self::finding::{Class, Finding};
 use self::model::{Demands, Flags, Model, Reason, Selected, Spot};
 use super::outages::Outages;
@@ -32,12 +32,12 @@ use crate::sharing::objects::{
 /// The race window: a hub may miss a change that happens less than this long before it sends a deletion.
 const RACE: Duration = Duration::from_secs(2);
 /// A hub may see changes of different kinds in another order if they are closer together than this.
-pub const REORDERING: Duration = Duration::from_millis(100);
+pub(crate) const REORDERING: Duration = Duration::from_millis(100);
 /// After this time, a hub has acted on a change, even if it was restarted or collected changes for a snapshot.
 const NOTICED: Duration = Duration::from_secs(30);
 
 /// An object on a cluster.
-pub struct Seen {
+pub(crate) struct Seen {
     pub object: Arc<Value>,
     created: Instant,
     /// Since when the object is a bound claim, or owns one.
@@ -57,7 +57,7 @@ struct Pending {
 }
 
 #[derive(Default)]
-pub struct State {
+pub(crate) struct State {
     pub model: Model,
     pub outages: Outages,
     /// The faults between the hub and each member's agent.
@@ -83,7 +83,7 @@ pub struct State {
 }
 
 #[derive(Default)]
-pub struct Deletions {
+pub(crate) struct Deletions {
     state: Mutex<State>,
     has_writes: Notify,
 }
@@ -114,18 +114,18 @@ impl Observer for Deletions {
 }
 
 impl Deletions {
-    pub fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock()
     }
 
     /// Called when a cluster's own controller has changed it.
-    pub fn changed(&self, member: &'static str) {
+    pub(crate) fn changed(&self, member: &'static str) {
         self.state().pending.entry(member).or_default();
         self.has_writes.notify_one();
     }
 
     /// Checks a cluster after every write to it.
-    pub async fn watch(&self, fleet: &Fleet) {
+    pub(crate) async fn watch(&self, fleet: &Fleet) {
         loop {
             self.has_writes.notified().await;
             // Let the cluster's controllers first delete the contents of Namespaces and the dependents of owners.
@@ -140,7 +140,7 @@ impl Deletions {
 
 impl State {
     /// Applies a user's change to the model.
-    pub fn edit(&mut self, change: impl FnOnce(&mut Model)) {
+    pub(crate) fn edit(&mut self, change: impl FnOnce(&mut Model)) {
         self.note_deliveries();
         self.note_placed_data();
         change(&mut self.model);
@@ -223,7 +223,7 @@ impl State {
     }
 
     /// Compares a cluster with its previous state, and judges each deletion.
-    pub fn look(&mut self, fleet: &Fleet, member: &'static str) {
+    pub(crate) fn look(&mut self, fleet: &Fleet, member: &'static str) {
         let writes = self.pending.remove(member).unwrap_or_default();
         let mut found = objects_on(fleet, member);
         let mut gone = Vec::new();

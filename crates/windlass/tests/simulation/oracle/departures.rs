@@ -35,7 +35,7 @@ const RESTORING: Duration = Duration::from_mins(1);
 
 /// In the order of what they allow, least first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
+pub(super) enum Reason {
     Moved,
     Surplus,
     Deselected,
@@ -48,7 +48,7 @@ pub enum Reason {
 struct Departure(Cluster, Reason);
 
 #[derive(Default)]
-pub struct Departures {
+pub(super) struct Departures {
     reasons: Terms<Departure>,
     /// The clusters with a binding that is being deleted.
     removals: Terms<Cluster>,
@@ -120,21 +120,21 @@ pub(super) fn may_have_data(scene: &Scene<'_>, cluster: &str) -> bool {
 
 impl Departures {
     /// Notes that a user is about to delete a binding.
-    pub fn unbind(&mut self, binding: &Bound) {
+    pub(super) fn unbind(&mut self, binding: &Bound) {
         self.unbound.insert(binding.uid().to_owned());
         self.forget(binding.cluster);
     }
 
-    pub fn forget(&mut self, cluster: Cluster) {
+    pub(super) fn forget(&mut self, cluster: Cluster) {
         self.forgotten.insert(cluster);
         self.unproven.insert(cluster, None);
     }
 
-    pub fn is_forgotten(&self, cluster: &str) -> bool {
+    pub(super) fn is_forgotten(&self, cluster: &str) -> bool {
         self.forgotten.contains(cluster)
     }
 
-    pub fn may_keep_version(&self, cluster: &str) -> bool {
+    pub(super) fn may_keep_version(&self, cluster: &str) -> bool {
         self.unproven.contains_key(cluster)
     }
 
@@ -147,12 +147,12 @@ impl Departures {
                 .has_had(binding.cluster, Trouble::Absence, since)
     }
 
-    pub fn back_up(&mut self, now: Instant) {
+    pub(super) fn back_up(&mut self, now: Instant) {
         self.saved = self.reasons.since(now - RACE).collect();
     }
 
     /// A restored member may continue a removal.
-    pub fn restore_member(&mut self, member: Cluster) {
+    pub(super) fn restore_member(&mut self, member: Cluster) {
         self.forget(member);
         for it in self.saved.iter().filter(|it| it.0 == member) {
             self.reasons.add(*it);
@@ -160,17 +160,17 @@ impl Departures {
         }
     }
 
-    pub const fn is_edited(&self) -> bool {
+    pub(super) const fn is_edited(&self) -> bool {
         self.is_edited
     }
 
     /// The reason that allows the most, among those that a cluster has had since a time.
-    pub fn reason(&self, cluster: &str, since: Instant) -> Option<Reason> {
+    pub(super) fn reason(&self, cluster: &str, since: Instant) -> Option<Reason> {
         let own = self.reasons.since(since).filter(|it| it.0 == cluster);
         own.map(|it| it.1).max()
     }
 
-    pub fn has(&self, cluster: Cluster, reason: Reason, since: Instant) -> bool {
+    pub(super) fn has(&self, cluster: Cluster, reason: Reason, since: Instant) -> bool {
         self.reasons.has(Departure(cluster, reason), since)
     }
 
@@ -182,7 +182,7 @@ impl Departures {
     }
 
     /// Whether a cluster has had a binding that users have deleted, at some moment since a time.
-    pub fn was_unbound(&self, cluster: Cluster, since: Instant) -> bool {
+    pub(super) fn was_unbound(&self, cluster: Cluster, since: Instant) -> bool {
         self.unbinding.has(cluster, since)
     }
 

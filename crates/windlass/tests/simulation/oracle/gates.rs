@@ -11,7 +11,7 @@ mod paused;
 mod runs;
 mod shortcuts;
 mod stages;
-pub mod tests;
+pub(super) mod tests;
 
 use super::history::{
     Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE, Run, Time,
@@ -23,7 +23,7 @@ use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
 /// One entry, and what came before it.
-pub struct Case<'a> {
+pub(super) struct Case<'a> {
     pub rules: &'a Rules,
     pub wish: &'a Wish,
     pub past: Past<'a>,
@@ -55,7 +55,7 @@ impl Case<'_> {
         self.verdicts.require_in(situation, rule, holds, text);
     }
 
-    pub fn judge(mut self) -> Verdicts {
+    pub(super) fn judge(mut self) -> Verdicts {
         situations::count_event(self.wish, self.past, &self.entry.event, &mut self.verdicts);
         match &self.entry.event {
             Event::Assigned(assigned)

@@ -19,10 +19,10 @@ use crate::script::Failure;
 /// The threshold is 60 s from the last answer, and that may have come 22 s before the failure.
 const SOONEST: Duration = Duration::from_secs(38);
 /// The hub doubles the pause between the runs of a credential provider that fails, up to this.
-pub const PROVIDER_BACKOFF: Duration = Duration::from_mins(2);
+pub(crate) const PROVIDER_BACKOFF: Duration = Duration::from_mins(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub(crate) enum Trouble {
     Failure(Failure),
     /// A request is lost or late, a process restarts, or the clock has gone back.
     Fault,
@@ -70,7 +70,7 @@ impl Spell {
 
 /// A failure that lasts.
 #[derive(Clone, Copy, Debug)]
-pub struct Failing {
+pub(crate) struct Failing {
     pub how: Failure,
     pub since: Instant,
 }
@@ -79,7 +79,7 @@ pub struct Failing {
 #[derive(Clone, Copy)]
 struct Reading(Instant, Timestamp);
 
-pub struct Health {
+pub(crate) struct Health {
     begun: Instant,
     spells: BTreeMap<&'static str, Vec<Spell>>,
     clocks: Option<Reading>,
@@ -117,7 +117,7 @@ impl Health {
     }
 
     /// Starts or ends a trouble.
-    pub fn set(&mut self, server: &'static str, trouble: Trouble, is_there: bool) {
+    pub(crate) fn set(&mut self, server: &'static str, trouble: Trouble, is_there: bool) {
         let (spells, from) = (self.spells.entry(server).or_default(), clock::monotonic());
         let open = spells
             .iter_mut()
@@ -137,7 +137,7 @@ impl Health {
     }
 
     /// Adds a trouble that ends by itself.
-    pub fn add(&mut self, server: &'static str, trouble: Trouble, lasts: Duration) {
+    pub(crate) fn add(&mut self, server: &'static str, trouble: Trouble, lasts: Duration) {
         let (spells, from) = (self.spells.entry(server).or_default(), clock::monotonic());
         let until = Some(from + lasts);
         match spells.iter_mut().rfind(|it| it.trouble == trouble) {
@@ -151,7 +151,7 @@ impl Health {
     }
 
     /// Reads what users have written about the clusters.
-    pub fn look(&mut self, fleet: &Fleet) {
+    pub(crate) fn look(&mut self, fleet: &Fleet) {
         for member in fleet.members() {
             let cluster = view::member_cluster(fleet.server(HUB), member);
             let cluster = cluster.filter(|it| !view::is_deleted(it));
@@ -165,7 +165,7 @@ impl Health {
     }
 
     /// Returns how far the wall clock has jumped forward since the last call. If it has gone back, the hub's timers are late.
-    pub fn read_clocks(&mut self) -> Option<Duration> {
+    pub(crate) fn read_clocks(&mut self) -> Option<Duration> {
         let now = Reading(clock::monotonic(), clock::now());
         let last = self.clocks.replace(now)?;
         let jump = now.1.duration_since(last.1 + (now.0 - last.0));
@@ -180,7 +180,7 @@ impl Health {
         Some(length)
     }
 
-    pub fn failing(&self, server: &str) -> Option<Failing> {
+    pub(crate) fn failing(&self, server: &str) -> Option<Failing> {
         self.open(server).find_map(|it| match it.trouble {
             Trouble::Failure(how) => Some(Failing {
                 how,
@@ -191,34 +191,34 @@ impl Health {
     }
 
     /// The failures of members that last.
-    pub fn failures(&self) -> impl Iterator<Item = Failing> {
+    pub(crate) fn failures(&self) -> impl Iterator<Item = Failing> {
         let members = self.spells.keys().filter(|it| **it != HUB);
         members.filter_map(|it| self.failing(it))
     }
 
-    pub fn has(&self, server: &str, trouble: Trouble) -> bool {
+    pub(crate) fn has(&self, server: &str, trouble: Trouble) -> bool {
         self.open(server).any(|it| it.trouble == trouble)
     }
 
     /// Whether a server has had a trouble at some moment since a time.
-    pub fn has_had(&self, server: &str, trouble: Trouble, since: Instant) -> bool {
+    pub(crate) fn has_had(&self, server: &str, trouble: Trouble, since: Instant) -> bool {
         let mut all = self.of(server).filter(|it| it.trouble == trouble);
         all.any(|it| it.until.is_none_or(|until| until >= since))
     }
 
     /// Whether a server has had a trouble at every moment since a time.
-    pub fn has_lasted(&self, server: &str, trouble: Trouble, since: Instant) -> bool {
+    pub(crate) fn has_lasted(&self, server: &str, trouble: Trouble, since: Instant) -> bool {
         self.open(server)
             .any(|it| it.trouble == trouble && it.from <= since)
     }
 
     /// Whether the hub feels no trouble of this server at all.
-    pub fn is_calm(&self, server: &str, at: Instant) -> bool {
+    pub(crate) fn is_calm(&self, server: &str, at: Instant) -> bool {
         !self.of(server).any(|it| it.covers(at))
     }
 
     /// Whether a trouble of a server has ended so recently that the hub may still feel it.
-    pub fn is_recovering(&self, server: &str, at: Instant) -> bool {
+    pub(crate) fn is_recovering(&self, server: &str, at: Instant) -> bool {
         self.of(server)
             .any(|it| it.until.is_some() && it.covers(at))
     }
@@ -229,28 +229,28 @@ impl Health {
     }
 
     /// Whether the hub certainly has a current view of a server.
-    pub fn is_heard(&self, server: &str, at: Instant) -> bool {
+    pub(crate) fn is_heard(&self, server: &str, at: Instant) -> bool {
         !self.blinding(server).any(|it| it.covers(at))
     }
 
-    pub fn is_heard_since(&self, server: &str, since: Instant) -> bool {
+    pub(crate) fn is_heard_since(&self, server: &str, since: Instant) -> bool {
         self.blinding(server)
             .all(|it| it.until.is_some_and(|until| until + RECOVERY < since))
     }
 
     /// The last moment up to `at` when the hub certainly had a current view of a server.
-    pub fn last_heard(&self, server: &str, at: Instant) -> Instant {
+    pub(crate) fn last_heard(&self, server: &str, at: Instant) -> Instant {
         start_of(&self.blinding(server), at)
     }
 
     /// Whether a cluster's own trouble may make the hub take it for unhealthy.
-    pub fn may_be_unhealthy(&self, cluster: &str, at: Instant) -> bool {
+    pub(crate) fn may_be_unhealthy(&self, cluster: &str, at: Instant) -> bool {
         let mut own = self.of(cluster);
         own.any(|it| it.trouble.sickens() && it.covers(at))
     }
 
     /// Whether a cluster may have been unhealthy for `after`, or is declared lost.
-    pub fn may_fail_over(&self, fleet: &Fleet, cluster: Cluster, at: Instant) -> bool {
+    pub(crate) fn may_fail_over(&self, fleet: &Fleet, cluster: Cluster, at: Instant) -> bool {
         let own = self.of(cluster).filter(|it| it.trouble.sickens());
         let start = start_of(&own.clone().chain(self.of(HUB)), at);
         let own = own.filter(|it| (start..=at).contains(&it.from));
@@ -279,7 +279,7 @@ impl Health {
     }
 
     /// Whether nothing gets through to a cluster. In push mode, a cut only hits one of the hub's processes.
-    pub fn is_unreachable(&self, fleet: &Fleet, cluster: &str) -> bool {
+    pub(crate) fn is_unreachable(&self, fleet: &Fleet, cluster: &str) -> bool {
         let is_pull =
             fleet.delivery(cluster) != Delivery::Push && !self.has(cluster, Trouble::Migration);
         self.failing(cluster).is_some_and(|it| {
@@ -288,14 +288,14 @@ impl Health {
     }
 
     /// From when on the hub must know that a cluster is unreachable.
-    pub fn known_unreachable(&self, fleet: &Fleet, cluster: &str) -> Option<Instant> {
+    pub(crate) fn known_unreachable(&self, fleet: &Fleet, cluster: &str) -> Option<Instant> {
         let is_member = !self.has(cluster, Trouble::Absence);
         let is_so = is_member && self.is_unreachable(fleet, cluster);
         self.known(fleet, cluster).filter(|_| is_so)
     }
 
     /// From when on the hub must know of a cluster's failure. A new process starts to count again.
-    pub fn known(&self, fleet: &Fleet, cluster: &str) -> Option<Instant> {
+    pub(crate) fn known(&self, fleet: &Fleet, cluster: &str) -> Option<Instant> {
         let limit = match fleet.delivery(cluster) {
             _ if self.has(cluster, Trouble::Migration) => return None,
             // The threshold, the time between two probes, and the timeout of one.
@@ -311,7 +311,7 @@ impl Health {
     }
 
     /// From when on the hub feels none of its own troubles so far. None while one lasts.
-    pub fn hub_calm_from(&self) -> Option<Instant> {
+    pub(crate) fn hub_calm_from(&self) -> Option<Instant> {
         let mut ends = self.of(HUB).map(|it| Some(it.until? + RECOVERY));
         ends.try_fold(self.begun, |latest, end| Some(latest.max(end?)))
     }

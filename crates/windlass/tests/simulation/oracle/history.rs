@@ -7,14 +7,14 @@ use crate::script::{ClassState, Failure, Gate};
 use crate::wish::Version;
 
 /// The time since the simulation began.
-pub type Time = Duration;
-pub type Cluster = &'static str;
+pub(crate) type Time = Duration;
+pub(crate) type Cluster = &'static str;
 
 /// The hub needs at most this long to react to a change, if nothing fails.
-pub const RACE: Duration = Duration::from_secs(2);
+pub(crate) const RACE: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug)]
-pub struct Entry {
+pub(crate) struct Entry {
     /// When it happened. For a write, when the hub sent it.
     pub at: Time,
     /// The hub knew everything that happened before this time, and decided after it.
@@ -23,7 +23,7 @@ pub struct Entry {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Event {
+pub(crate) enum Event {
     /// A user has applied this image. A revert applies an image again.
     Published(u64),
     /// A user has applied this image again. `newest` is the highest tag so far.
@@ -120,7 +120,7 @@ pub enum Event {
 
 /// A binding has got another version.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Assigned {
+pub(crate) struct Assigned {
     pub cluster: Cluster,
     pub version: Version,
     /// The binding's version until then.
@@ -135,7 +135,7 @@ pub struct Assigned {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Assigner {
+pub(crate) enum Assigner {
     /// The run with this UID.
     Run(String),
     /// A move has added the binding, or lets it follow its replacement.
@@ -149,7 +149,7 @@ pub enum Assigner {
 
 /// The state of an update run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Run {
+pub(crate) struct Run {
     pub uid: String,
     pub name: String,
     pub origin: Origin,
@@ -178,17 +178,17 @@ pub struct Run {
 
 /// A cluster's part in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Turn {
+pub(crate) struct Turn {
     pub stage: usize,
     pub version: Version,
 }
 
 impl Run {
-    pub fn is_going_back(&self) -> bool {
+    pub(crate) fn is_going_back(&self) -> bool {
         self.phase == Phase::RollingBack || self.origin.goes_back() && !self.phase.is_over()
     }
 
-    pub fn in_stage(&self, stage: usize) -> impl Iterator<Item = Cluster> {
+    pub(crate) fn in_stage(&self, stage: usize) -> impl Iterator<Item = Cluster> {
         let all = self
             .clusters
             .iter()
@@ -198,7 +198,7 @@ impl Run {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub(crate) enum Origin {
     NewVersion,
     CatchUp,
     /// An automatic run that says that its version has succeeded before.
@@ -209,13 +209,13 @@ pub enum Origin {
 }
 
 impl Origin {
-    pub const fn goes_back(self) -> bool {
+    pub(crate) const fn goes_back(self) -> bool {
         matches!(self, Self::Return | Self::Rollback)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub(crate) enum Phase {
     Created,
     Active,
     Stuck,
@@ -228,7 +228,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    pub const fn is_over(self) -> bool {
+    pub(crate) const fn is_over(self) -> bool {
         !matches!(
             self,
             Self::Created | Self::Active | Self::Stuck | Self::RollingBack
@@ -238,7 +238,7 @@ impl Phase {
 
 /// What Prometheus has answered about one cluster.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Sample {
+pub(crate) struct Sample {
     pub check: &'static str,
     pub stage: usize,
     pub cluster: Cluster,
@@ -248,7 +248,7 @@ pub struct Sample {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub(crate) enum Verdict {
     Good,
     Bad,
     NoData,
@@ -257,24 +257,24 @@ pub enum Verdict {
 
 /// The entries about one app, in the order in which the servers handled them.
 #[derive(Clone, Copy)]
-pub struct Past<'a>(pub &'a [Entry]);
+pub(crate) struct Past<'a>(pub &'a [Entry]);
 
 impl<'a> Past<'a> {
-    pub fn all(self) -> std::slice::Iter<'a, Entry> {
+    pub(crate) fn all(self) -> std::slice::Iter<'a, Entry> {
         self.0.iter()
     }
 
-    pub fn has(self, event: &Event) -> bool {
+    pub(crate) fn has(self, event: &Event) -> bool {
         self.all().any(|entry| entry.event == *event)
     }
 
-    pub fn events_since(self, time: Time) -> impl Iterator<Item = &'a Event> {
+    pub(crate) fn events_since(self, time: Time) -> impl Iterator<Item = &'a Event> {
         let entries = self.all().filter(move |entry| entry.at >= time);
         entries.map(|entry| &entry.event)
     }
 
     /// How much the wall clock has skipped since a time. The hub's timers are shorter by that much.
-    pub fn skipped_since(self, time: Time) -> Duration {
+    pub(crate) fn skipped_since(self, time: Time) -> Duration {
         let skipped = |event: &Event| match event {
             Event::Jumped(by) => *by,
             _ => Duration::ZERO,
@@ -282,7 +282,7 @@ impl<'a> Past<'a> {
         self.events_since(time).map(skipped).sum()
     }
 
-    pub fn runs(self) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
+    pub(crate) fn runs(self) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
         self.all().filter_map(|entry| match &entry.event {
             Event::Run(run) => Some((entry.at, run)),
             _ => None,
@@ -290,47 +290,50 @@ impl<'a> Past<'a> {
     }
 
     /// The states of one run.
-    pub fn run(self, uid: &str) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
+    pub(crate) fn run(self, uid: &str) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
         self.runs().filter(move |(_, run)| run.uid == uid)
     }
 
-    pub fn created(self, run: &Run) -> Time {
+    pub(crate) fn created(self, run: &Run) -> Time {
         self.run(&run.uid).next().map_or(Time::MAX, |(at, _)| at)
     }
 
     /// The run that was created last, in its current state.
-    pub fn last_run(self) -> Option<&'a Run> {
+    pub(crate) fn last_run(self) -> Option<&'a Run> {
         let runs = self.runs().map(|(_, run)| run);
         runs.max_by_key(|run| self.created(run))
     }
 
-    pub fn assignments(self) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
+    pub(crate) fn assignments(self) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
         self.all().filter_map(|entry| match &entry.event {
             Event::Assigned(assigned) => Some((entry.at, assigned)),
             _ => None,
         })
     }
 
-    pub fn changes_by(self, run: &Run) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
+    pub(crate) fn changes_by(
+        self,
+        run: &Run,
+    ) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
         let all = self.assignments();
         all.filter(|(_, it)| matches!(&it.by, Assigner::Run(uid) if *uid == run.uid))
     }
 
-    pub fn publications(self) -> impl DoubleEndedIterator<Item = (Time, u64)> {
+    pub(crate) fn publications(self) -> impl DoubleEndedIterator<Item = (Time, u64)> {
         self.all().filter_map(|entry| match entry.event {
             Event::Published(image) => Some((entry.at, image)),
             _ => None,
         })
     }
 
-    pub fn samples(self) -> impl DoubleEndedIterator<Item = (&'a Entry, &'a Sample)> {
+    pub(crate) fn samples(self) -> impl DoubleEndedIterator<Item = (&'a Entry, &'a Sample)> {
         self.all().filter_map(|entry| match &entry.event {
             Event::Sample(sample) => Some((entry, sample)),
             _ => None,
         })
     }
 
-    pub fn was_ready(self, cluster: Cluster, version: Version) -> bool {
+    pub(crate) fn was_ready(self, cluster: Cluster, version: Version) -> bool {
         self.has(&Event::Deployed {
             cluster,
             version,
@@ -339,7 +342,7 @@ impl<'a> Past<'a> {
     }
 
     /// The failures that a cluster has had since a time.
-    pub fn failures(self, cluster: Cluster, since: Time) -> Vec<Option<Failure>> {
+    pub(crate) fn failures(self, cluster: Cluster, since: Time) -> Vec<Option<Failure>> {
         let mut all = self.values_since(since, |event| match event {
             Event::Failure(of, how) if *of == cluster => Some(*how),
             _ => None,
@@ -352,7 +355,11 @@ impl<'a> Past<'a> {
     }
 
     /// The values that something has had since a time, latest first. `read` says which events change it.
-    pub fn values_since<T>(self, since: Time, read: impl Fn(&'a Event) -> Option<T>) -> Vec<T> {
+    pub(crate) fn values_since<T>(
+        self,
+        since: Time,
+        read: impl Fn(&'a Event) -> Option<T>,
+    ) -> Vec<T> {
         let mut values = Vec::new();
         for entry in self.all().rev() {
             if let Some(value) = read(&entry.event) {

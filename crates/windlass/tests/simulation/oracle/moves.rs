@@ -49,7 +49,7 @@ impl Loss {
 }
 
 #[derive(Default)]
-pub struct Moves {
+pub(super) struct Moves {
     losses: BTreeMap<Cluster, Loss>,
     /// The cluster for which each other one stands in.
     stand_ins: BTreeMap<Cluster, Cluster>,
@@ -62,16 +62,16 @@ pub struct Moves {
 }
 
 impl Moves {
-    pub fn has_failed_over(&self, cluster: &str) -> bool {
+    pub(super) fn has_failed_over(&self, cluster: &str) -> bool {
         self.losses.get(cluster).is_some_and(|it| it.is_failed_over)
     }
 
-    pub fn home_of(&self, cluster: &str) -> Option<Cluster> {
+    pub(super) fn home_of(&self, cluster: &str) -> Option<Cluster> {
         self.stand_ins.get(cluster).copied()
     }
 
     /// The clusters with a copy of a move.
-    pub fn parties(&self) -> BTreeSet<Cluster> {
+    pub(super) fn parties(&self) -> BTreeSet<Cluster> {
         let pairs = self.stand_ins.iter();
         pairs.flat_map(|(copy, home)| [*copy, *home]).collect()
     }

@@ -29,12 +29,12 @@ use crate::fleet::{Delivery, HUB};
 use crate::script::Feature;
 
 /// The name of somebody else's objects.
-pub const STRANGER: &str = "stranger";
+pub(crate) const STRANGER: &str = "stranger";
 /// The wall clock may go back by this much before a retention begins.
 const JUMP: Duration = Duration::from_mins(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Part {
+pub(super) enum Part {
     Workload,
     Config,
     /// An object in an envelope.
@@ -68,7 +68,7 @@ impl Part {
     }
 
     /// The tag of its image in a version, or 0 if it has none. None if the version lacks it.
-    pub fn within(self, content: &Content) -> Option<u64> {
+    pub(super) fn within(self, content: &Content) -> Option<u64> {
         match self {
             Self::Workload => content.workload,
             Self::Config => content.config,
@@ -80,7 +80,7 @@ impl Part {
 }
 
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub(super) struct Seen {
     uid: String,
     pub image: u64,
     is_owned: bool,
@@ -104,7 +104,7 @@ struct Stranger {
 }
 
 #[derive(Default)]
-pub struct Objects {
+pub(super) struct Objects {
     pub seen: BTreeMap<(Cluster, Part), Seen>,
     /// What users have deleted on the hub, or had not created yet when they placed the app.
     lacking: BTreeSet<Part>,
@@ -115,30 +115,30 @@ pub struct Objects {
 }
 
 impl Objects {
-    pub fn guard(&mut self, member: Cluster, uid: &str) {
+    pub(super) fn guard(&mut self, member: Cluster, uid: &str) {
         let (uid, created) = (uid.to_owned(), clock::monotonic());
         self.strangers.insert(member, Stranger { uid, created });
     }
 
     /// Whether an object may stay on a cluster that the app has no binding for. A forgotten cluster has orphans.
-    pub fn may_stay(&self, asked: &Departures, cluster: Cluster, part: Part) -> bool {
+    pub(super) fn may_stay(&self, asked: &Departures, cluster: Cluster, part: Part) -> bool {
         let seen = self.seen.get(&(cluster, part));
         asked.is_forgotten(cluster) || seen.is_none_or(|it| it.is_released && !it.is_owned)
     }
 
-    pub fn accept(&mut self, member: Cluster) {
+    pub(super) fn accept(&mut self, member: Cluster) {
         let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
         for (_, it) in own {
             (it.is_accepted, it.is_released) = (true, true);
         }
     }
 
-    pub fn is_accepted(&self, cluster: Cluster) -> bool {
+    pub(super) fn is_accepted(&self, cluster: Cluster) -> bool {
         let config = self.seen.get(&(cluster, Part::Config));
         config.is_some_and(|it| it.is_accepted && !it.is_owned)
     }
 
-    pub fn is_unrecorded(&self, cluster: Cluster, part: Part) -> bool {
+    pub(super) fn is_unrecorded(&self, cluster: Cluster, part: Part) -> bool {
         self.seen
             .get(&(cluster, part))
             .is_some_and(|it| it.is_unrecorded)

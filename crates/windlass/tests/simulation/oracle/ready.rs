@@ -21,9 +21,9 @@ use crate::fleet::{Delivery, HUB};
 use crate::wish::Version;
 
 /// After this time, a status shows a change. The hub collects changes, and waits a little for an agent's answer.
-pub const NOTICED: Duration = Duration::from_secs(15);
+pub(super) const NOTICED: Duration = Duration::from_secs(15);
 /// KubeFleet's agent looks at an available Work again after this time.
-pub const POLL: Duration = Duration::from_secs(22);
+pub(super) const POLL: Duration = Duration::from_secs(22);
 
 /// What a cluster has while its Pods are ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ struct Running {
 }
 
 #[derive(Default)]
-pub struct Readiness {
+pub(super) struct Readiness {
     /// The UID and the generation of the placement, if it was `Ready` at the last look.
     ready: Option<String>,
     /// What users have applied, each until when, latest last.

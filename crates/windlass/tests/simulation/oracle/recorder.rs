@@ -61,7 +61,7 @@ impl Bound {
 }
 
 #[derive(Clone, Default)]
-pub struct Recorder {
+pub(super) struct Recorder {
     /// The content of each resource snapshot, by name. Snapshots can expire while they are named.
     contents: BTreeMap<String, Content>,
     /// Those that exist.

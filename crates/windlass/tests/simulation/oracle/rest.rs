@@ -5,19 +5,18 @@ use std::time::Duration;
 use serde_json::Value;
 use windlass_sim::text;
 
-use super::Scene;
-use super::brake;
 use super::health::Trouble;
 use super::history::{Entry, Event, Origin, Past, Phase, RACE};
 use super::rules::{FAILOVER_AFTER, FAILOVER_INTERVAL};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, find};
 use super::watched::Memory;
+use super::{Scene, brake};
 use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::{ClassState, Failure, Feature, Name, Quality};
 
 /// From when the hub knows of a failure until it has failed over, if all failed clusters wait for their turn.
-pub fn failover_takes(fleet: &Fleet, health: &super::health::Health) -> Duration {
+pub(super) fn failover_takes(fleet: &Fleet, health: &super::health::Health) -> Duration {
     let mut failed = fleet.members();
     failed.retain(|it| health.may_be_unhealthy(it, windlass_cluster::clock::monotonic()));
     FAILOVER_AFTER + FAILOVER_INTERVAL * u32::try_from(failed.len()).unwrap() + RACE

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Scene;
 use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, serial_of};
-use super::view;
+use super::{Scene, view};
 use crate::script::Feature;
 
 struct StartedPods {
@@ -22,7 +21,7 @@ struct StartedPods {
 }
 
 #[derive(Default)]
-pub struct PodValues(BTreeMap<Cluster, StartedPods>);
+pub(super) struct PodValues(BTreeMap<Cluster, StartedPods>);
 
 impl PodValues {
     pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {

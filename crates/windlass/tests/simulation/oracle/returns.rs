@@ -13,7 +13,7 @@ use crate::fleet::HUB;
 use crate::script::{Failure, Tuning};
 
 #[derive(Default)]
-pub struct Returns {
+pub(super) struct Returns {
     /// What each binding asked for when it failed over.
     left_with: BTreeMap<Cluster, [Value; 3]>,
 }

@@ -8,28 +8,28 @@ use windlass_cluster::simulated::Random;
 use super::history::Time;
 use crate::script::{App, Feature};
 
-pub const STAGES: [&str; 3] = ["first", "second", "third"];
+pub(crate) const STAGES: [&str; 3] = ["first", "second", "third"];
 /// The check with one query per cluster. Its values must be low.
-pub const ERRORS: &str = "errors";
+pub(crate) const ERRORS: &str = "errors";
 /// The check with one query per stage. Its values must be high.
-pub const UPTIME: &str = "uptime";
+pub(crate) const UPTIME: &str = "uptime";
 /// The waiting time after the first stage.
-pub const SOAK: Duration = Duration::from_secs(150);
+pub(crate) const SOAK: Duration = Duration::from_secs(150);
 /// `unavailablePeriodSeconds` of a rolling update.
-pub const BAKE_TIME: Duration = Duration::from_secs(5);
+pub(crate) const BAKE_TIME: Duration = Duration::from_secs(5);
 /// `unavailableAfter` of a failure threshold.
-pub const UNAVAILABLE_AFTER: Duration = Duration::from_mins(2);
+pub(crate) const UNAVAILABLE_AFTER: Duration = Duration::from_mins(2);
 /// `after`, `timeout` and `returnAfter` of a failover.
-pub const FAILOVER_AFTER: Duration = Duration::from_secs(30);
-pub const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
-pub const RETURN_AFTER: Duration = Duration::from_secs(60);
+pub(crate) const FAILOVER_AFTER: Duration = Duration::from_secs(30);
+pub(crate) const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
+pub(crate) const RETURN_AFTER: Duration = Duration::from_secs(60);
 /// Clusters fail over one after the other.
-pub const FAILOVER_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const FAILOVER_INTERVAL: Duration = Duration::from_secs(10);
 /// From this second, the windows allow updates for hours.
-pub const OPEN_FROM: u64 = 500;
+pub(crate) const OPEN_FROM: u64 = 500;
 
 #[derive(Clone, Debug)]
-pub struct Check {
+pub(crate) struct Check {
     pub name: &'static str,
     /// The only stage that is measured; none for all.
     pub stage: Option<usize>,
@@ -40,7 +40,7 @@ pub struct Check {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Rules {
+pub(crate) struct Rules {
     pub checks: Vec<Check>,
     /// The windows, in seconds since the simulation began.
     pub allow: Vec<Range<u64>>,
@@ -48,7 +48,7 @@ pub struct Rules {
 }
 
 impl Rules {
-    pub fn of(app: &App, dice: u64) -> Self {
+    pub(crate) fn of(app: &App, dice: u64) -> Self {
         let check = |name, seconds| Check {
             name,
             stage: app.has(Feature::CheckCanary).then_some(0),
@@ -74,7 +74,7 @@ impl Rules {
     }
 
     /// Whether the windows allow an update at some moment of a period.
-    pub fn is_open(&self, from: Time, until: Time) -> bool {
+    pub(crate) fn is_open(&self, from: Time, until: Time) -> bool {
         (from.as_secs()..=until.as_secs()).any(|second| {
             let is_in = |windows: &[Range<u64>]| windows.iter().any(|it| it.contains(&second));
             (self.allow.is_empty() || is_in(&self.allow)) && !is_in(&self.deny)

@@ -44,7 +44,7 @@ pub(super) struct HubSetUp {
 }
 
 impl HubSetUp {
-    pub fn excludes_jobs(self) -> bool {
+    pub(super) fn excludes_jobs(self) -> bool {
         self.flags == Flags::AllowFewKinds
     }
 }
@@ -68,26 +68,26 @@ impl<'a> Deref for Scene<'a> {
 }
 
 impl Scene<'_> {
-    pub fn binding(&self, cluster: &str) -> Option<&Bound> {
+    pub(super) fn binding(&self, cluster: &str) -> Option<&Bound> {
         self.bindings.iter().find(|it| it.cluster == cluster)
     }
 
     /// Whether a binding from an earlier look still exists.
-    pub fn has_binding(&self, old: &Bound) -> bool {
+    pub(super) fn has_binding(&self, old: &Bound) -> bool {
         self.bindings.iter().any(|it| it.uid() == old.uid())
     }
 
-    pub fn failure(&self, cluster: &str) -> Option<Failure> {
+    pub(super) fn failure(&self, cluster: &str) -> Option<Failure> {
         self.health.failing(cluster).map(|it| it.how)
     }
 
     /// Whether the hub's view of a server may be outdated.
-    pub fn is_silent(&self, server: &str) -> bool {
+    pub(super) fn is_silent(&self, server: &str) -> bool {
         !self.health.is_heard(server, clock::monotonic())
     }
 
     /// Since when a copy has been ready without interruption.
-    pub fn ready_since(&self, cluster: &str) -> Option<Instant> {
+    pub(super) fn ready_since(&self, cluster: &str) -> Option<Instant> {
         self.ready.get(cluster).copied()
     }
 }
@@ -104,7 +104,7 @@ pub(super) struct Surroundings {
 
 impl Surroundings {
     /// The hub's report about a cluster is no older than this. After a restore, it may come from the backup.
-    pub fn last_report(&self, cluster: Cluster, at: Instant) -> Instant {
+    pub(super) fn last_report(&self, cluster: Cluster, at: Instant) -> Instant {
         let heard = self.health.last_heard(cluster, at);
         let backup = self
             .hub
@@ -113,7 +113,7 @@ impl Surroundings {
         backup.map_or(heard, |it| heard.min(self.health.last_heard(cluster, it)))
     }
 
-    pub fn look<'a>(&'a self, fleet: &'a Fleet, sight: Sight, sent: Instant) -> Look<'a> {
+    pub(super) fn look<'a>(&'a self, fleet: &'a Fleet, sight: Sight, sent: Instant) -> Look<'a> {
         Look {
             fleet,
             health: &self.health,

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Scene;
 use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::Content;
-use super::view;
+use super::{Scene, view};
 use crate::fleet::Delivery;
 use crate::script::Feature;
 
@@ -20,7 +19,7 @@ struct Served {
 }
 
 #[derive(Default)]
-pub struct ServiceRoutes(BTreeMap<Cluster, Served>);
+pub(super) struct ServiceRoutes(BTreeMap<Cluster, Served>);
 
 impl ServiceRoutes {
     pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {

@@ -15,7 +15,7 @@ use crate::wish::Wish;
 const STALE: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
-pub struct Silence {
+pub(super) struct Silence {
     /// When users have last lowered N, or allowed another cluster.
     narrowed: Option<Instant>,
     /// When the hub has deselected each unhealthy cluster that the policy allows.
@@ -25,7 +25,7 @@ pub struct Silence {
 }
 
 impl Silence {
-    pub fn expect(&mut self, old: &Wish, new: &Wish) {
+    pub(super) fn expect(&mut self, old: &Wish, new: &Wish) {
         if new.copies() < old.copies()
             || new.eligible().iter().any(|it| !old.eligible().contains(it))
         {
@@ -34,7 +34,7 @@ impl Silence {
     }
 
     /// A restore may bring back an earlier policy.
-    pub fn forget(&mut self) {
+    pub(super) fn forget(&mut self) {
         self.narrowed = Some(clock::monotonic());
     }
 

@@ -28,7 +28,7 @@ use crate::script::Feature;
 type Piece = (Part, u64);
 
 #[derive(Default)]
-pub struct Statuses {
+pub(super) struct Statuses {
     /// What each cluster has ever had.
     ever: BTreeSet<(Cluster, Piece)>,
     /// What the cluster had that each name stood for before.
@@ -61,11 +61,11 @@ struct Claim<'a> {
 
 impl Statuses {
     /// After a restore, conditions may go back in time.
-    pub fn forget(&mut self) {
+    pub(super) fn forget(&mut self) {
         self.conditions.clear();
     }
 
-    pub fn replace_member(&mut self, member: Cluster) {
+    pub(super) fn replace_member(&mut self, member: Cluster) {
         let old = self.predecessors.entry(member).or_default();
         old.pieces
             .extend(self.ever.iter().filter(|it| it.0 == member).map(|it| it.1));
@@ -73,7 +73,7 @@ impl Statuses {
         self.ever.retain(|it| it.0 != member);
     }
 
-    pub fn announce_replacement(&mut self, member: Cluster) {
+    pub(super) fn announce_replacement(&mut self, member: Cluster) {
         self.predecessors.entry(member).or_default().announced = Some(clock::monotonic());
     }
 

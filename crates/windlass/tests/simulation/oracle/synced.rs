@@ -26,9 +26,9 @@ use super::{Look, Sight};
 use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::synced::{Habit, SHOP, SyncedApp};
 
-pub const TRACKING_ID: &str = "argocd.argoproj.io/tracking-id";
-pub const FLUX_NAME: &str = "kustomize.toolkit.fluxcd.io/name";
-pub const FLUX_NAMESPACE: &str = "kustomize.toolkit.fluxcd.io/namespace";
+pub(crate) const TRACKING_ID: &str = "argocd.argoproj.io/tracking-id";
+pub(crate) const FLUX_NAME: &str = "kustomize.toolkit.fluxcd.io/name";
+pub(crate) const FLUX_NAMESPACE: &str = "kustomize.toolkit.fluxcd.io/namespace";
 /// The tools' own objects. The members lack Flux's kinds, so those would keep the placement from becoming `Ready`.
 const OWN_OBJECTS: [[&str; 2]; 3] = [
     ["secrets", "git-auth"],
@@ -84,7 +84,7 @@ fn of_shop(hub: &Server, resource: &str) -> Vec<Arc<Value>> {
 }
 
 /// The app's placements, also those that are being deleted.
-pub fn placements(hub: &Server) -> Vec<Arc<Value>> {
+pub(crate) fn placements(hub: &Server) -> Vec<Arc<Value>> {
     of_shop(hub, "resourceplacements")
 }
 
@@ -154,7 +154,7 @@ pub(super) struct Synced {
 }
 
 impl Synced {
-    pub fn new(fleet: &Fleet, app: &SyncedApp) -> Self {
+    pub(super) fn new(fleet: &Fleet, app: &SyncedApp) -> Self {
         let running = fleet.servers().filter_map(|(_, it)| Piece::Workload.on(it));
         let mut unlisted = fleet.members();
         unlisted.retain(|it| fleet.delivery(it) == Delivery::KubeFleet);
@@ -168,14 +168,14 @@ impl Synced {
         }
     }
 
-    pub fn purge(&mut self, member: Cluster) {
+    pub(super) fn purge(&mut self, member: Cluster) {
         let own = self.spots.iter_mut().filter(|((of, _), _)| *of == member);
         for absence in own.filter_map(|(_, it)| it.absence.as_mut()) {
             absence.is_purged = true;
         }
     }
 
-    pub fn look(&mut self, look: &Look<'_>, verdicts: &mut Verdicts) {
+    pub(super) fn look(&mut self, look: &Look<'_>, verdicts: &mut Verdicts) {
         for piece in Piece::ALL {
             self.note_absences(look, piece, verdicts);
         }
@@ -350,7 +350,7 @@ impl Synced {
     }
 
     /// Describes how the app differs from what the tool has applied, if it does.
-    pub fn lack(&self, fleet: &Fleet) -> Option<String> {
+    pub(super) fn lack(&self, fleet: &Fleet) -> Option<String> {
         let hub = fleet.server(HUB);
         let all = placements(hub);
         if let Some(it) = all.iter().find(|it| is_deleted(it) || !view::is_ready(it)) {

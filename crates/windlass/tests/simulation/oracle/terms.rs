@@ -6,7 +6,7 @@ use windlass_cluster::clock::{self, Instant};
 
 /// Each key has its end, or none while it is in force.
 #[derive(Clone)]
-pub struct Terms<K>(BTreeMap<K, Option<Instant>>);
+pub(super) struct Terms<K>(BTreeMap<K, Option<Instant>>);
 
 impl<K> Default for Terms<K> {
     fn default() -> Self {
@@ -16,7 +16,7 @@ impl<K> Default for Terms<K> {
 
 impl<K: Copy + Ord> Terms<K> {
     /// These are in force, and all others have ended by now.
-    pub fn update(&mut self, in_force: impl IntoIterator<Item = K>) {
+    pub(super) fn update(&mut self, in_force: impl IntoIterator<Item = K>) {
         let in_force = BTreeSet::from_iter(in_force);
         for end in self.0.values_mut() {
             end.get_or_insert_with(clock::monotonic);
@@ -25,18 +25,18 @@ impl<K: Copy + Ord> Terms<K> {
     }
 
     /// This is in force until the next update.
-    pub fn add(&mut self, key: K) {
+    pub(super) fn add(&mut self, key: K) {
         self.0.insert(key, None);
     }
 
     /// What has been in force at some moment since a time.
-    pub fn since(&self, time: Instant) -> impl Iterator<Item = K> {
+    pub(super) fn since(&self, time: Instant) -> impl Iterator<Item = K> {
         let all = self.0.iter();
         all.filter(move |(_, end)| end.is_none_or(|end| end >= time))
             .map(|(key, _)| *key)
     }
 
-    pub fn has(&self, key: K, since: Instant) -> bool {
+    pub(super) fn has(&self, key: K, since: Instant) -> bool {
         self.since(since).any(|it| it == key)
     }
 }

@@ -7,10 +7,10 @@ macro_rules! rules {
     ($($rule:ident)*) => {
         /// A way to break a rule. `docs/development/simulated-clusters.md` has the rules.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Rule { $($rule,)* }
+        pub(crate) enum Rule { $($rule,)* }
 
         impl Rule {
-            pub const ALL: &[Self] = &[$(Self::$rule),*];
+            pub(crate) const ALL: &[Self] = &[$(Self::$rule),*];
         }
     };
 }
@@ -45,12 +45,12 @@ macro_rules! situations {
     (common: $($common:ident)*; rare: $($rare:ident)*;) => {
         /// A situation in which a rule applies. A rule can't fail in seeds that never reach its situation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Situation { $($common,)* $($rare,)* }
+        pub(crate) enum Situation { $($common,)* $($rare,)* }
 
         impl Situation {
             /// Those that the default seeds must reach. Each of the others has a script that reaches it.
-            pub const COMMON: &[Self] = &[$(Self::$common),*];
-            pub const ALL: &[Self] = &[$(Self::$common,)* $(Self::$rare),*];
+            pub(crate) const COMMON: &[Self] = &[$(Self::$common),*];
+            pub(crate) const ALL: &[Self] = &[$(Self::$common,)* $(Self::$rare),*];
         }
     };
 }
@@ -104,14 +104,14 @@ situations! {
 
 impl Situation {
     /// The first situation that occurs.
-    pub fn first(all: impl IntoIterator<Item = (Self, bool)>) -> Option<Self> {
+    pub(crate) fn first(all: impl IntoIterator<Item = (Self, bool)>) -> Option<Self> {
         all.into_iter()
             .find_map(|(it, occurs)| occurs.then_some(it))
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub(crate) struct Violation {
     pub rule: Rule,
     /// What has led to it, if the oracle can tell.
     pub situation: Option<Situation>,
@@ -119,7 +119,7 @@ pub struct Violation {
 }
 
 impl Violation {
-    pub const fn new(rule: Rule, text: String) -> Self {
+    pub(crate) const fn new(rule: Rule, text: String) -> Self {
         let situation = None;
         Self {
             rule,
@@ -128,7 +128,7 @@ impl Violation {
         }
     }
 
-    pub fn is_like(&self, other: &Self) -> bool {
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
         (self.rule, self.situation) == (other.rule, other.situation)
     }
 }
@@ -146,38 +146,38 @@ impl fmt::Display for Violation {
     }
 }
 
-pub type Counts = BTreeMap<Situation, u64>;
+pub(crate) type Counts = BTreeMap<Situation, u64>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Verdicts {
+pub(crate) struct Verdicts {
     pub counts: Counts,
     /// The first violation of each rule in each situation.
     pub violations: Vec<Violation>,
 }
 
 impl Verdicts {
-    pub fn count(&mut self, situation: Situation, occurs: bool) {
+    pub(crate) fn count(&mut self, situation: Situation, occurs: bool) {
         if occurs {
             *self.counts.entry(situation).or_default() += 1;
         }
     }
 
-    pub fn has(&self, violation: &Violation) -> bool {
+    pub(crate) fn has(&self, violation: &Violation) -> bool {
         self.violations.iter().any(|it| it.is_like(violation))
     }
 
-    pub fn add(&mut self, violation: Violation) {
+    pub(crate) fn add(&mut self, violation: Violation) {
         if !self.has(&violation) {
             self.violations.push(violation);
         }
     }
 
-    pub fn require(&mut self, rule: Rule, holds: bool, otherwise: impl FnOnce() -> String) {
+    pub(crate) fn require(&mut self, rule: Rule, holds: bool, otherwise: impl FnOnce() -> String) {
         self.require_in(None, rule, holds, otherwise);
     }
 
     /// Also counts the situation, whether the rule holds or not.
-    pub fn require_in(
+    pub(crate) fn require_in(
         &mut self,
         situation: Option<Situation>,
         rule: Rule,
@@ -196,7 +196,7 @@ impl Verdicts {
     }
 
     /// Adds other verdicts, and starts their texts with the place where they were found.
-    pub fn include(&mut self, other: Self, place: impl Fn() -> String) {
+    pub(crate) fn include(&mut self, other: Self, place: impl Fn() -> String) {
         for (situation, count) in other.counts {
             *self.counts.entry(situation).or_default() += count;
         }

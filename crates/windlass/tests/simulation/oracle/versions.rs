@@ -13,7 +13,7 @@ use crate::fleet::{Delivery, Fleet, HUB};
 /// The objects of a version, each with the tag of the image that it belongs to. These differ if a snapshot was taken
 /// while users applied them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Content {
+pub(super) struct Content {
     pub workload: Option<u64>,
     pub config: Option<u64>,
     /// The object in an envelope.
@@ -25,12 +25,12 @@ pub struct Content {
     pub has_invalid_envelope: bool,
 }
 
-pub fn serial_of(secret: &Value) -> Option<u64> {
+pub(super) fn serial_of(secret: &Value) -> Option<u64> {
     text(secret, "/metadata/labels/serial").parse().ok()
 }
 
 impl Content {
-    pub fn of<'a>(objects: impl Iterator<Item = &'a Value>) -> Self {
+    pub(super) fn of<'a>(objects: impl Iterator<Item = &'a Value>) -> Self {
         let mut content = Self::default();
         for object in objects.map(view::workload_or_self) {
             let first = || Some(image_of(&object["data"]["a"]));
@@ -48,20 +48,20 @@ impl Content {
         content
     }
 
-    pub fn of_snapshot(snapshot: &Value) -> Self {
+    pub(super) fn of_snapshot(snapshot: &Value) -> Self {
         Self::of(items(&snapshot["spec"]["selectedResources"]))
     }
 }
 
 /// What an override sets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tuned {
+pub(super) struct Tuned {
     number: u64,
     spares_canaries: bool,
 }
 
 impl Tuned {
-    pub fn of(spec: &Value) -> Self {
+    pub(super) fn of(spec: &Value) -> Self {
         let rule = &spec["policy"]["overrideRules"][0];
         let number = text(&rule["jsonPatchOverrides"][0], "/value").parse();
         Self {
@@ -71,7 +71,7 @@ impl Tuned {
     }
 
     /// The highest number that these give a cluster.
-    pub fn highest(all: impl Iterator<Item = Self>, is_canary: bool) -> u64 {
+    pub(super) fn highest(all: impl Iterator<Item = Self>, is_canary: bool) -> u64 {
         let applying = all.filter(|it| !(it.spares_canaries && is_canary));
         applying.map(|it| it.number).max().unwrap_or(0)
     }
@@ -79,7 +79,7 @@ impl Tuned {
 
 /// The versions that each cluster's binding has had since the cluster last caught up, latest last.
 #[derive(Clone, Default)]
-pub struct Offers(BTreeMap<Cluster, Vec<Content>>);
+pub(super) struct Offers(BTreeMap<Cluster, Vec<Content>>);
 
 impl Offers {
     pub(super) fn look(&mut self, scene: &Scene<'_>) {
@@ -110,7 +110,7 @@ impl Offers {
         }
     }
 
-    pub fn of(&self, cluster: &str) -> &[Content] {
+    pub(super) fn of(&self, cluster: &str) -> &[Content] {
         self.0.get(cluster).map_or(&[], Vec::as_slice)
     }
 }

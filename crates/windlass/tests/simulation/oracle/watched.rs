@@ -25,7 +25,7 @@ use super::{Look, Replaced, Scene, Sight, listed, rest, situations};
 use crate::fleet::{Fleet, HUB};
 use crate::wish::Wish;
 
-pub struct Watched {
+pub(super) struct Watched {
     pub wish: Wish,
     pub rules: Rules,
     pub history: Vec<Entry>,
@@ -55,7 +55,7 @@ struct Saved {
 
 /// The state of each group of rules.
 #[derive(Default)]
-pub struct Memory {
+pub(super) struct Memory {
     recorder: Recorder,
     saved: Saved,
     pub departures: Departures,
@@ -99,7 +99,7 @@ impl Found {
 }
 
 impl Watched {
-    pub fn new(wish: &Wish, rules: Rules) -> Self {
+    pub(super) fn new(wish: &Wish, rules: Rules) -> Self {
         Self {
             wish: wish.clone(),
             rules,
@@ -112,7 +112,7 @@ impl Watched {
         }
     }
 
-    pub fn expect(&mut self, wish: &Wish) {
+    pub(super) fn expect(&mut self, wish: &Wish) {
         self.memory.availability.expect(&self.wish, wish);
         if wish.is_placed && !self.wish.is_placed {
             // A new placement knows nothing of the runs of an earlier one.
@@ -125,7 +125,7 @@ impl Watched {
     }
 
     /// The clusters on which the app runs, and is meant to stay.
-    pub fn staying(&self) -> Vec<Cluster> {
+    pub(super) fn staying(&self) -> Vec<Cluster> {
         let staying = self.found.bindings.iter().filter(|it| !it.is_leaving());
         let clusters = staying.map(|it| it.cluster);
         clusters
@@ -240,7 +240,7 @@ impl Watched {
         super::goal::lack(scene, &self.memory).or_else(|| charts::lack(scene))
     }
 
-    pub fn back_up(&mut self) {
+    pub(super) fn back_up(&mut self) {
         let it = &mut self.memory;
         it.saved = Saved {
             recorder: it.recorder.clone(),
@@ -252,7 +252,7 @@ impl Watched {
     }
 
     /// Notes that the hub's API server has just been replaced.
-    pub fn hub_is(&mut self, fleet: &Fleet, replaced: Replaced) {
+    pub(super) fn hub_is(&mut self, fleet: &Fleet, replaced: Replaced) {
         let (it, bindings) = (&mut self.memory, view::bindings(fleet, self.wish.name));
         it.statuses.forget();
         it.bake.forget_bindings();

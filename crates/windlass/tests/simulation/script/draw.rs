@@ -18,7 +18,7 @@ use crate::number;
 
 /// What every seed must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Focus {
+pub(crate) enum Focus {
     None,
     Sharing,
     Gates,
@@ -40,7 +40,7 @@ impl Focus {
     ];
 
     /// The focus of a seed, according to `WINDLASS_FOCUS`. With `each`, the seed draws it.
-    pub fn of(seed: u64) -> Self {
+    pub(crate) fn of(seed: u64) -> Self {
         let name = std::env::var("WINDLASS_FOCUS").unwrap_or_else(|_| "none".to_owned());
         let drawn = one_of(&mut Random(seed), &Self::ALL);
         let named = Self::ALL.into_iter().find(|it| it.name() == name);
@@ -54,12 +54,12 @@ impl Focus {
             })
     }
 
-    pub fn name(self) -> String {
+    pub(crate) fn name(self) -> String {
         format!("{self:?}").to_lowercase()
     }
 }
 
-pub fn script(seed: u64, focus: Focus) -> Script {
+pub(crate) fn script(seed: u64, focus: Focus) -> Script {
     let mut draw = Draw {
         random: Random(seed ^ 0x5eed_0000),
         script: Script::default(),

@@ -4,7 +4,7 @@ use super::{App, Feature, Happening, Member, Name, Script, Step};
 use crate::fleet::Delivery;
 
 /// Returns a script that still `fails`, and from which no single change of [`simpler`] leads to another one.
-pub fn shrink(mut script: Script, mut fails: impl FnMut(&Script) -> bool) -> Script {
+pub(crate) fn shrink(mut script: Script, mut fails: impl FnMut(&Script) -> bool) -> Script {
     // The candidates before this one have passed, so they are tried last.
     let mut next = 0;
     loop {

@@ -5,24 +5,24 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 /// The app's name in scripts, its namespace, and the start of its placements' names.
-pub const SHOP: &str = "shop";
+pub(crate) const SHOP: &str = "shop";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub struct SyncedApp {
+pub(crate) struct SyncedApp {
     pub tool: Tool,
     pub with: BTreeSet<Habit>,
 }
 
 impl SyncedApp {
-    pub fn has(&self, habit: Habit) -> bool {
+    pub(crate) fn has(&self, habit: Habit) -> bool {
         self.with.contains(&habit)
     }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Tool {
+pub(crate) enum Tool {
     /// It prunes in the foreground, and waits until the objects are gone.
     #[default]
     ArgoCd,
@@ -33,7 +33,7 @@ pub enum Tool {
 /// How a team uses its tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Habit {
+pub(crate) enum Habit {
     /// Git has an envelope and a placement, as `windlass place --print` writes them.
     Printed,
     /// A ResourcePlacement.
@@ -55,7 +55,7 @@ pub enum Habit {
 /// What a team does through Git. The tool syncs after each of these.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "verb", rename_all = "kebab-case")]
-pub enum GitAct {
+pub(crate) enum GitAct {
     /// Changes the ConfigMap and the image. The tool pauses for this many milliseconds after each changed object.
     Commit {
         gap: u64,
@@ -83,7 +83,7 @@ pub enum GitAct {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Files {
+pub(crate) enum Files {
     Config,
     Claim,
     Kept,
@@ -94,7 +94,7 @@ pub enum Files {
 /// When the tool prunes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Pruning {
+pub(crate) enum Pruning {
     First,
     /// First, but it doesn't wait for the deletion, as Argo CD in a sync with one wave.
     Alongside,

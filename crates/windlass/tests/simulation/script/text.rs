@@ -13,12 +13,12 @@ use super::{Name, Script, Step};
 use crate::oracle::verdicts::Situation;
 
 /// The folder of the scripts that a test replays.
-pub fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/simulation/scripts")
 }
 
 /// The names of those scripts, in order.
-pub fn names() -> Vec<String> {
+pub(crate) fn names() -> Vec<String> {
     let files = std::fs::read_dir(folder()).unwrap();
     let stem = |file: PathBuf| file.file_stem().unwrap().to_str().unwrap().to_owned();
     let mut names = Vec::from_iter(files.map(|it| stem(it.unwrap().path())));
@@ -27,7 +27,7 @@ pub fn names() -> Vec<String> {
 }
 
 /// Reads the script with this name, or else the file with this path.
-pub fn read(name: &str) -> Script {
+pub(crate) fn read(name: &str) -> Script {
     let own = folder().join(format!("{name}.txt"));
     let text = std::fs::read_to_string(own).or_else(|_| std::fs::read_to_string(name));
     let text = text.unwrap_or_else(|why| panic!("can't read the script {name}: {why}"));

@@ -16,21 +16,21 @@ use crate::script::Script;
 use crate::world::Played;
 
 /// `WINDLASS_FAILURES`, or else `failures` in the build folder.
-pub fn folder() -> PathBuf {
+pub(super) fn folder() -> PathBuf {
     let own = || Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("failures");
     std::env::var_os("WINDLASS_FAILURES").map_or_else(own, PathBuf::from)
 }
 
 /// A script that breaks a rule. Its text is ready for the folder `scripts`.
 #[derive(Clone)]
-pub struct Found {
+pub(super) struct Found {
     pub name: String,
     pub script: Script,
     pub violation: Violation,
 }
 
 impl Found {
-    pub fn new(name: &str, script: &Script, played: &Played, violation: &Violation) -> Self {
+    pub(super) fn new(name: &str, script: &Script, played: &Played, violation: &Violation) -> Self {
         let reached = played.verdicts.counts.keys().copied();
         let reaches = match violation.situation {
             Some(situation) => BTreeSet::from([situation]),
@@ -69,7 +69,7 @@ impl fmt::Display for Found {
     }
 }
 
-pub struct Survey {
+pub(super) struct Survey {
     folder: PathBuf,
     expected: &'static [Expected],
     pub seeds: u64,
@@ -80,7 +80,7 @@ pub struct Survey {
 }
 
 impl Survey {
-    pub const fn new(folder: PathBuf, expected: &'static [Expected]) -> Self {
+    pub(super) const fn new(folder: PathBuf, expected: &'static [Expected]) -> Self {
         Self {
             folder,
             expected,
@@ -90,7 +90,7 @@ impl Survey {
         }
     }
 
-    pub fn add(&mut self, name: &str, script: &Script, played: &Played) {
+    pub(super) fn add(&mut self, name: &str, script: &Script, played: &Played) {
         self.seeds += 1;
         for situation in played.verdicts.counts.keys() {
             *self.counts.entry(*situation).or_default() += 1;
@@ -115,7 +115,7 @@ impl Survey {
         !self.expected.iter().any(|it| it.covers(violation))
     }
 
-    pub fn save(&self, found: &Found) -> PathBuf {
+    pub(super) fn save(&self, found: &Found) -> PathBuf {
         let folder = self.folder.join(found.kind(self.expected));
         let path = folder.join(format!("{}.txt", found.name));
         std::fs::create_dir_all(&folder).unwrap();
@@ -123,12 +123,12 @@ impl Survey {
         path
     }
 
-    pub fn has_reached(&self, situation: Situation) -> bool {
+    pub(super) fn has_reached(&self, situation: Situation) -> bool {
         self.counts.contains_key(&situation)
     }
 
     /// The shortest script of each kind of failure that is not expected.
-    pub fn new_kinds(&self) -> Vec<&Found> {
+    pub(super) fn new_kinds(&self) -> Vec<&Found> {
         let kinds = self.failures.values();
         let shortest = kinds.filter_map(|all| all.iter().min_by_key(|it| it.script.steps.len()));
         shortest.filter(|it| self.is_new(&it.violation)).collect()

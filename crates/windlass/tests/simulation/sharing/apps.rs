@@ -29,7 +29,7 @@ const OPTIONAL: [&[(Kind, &str)]; 6] = [
 
 impl Sharing {
     /// Creates the operator of Databases. Some operators have a Database of their own.
-    pub fn create_operator(&mut self) {
+    pub(crate) fn create_operator(&mut self) {
         self.edit("creates the operator", |model| {
             model.kinds.insert(OPERATOR.to_owned(), BTreeSet::new());
         });
@@ -41,7 +41,7 @@ impl Sharing {
         self.place(OPERATOR);
     }
 
-    pub fn create_app(&mut self) {
+    pub(crate) fn create_app(&mut self) {
         let app = format!("app-{}", self.next_number());
         let mut contents = vec![(Kind::Deployment, "web"), (Kind::ConfigMap, "config")];
         for objects in OPTIONAL {
@@ -105,7 +105,7 @@ impl Sharing {
         );
     }
 
-    pub fn write_object(&self, key: &Key, object: &Object) {
+    pub(crate) fn write_object(&self, key: &Key, object: &Object) {
         self.edit(&format!("applies {key}: {object:?}"), |model| {
             model.objects.insert(key.clone(), object.clone());
             model
@@ -136,7 +136,7 @@ impl Sharing {
         self.fleet.apply(&key.path(), &envelope);
     }
 
-    pub fn remove_object(&self, key: &Key) {
+    pub(crate) fn remove_object(&self, key: &Key) {
         let is_apart = self.read(|model| model.objects[key].is_apart);
         self.edit(&format!("deletes {key}"), |model| {
             model.objects.remove(key);
@@ -155,18 +155,18 @@ impl Sharing {
         objects.into_iter().collect()
     }
 
-    pub fn any_object(&mut self, fits: impl Fn(&Key) -> bool) -> Option<(Key, Object)> {
+    pub(crate) fn any_object(&mut self, fits: impl Fn(&Key) -> bool) -> Option<(Key, Object)> {
         self.pick(self.objects(fits))
     }
 
-    pub fn change_object(&mut self) -> Option<()> {
+    pub(crate) fn change_object(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|_| true)?;
         let version = self.next_number();
         self.write_object(&key, &Object { version, ..object });
         Some(())
     }
 
-    pub fn add_object(&mut self) -> Option<()> {
+    pub(crate) fn add_object(&mut self) -> Option<()> {
         let (like, _) = self.any_object(|key| key.kind != Kind::StatefulSet && !key.is_kept())?;
         let name = format!("{}-{}", like.name, self.next_number());
         self.create_object(&Key { name, ..like });
@@ -174,7 +174,7 @@ impl Sharing {
     }
 
     /// Deletes an object, or takes it out of its envelope. Half of the time, the user puts it back at once.
-    pub async fn delete_object(&mut self) -> Option<()> {
+    pub(crate) async fn delete_object(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| !key.is_anchor())?;
         self.remove_object(&key);
         if once_in(&mut self.random, 2) {
@@ -185,7 +185,7 @@ impl Sharing {
     }
 
     /// Rolls out a version that renames a Deployment and a ConfigMap. A cluster may refuse its image.
-    pub async fn release(&mut self) -> Option<()> {
+    pub(crate) async fn release(&mut self) -> Option<()> {
         let web = self.any_object(|key| key.kind == Kind::Deployment)?;
         let config =
             self.any_object(|key| key.app == web.0.app && key.name.starts_with("config"))?;
@@ -221,7 +221,7 @@ impl Sharing {
     }
 
     /// Lets the Pod of a StatefulSet crash, and then fixes its template. Nobody deletes that Pod on the cluster.
-    pub async fn break_stateful_set(&mut self) -> Option<()> {
+    pub(crate) async fn break_stateful_set(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| key.kind == Kind::StatefulSet)?;
         let (version, crashes) = (self.next_number(), true);
         self.write_object(
@@ -239,7 +239,7 @@ impl Sharing {
     }
 
     /// Gives a PVC a new UID on the hub, as a restore does. Later, an override changes its storage class.
-    pub async fn recreate_claim(&mut self) -> Option<()> {
+    pub(crate) async fn recreate_claim(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| key.selected_as() == Kind::Claim)?;
         self.kill_hubs();
         self.remove_object(&key);
@@ -261,7 +261,7 @@ impl Sharing {
     }
 
     /// Gives a Deployment or a PVC another value in an immutable field. Outside an envelope, that takes a deletion.
-    pub fn replace_object(&mut self) -> Option<()> {
+    pub(crate) fn replace_object(&mut self) -> Option<()> {
         let (key, object) =
             self.any_object(|key| matches!(key.kind, Kind::Deployment | Kind::Claim))?;
         if once_in(&mut self.random, 2) {
@@ -282,7 +282,7 @@ impl Sharing {
         Some(())
     }
 
-    pub fn write_override(&self, key: &Key, rule: Override) {
+    pub(crate) fn write_override(&self, key: &Key, rule: Override) {
         self.edit(&format!("overrides {key}: {rule:?}"), |model| {
             model.overrides.insert(key.clone(), rule);
             model.ever_overridden.insert(key.clone());
@@ -293,14 +293,14 @@ impl Sharing {
         self.fleet.apply(&Override::path(key), &rule.manifest(key));
     }
 
-    pub fn remove_override(&self, key: &Key) {
+    pub(crate) fn remove_override(&self, key: &Key) {
         self.edit(&format!("deletes the override of {key}"), |model| {
             model.overrides.remove(key);
         });
         self.fleet.delete(&Override::path(key));
     }
 
-    pub fn toggle_override(&mut self) -> Option<()> {
+    pub(crate) fn toggle_override(&mut self) -> Option<()> {
         let overridden = self.read(|model| model.overrides.keys().cloned().collect());
         if let Some(key) = self
             .pick(overridden)
@@ -320,7 +320,7 @@ impl Sharing {
     }
 
     /// Deletes an app's Namespace on the hub, with its overrides and ResourcePlacements. Most such apps are protected.
-    pub fn delete_app(&mut self) -> Option<()> {
+    pub(crate) fn delete_app(&mut self) -> Option<()> {
         let (_, spec) = self.any_placement(|spec| spec.app != OPERATOR)?;
         let app = &spec.app;
         if spec.protection == Protection::Off && !once_in(&mut self.random, 6) {
@@ -357,7 +357,7 @@ impl Sharing {
     }
 
     /// Creates a deleted Namespace again, with its overrides and objects.
-    pub fn restore_app(&mut self) -> Option<()> {
+    pub(crate) fn restore_app(&mut self) -> Option<()> {
         let app = self.pick(self.deleted_apps.keys().cloned().collect())?;
         let namespace = Key::namespace(&app);
         if self.get(&namespace.path()).is_some() || self.read(|model| model.is_crd_missing) {

@@ -27,7 +27,7 @@ enum Content {
     New(Value),
 }
 
-pub async fn run(fleet: &Fleet, net: &Net, oracle: &Deletions) {
+pub(super) async fn run(fleet: &Fleet, net: &Net, oracle: &Deletions) {
     loop {
         clock::sleep(PERIOD).await;
         for member in fleet.members() {

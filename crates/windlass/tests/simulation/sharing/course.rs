@@ -24,12 +24,12 @@ use crate::world::troubles::Troubles;
 
 /// The contents of a Namespace that a user has deleted on the hub.
 #[derive(Default)]
-pub struct Deleted {
+pub(crate) struct Deleted {
     pub objects: BTreeMap<Key, Object>,
     pub overrides: BTreeMap<Key, Override>,
 }
 
-pub struct Sharing {
+pub(crate) struct Sharing {
     pub fleet: Fleet,
     pub net: Arc<Net>,
     pub oracle: Arc<Deletions>,
@@ -45,7 +45,7 @@ pub struct Sharing {
     pub deleted_apps: BTreeMap<String, Deleted>,
 }
 
-pub fn filter(flags: Flags) -> ApiFilter {
+pub(crate) fn filter(flags: Flags) -> ApiFilter {
     match flags {
         Flags::Default => ApiFilter::default(),
         Flags::EnableWorkload => ApiFilter::default().with_hub_workloads(true),
@@ -57,7 +57,7 @@ pub fn filter(flags: Flags) -> ApiFilter {
 }
 
 impl Sharing {
-    pub fn new(stage: &Stage, hubs: &Hubs, troubles: &Troubles, setting: &Setting) -> Self {
+    pub(crate) fn new(stage: &Stage, hubs: &Hubs, troubles: &Troubles, setting: &Setting) -> Self {
         Self {
             fleet: stage.fleet.clone(),
             net: Arc::clone(&stage.net),
@@ -73,7 +73,7 @@ impl Sharing {
     }
 
     /// Starts the clusters' controllers, and places a few apps.
-    pub async fn begin(&mut self) {
+    pub(crate) async fn begin(&mut self) {
         let (oracle, fleet) = (Arc::clone(&self.oracle), self.fleet.clone());
         drop(clock::spawn(
             "oracle",
@@ -107,13 +107,13 @@ impl Sharing {
         }
     }
 
-    pub fn kill_hubs(&self) {
+    pub(crate) fn kill_hubs(&self) {
         self.oracle.state().restarted = Some(clock::monotonic());
         self.hubs.kill();
     }
 
     /// Returns none if the step is not possible now.
-    pub async fn step(&mut self, what: Rearrangement, dice: u64) -> Option<()> {
+    pub(crate) async fn step(&mut self, what: Rearrangement, dice: u64) -> Option<()> {
         use Rearrangement as It;
         self.random = Random(dice);
         match what {
@@ -152,12 +152,12 @@ impl Sharing {
         }
     }
 
-    pub fn findings(&self) -> Vec<Finding> {
+    pub(crate) fn findings(&self) -> Vec<Finding> {
         self.oracle.state().findings.clone()
     }
 
     /// Sleeps for a random number of milliseconds.
-    pub async fn sleep(&mut self, least: u64, most: u64) {
+    pub(crate) async fn sleep(&mut self, least: u64, most: u64) {
         clock::sleep(Duration::from_millis(
             least + self.random.below(most - least),
         ))
@@ -165,7 +165,7 @@ impl Sharing {
     }
 
     /// Pauses for a random time: not at all, while the hub is still working, or until it is probably done.
-    pub async fn pause(&mut self) {
+    pub(crate) async fn pause(&mut self) {
         match self.random.below(5) {
             0 => {}
             1 => self.sleep(1, 300).await,
@@ -174,34 +174,34 @@ impl Sharing {
         }
     }
 
-    pub fn next_number(&mut self) -> u64 {
+    pub(crate) fn next_number(&mut self) -> u64 {
         self.counter += 1;
         self.counter
     }
 
-    pub fn read<T>(&self, read: impl FnOnce(&Model) -> T) -> T {
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Model) -> T) -> T {
         read(&self.oracle.state().model)
     }
 
     /// Logs a user action, and records it in the oracle's model.
-    pub fn edit(&self, what: &str, change: impl FnOnce(&mut Model)) {
+    pub(crate) fn edit(&self, what: &str, change: impl FnOnce(&mut Model)) {
         self.net.note(|| format!("USER {what}"));
         self.oracle.state().edit(change);
     }
 
-    pub fn pick<T>(&mut self, mut choices: Vec<T>) -> Option<T> {
+    pub(crate) fn pick<T>(&mut self, mut choices: Vec<T>) -> Option<T> {
         let count = u64::try_from(choices.len())
             .ok()
             .filter(|count| *count > 0)?;
         Some(choices.swap_remove(usize::try_from(self.random.below(count)).ok()?))
     }
 
-    pub fn any_member(&mut self) -> &'static str {
+    pub(crate) fn any_member(&mut self) -> &'static str {
         one_of(&mut self.random, &self.fleet.members())
     }
 
     /// Sends a merge patch to the hub. The object may be gone.
-    pub fn patch(&self, path: &str, patch: &Value) {
+    pub(crate) fn patch(&self, path: &str, patch: &Value) {
         ask(
             self.fleet.server(HUB),
             "PATCH",
@@ -211,7 +211,7 @@ impl Sharing {
         );
     }
 
-    pub fn delete_on(&self, server: &str, path: &str) {
+    pub(crate) fn delete_on(&self, server: &str, path: &str) {
         ask(
             self.fleet.server(server),
             "DELETE",
@@ -221,7 +221,7 @@ impl Sharing {
         );
     }
 
-    pub fn get(&self, path: &str) -> Option<Value> {
+    pub(crate) fn get(&self, path: &str) -> Option<Value> {
         let (is_refused, object) = ask(
             self.fleet.server(HUB),
             "GET",

@@ -28,7 +28,7 @@ const REST: Duration = Duration::from_secs(65);
 
 impl Sharing {
     /// Must follow [`Self::correct_mistakes`].
-    pub async fn ending(&mut self) -> Result<(), Finding> {
+    pub(crate) async fn ending(&mut self) -> Result<(), Finding> {
         self.settle().await?;
         if self.resolve_conflicts() {
             self.settle().await?;
@@ -61,7 +61,7 @@ impl Sharing {
     }
 
     /// Takes back what would keep other apps from their clusters.
-    pub fn make_way(&self) {
+    pub(crate) fn make_way(&self) {
         if self.read(|model| model.flags != Flags::Default) {
             self.restart_with(Flags::Default);
         }
@@ -72,7 +72,7 @@ impl Sharing {
         }
     }
 
-    pub fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
+    pub(crate) fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
         let placements = self.read(|model| model.placements.clone()).into_iter();
         placements
             .filter(|(_, placement)| fits(placement))
@@ -84,7 +84,7 @@ impl Sharing {
         self.read(|model| model.kinds.keys().cloned().collect())
     }
 
-    pub async fn correct_mistakes(&mut self) {
+    pub(crate) async fn correct_mistakes(&mut self) {
         if once_in(&mut self.random, 3) {
             self.correct_typos();
         }
@@ -233,7 +233,7 @@ impl Sharing {
     }
 
     /// Whether the status of a placement names both a cluster and an object.
-    pub fn is_named(&self, member: &str, key: &Key) -> bool {
+    pub(crate) fn is_named(&self, member: &str, key: &Key) -> bool {
         let placements = view::of_both_scopes(self.fleet.server(HUB), "resourceplacements");
         placements.iter().any(|placement| {
             let status = &placement["status"];

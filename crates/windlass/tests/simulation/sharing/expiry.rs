@@ -20,7 +20,7 @@ const LEAD: Duration = Duration::from_secs(45);
 
 impl Sharing {
     /// Lets every retention end. The annotations on the clusters can only shorten the time that this skips.
-    pub fn end_retention(&self) {
+    pub(crate) fn end_retention(&self) {
         let mut state = self.oracle.state();
         let starts = state.seen.values().filter_map(|seen| {
             let since = seen.object["metadata"]["annotations"][RETAINED_SINCE].as_str()?;
@@ -35,7 +35,7 @@ impl Sharing {
     }
 
     /// Replaces the operator's placements if a placement needs the operator on a cluster that they don't select.
-    pub fn provide_operator(&mut self) {
+    pub(crate) fn provide_operator(&mut self) {
         let needed = |model: &Model, member: &str| {
             model.live().any(|(_, placement)| {
                 let target = &placement.targets[member];
@@ -63,7 +63,7 @@ impl Sharing {
 
     /// Removes the finalizers that the operator added while its own deletion was under way. No hub can prevent those,
     /// but a status must name them.
-    pub fn finalize_stranded(&self) {
+    pub(crate) fn finalize_stranded(&self) {
         let stranded = self.oracle.state().stranded.clone();
         for (member, key) in stranded {
             let (server, type_) = (self.fleet.server(member), "application/merge-patch+json");
@@ -81,7 +81,7 @@ impl Sharing {
     }
 
     /// Finds an object whose deletion does not finish.
-    pub fn hanging(&self) -> Option<Finding> {
+    pub(crate) fn hanging(&self) -> Option<Finding> {
         let kinds = [
             (Kind::Database, Class::OperatorDeletedFirst),
             (Kind::Definition, Class::Other),
@@ -99,7 +99,7 @@ impl Sharing {
 }
 
 /// Whether an object that nobody wants may stay for the sake of data.
-pub fn stays_for_data(state: &State, spot: &Spot) -> bool {
+pub(super) fn stays_for_data(state: &State, spot: &Spot) -> bool {
     let (member, key) = spot;
     let is_database = |(of, key): &Spot| of == member && key.kind == Kind::Database;
     let is_operator = [Key::operator(), Key::definition()].contains(key);
@@ -110,7 +110,7 @@ pub fn stays_for_data(state: &State, spot: &Spot) -> bool {
 }
 
 /// Whether a placement has a Namespace or CRD with retained data of another placement in it.
-pub fn waits_for_retention(state: &State, name: &str) -> bool {
+pub(super) fn waits_for_retention(state: &State, name: &str) -> bool {
     let owns = |spot: &Spot| {
         let seen = state.seen.get(spot);
         seen.is_some_and(|seen| owners_of(&seen.object).contains(&name))

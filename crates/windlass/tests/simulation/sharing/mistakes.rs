@@ -17,7 +17,7 @@ const ABSENCES: [u64; 4] = [60, 12 * 60, 20 * 60, 23 * 60 + 45];
 impl Sharing {
     /// Lets a long time pass. To simulate it would take minutes, so the wall clock skips it. Timers don't follow that
     /// clock, so all hubs and agents restart.
-    pub fn skip(&self, time: Duration) {
+    pub(crate) fn skip(&self, time: Duration) {
         self.net.note(|| format!("{time:?} pass"));
         self.kill_hubs();
         for member in self.fleet.members() {
@@ -27,7 +27,7 @@ impl Sharing {
     }
 
     /// Pauses for up to a day, with faults.
-    pub async fn long_pause(&mut self) {
+    pub(crate) async fn long_pause(&mut self) {
         if !once_in(&mut self.random, 4) {
             self.sleep(3000, 40_000).await;
             match self.random.below(8) {
@@ -54,7 +54,7 @@ impl Sharing {
     }
 
     /// Makes a typo in a policy, often during a cluster's outage. Most users correct it before their next step.
-    pub async fn mistype_policy(&mut self) -> Option<()> {
+    pub(crate) async fn mistype_policy(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|_| true)?;
         if once_in(&mut self.random, 2) {
             let member = self.any_member();
@@ -72,7 +72,7 @@ impl Sharing {
     }
 
     /// Makes a typo in all selectors of a placement, so that it selects nothing.
-    pub async fn mistype_selectors(&mut self) -> Option<()> {
+    pub(crate) async fn mistype_selectors(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|_| true)?;
         self.set_typo(&name, true);
         self.mistyped.insert(name, spec);
@@ -82,7 +82,7 @@ impl Sharing {
         Some(())
     }
 
-    pub fn correct_typos(&mut self) {
+    pub(crate) fn correct_typos(&mut self) {
         for (name, correct) in std::mem::take(&mut self.mistyped) {
             let placement = self.read(|model| model.placements[&name].clone());
             match (placement.is_live(), placement.spec.has_typo) {
@@ -94,7 +94,7 @@ impl Sharing {
     }
 
     /// Lets a placement select less by mistake.
-    pub async fn narrow(&mut self) -> Option<()> {
+    pub(crate) async fn narrow(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(super::placements::Spec::is_divisible)?;
         let less = match spec.scope {
             Scope::Whole => Scope::NamespaceOnly,
@@ -108,7 +108,7 @@ impl Sharing {
     }
 
     /// Makes and corrects the same mistake twice. Each time is within the retention, but the two together are not.
-    pub async fn relapse(&mut self) -> Option<()> {
+    pub(crate) async fn relapse(&mut self) -> Option<()> {
         let (name, spec) = self
             .any_placement(|spec| spec.scope == Scope::Whole && spec.app != OPERATOR)
             .filter(|_| self.may_skip)?;
@@ -131,7 +131,7 @@ impl Sharing {
     }
 
     /// Takes an object out of its envelope, and later puts it into the other one.
-    pub async fn repack(&mut self) -> Option<()> {
+    pub(crate) async fn repack(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| key.is_packed() && key.may_hold_data())?;
         self.remove_object(&key);
         if self.comes_back().await {
@@ -142,7 +142,7 @@ impl Sharing {
     }
 
     /// Mistypes the label by which ResourcePlacements select an object. The correction may name the other part.
-    pub async fn mislabel(&mut self) -> Option<()> {
+    pub(crate) async fn mislabel(&mut self) -> Option<()> {
         let (_, spec) = self.any_placement(super::placements::Spec::is_namespaced)?;
         let fits = |key: &Key| key.app == spec.app && key.may_hold_data() && !key.is_packed();
         let (key, object) = self.any_object(fits)?;
@@ -156,7 +156,7 @@ impl Sharing {
     }
 
     /// Lets an override of type Delete apply to data by mistake.
-    pub async fn override_data(&mut self) -> Option<()> {
+    pub(crate) async fn override_data(&mut self) -> Option<()> {
         let (key, _) = self.any_object(Key::may_hold_data)?;
         let (effect, env) = (Effect::Delete, None);
         self.write_override(&key, Override { effect, env });
@@ -167,7 +167,7 @@ impl Sharing {
     }
 
     /// Deletes the operator's placement while Databases need it. Most users then delete another placement, too.
-    pub async fn delete_operator(&mut self) -> Option<()> {
+    pub(crate) async fn delete_operator(&mut self) -> Option<()> {
         let (name, _) = self.any_placement(|spec| spec.app == OPERATOR)?;
         self.unprotect(&name);
         self.delete_placement(&name);

@@ -14,9 +14,9 @@ mod course;
 mod ending;
 mod expiry;
 mod mistakes;
-pub mod objects;
+pub(crate) mod objects;
 mod operate;
-pub mod placements;
+pub(crate) mod placements;
 mod rearrange;
 
-pub use self::course::{Sharing, filter};
+pub(crate) use self::course::{Sharing, filter};

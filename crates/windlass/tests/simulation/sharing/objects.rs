@@ -5,24 +5,24 @@ use std::fmt;
 use serde_json::{Value, json};
 use windlass_sim::text;
 
-pub const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
-pub const WIDGET_CRD: &str =
+pub(crate) const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
+pub(crate) const WIDGET_CRD: &str =
     "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com";
 /// The app that has the operator of Databases, and their CRD.
-pub const OPERATOR: &str = "app-operator";
+pub(crate) const OPERATOR: &str = "app-operator";
 /// The operator's finalizer.
-pub const FINALIZER: &str = "example.com/database";
+pub(crate) const FINALIZER: &str = "example.com/database";
 const DATABASES: &str = "databases.example.com";
 /// The values of the label `part`, by which ResourcePlacements select objects.
-pub const PARTS: [&str; 2] = ["front", "back"];
+pub(crate) const PARTS: [&str; 2] = ["front", "back"];
 /// The part that an app's envelopes belong to.
-pub const PACKED_PART: &str = "back";
+pub(crate) const PACKED_PART: &str = "back";
 /// The number of replicas that an override sets.
-pub const OVERRIDDEN_REPLICAS: u64 = 3;
+pub(crate) const OVERRIDDEN_REPLICAS: u64 = 3;
 const VERSION: &str = "example.com/version";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub(crate) enum Kind {
     Namespace,
     Claim,
     Secret,
@@ -39,7 +39,7 @@ pub enum Kind {
 
 impl Kind {
     /// The kinds that are delivered to member clusters.
-    pub const PLACED: [Self; 9] = [
+    pub(crate) const PLACED: [Self; 9] = [
         Self::Namespace,
         Self::Claim,
         Self::Secret,
@@ -83,7 +83,7 @@ impl Kind {
     }
 
     /// The name under which a simulated server stores the objects.
-    pub fn resource(self) -> String {
+    pub(crate) fn resource(self) -> String {
         match self.names().0 {
             "" => self.plural(),
             group => format!("{}.{group}", self.plural()),
@@ -91,7 +91,7 @@ impl Kind {
     }
 
     /// A resource selector for all objects of the kind.
-    pub fn selector(self) -> Value {
+    pub(crate) fn selector(self) -> Value {
         let (group, version, kind) = self.names();
         json!({ "group": group, "version": version, "kind": kind })
     }
@@ -99,37 +99,37 @@ impl Kind {
 
 /// Identifies an object. An app is a namespace. The name's prefix gives the object's role in the simulation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Key {
+pub(crate) struct Key {
     pub app: String,
     pub kind: Kind,
     pub name: String,
 }
 
 impl Key {
-    pub fn new(app: &str, kind: Kind, name: &str) -> Self {
+    pub(crate) fn new(app: &str, kind: Kind, name: &str) -> Self {
         let (app, name) = (app.to_owned(), name.to_owned());
         Self { app, kind, name }
     }
 
-    pub fn namespace(app: &str) -> Self {
+    pub(crate) fn namespace(app: &str) -> Self {
         Self::new(app, Kind::Namespace, app)
     }
 
-    pub fn operator() -> Self {
+    pub(crate) fn operator() -> Self {
         Self::new(OPERATOR, Kind::Deployment, "operator")
     }
 
-    pub fn definition() -> Self {
+    pub(crate) fn definition() -> Self {
         Self::new(OPERATOR, Kind::Definition, DATABASES)
     }
 
     /// The claim that the operator creates for a Database.
-    pub fn owned_claim(&self) -> Self {
+    pub(crate) fn owned_claim(&self) -> Self {
         Self::new(&self.app, Kind::Claim, &format!("owned-by-{}", self.name))
     }
 
     /// The key of an object on a cluster, if it is in an app and the cluster did not create it for every namespace.
-    pub fn of(kind: Kind, object: &Value) -> Option<Self> {
+    pub(crate) fn of(kind: Kind, object: &Value) -> Option<Self> {
         let name = text(object, "/metadata/name");
         let app = match kind {
             Kind::Namespace => name,
@@ -139,7 +139,7 @@ impl Key {
         (app.starts_with("app-") && name != "kube-root-ca.crt").then(|| Self::new(app, kind, name))
     }
 
-    pub fn path(&self) -> String {
+    pub(crate) fn path(&self) -> String {
         let root = if self.kind.names().0.is_empty() {
             "api"
         } else {
@@ -161,12 +161,12 @@ impl Key {
     }
 
     /// Whether the object is in one of its app's envelopes.
-    pub fn is_packed(&self) -> bool {
+    pub(crate) fn is_packed(&self) -> bool {
         self.name.starts_with("packed")
     }
 
     /// The kind by which placements select the object.
-    pub fn selected_as(&self) -> Kind {
+    pub(crate) fn selected_as(&self) -> Kind {
         match self.is_packed() {
             true => Kind::Envelope,
             false => self.kind,
@@ -174,36 +174,36 @@ impl Key {
     }
 
     /// Whether the object never leaves its envelope, which can't be empty.
-    pub fn is_anchor(&self) -> bool {
+    pub(crate) fn is_anchor(&self) -> bool {
         ["packed", "packed-apart"].contains(&&*self.name)
     }
 
-    pub fn may_hold_data(&self) -> bool {
+    pub(crate) fn may_hold_data(&self) -> bool {
         matches!(self.kind, Kind::Claim | Kind::Database)
     }
 
     /// Whether the claim never gets a volume.
-    pub fn is_never_bound(&self) -> bool {
+    pub(crate) fn is_never_bound(&self) -> bool {
         self.name.starts_with("files")
     }
 
     /// Whether the operator created the object on a cluster.
-    pub fn is_owned_claim(&self) -> bool {
+    pub(crate) fn is_owned_claim(&self) -> bool {
         self.name.starts_with("owned-by-")
     }
 
     /// Whether the object has an annotation that keeps it on the clusters.
-    pub fn is_kept(&self) -> bool {
+    pub(crate) fn is_kept(&self) -> bool {
         self.name.starts_with("kept")
     }
 
     /// Whether the object was created on a cluster by a client other than the hub.
-    pub fn is_foreign(&self) -> bool {
+    pub(crate) fn is_foreign(&self) -> bool {
         self.name.starts_with("foreign")
     }
 
     /// Whether a StatefulSet created the object on a cluster.
-    pub fn is_stateful_claim(&self) -> bool {
+    pub(crate) fn is_stateful_claim(&self) -> bool {
         self.name.starts_with("volume-")
     }
 }
@@ -220,7 +220,7 @@ impl fmt::Display for Key {
 
 /// The content of an object on the hub.
 #[derive(Clone, Debug, Default)]
-pub struct Object {
+pub(crate) struct Object {
     pub version: u64,
     pub part: &'static str,
     /// The value of an immutable field: a claim's storage class, or a label in a Deployment's selector.
@@ -236,11 +236,11 @@ pub struct Object {
 }
 
 impl Object {
-    pub fn immutable_field(&self) -> String {
+    pub(crate) fn immutable_field(&self) -> String {
         format!("variant-{}", self.variant)
     }
 
-    pub fn manifest(&self, key: &Key) -> Value {
+    pub(crate) fn manifest(&self, key: &Key) -> Value {
         let mut manifest = match key.kind {
             Kind::Namespace | Kind::Envelope => json!({}),
             Kind::Claim => json!({ "spec": claim_spec(&self.immutable_field()) }),
@@ -291,12 +291,12 @@ impl Object {
     }
 }
 
-pub fn claim_spec(class: &str) -> Value {
+pub(crate) fn claim_spec(class: &str) -> Value {
     json!({ "accessModes": ["ReadWriteOnce"], "storageClassName": class,
         "resources": { "requests": { "storage": "1Gi" } } })
 }
 
-pub fn crd(kind: Kind) -> Value {
+pub(crate) fn crd(kind: Kind) -> Value {
     let (group, _, name) = kind.names();
     let schema = json!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true });
     json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
@@ -306,7 +306,7 @@ pub fn crd(kind: Kind) -> Value {
 }
 
 /// The [`Object::version`] of an object on a cluster.
-pub fn version_of(object: &Value) -> u64 {
+pub(crate) fn version_of(object: &Value) -> u64 {
     let version = object["metadata"]["annotations"][VERSION].as_str();
     version
         .and_then(|text| text.parse().ok())
@@ -314,36 +314,36 @@ pub fn version_of(object: &Value) -> u64 {
 }
 
 /// The [`Object::immutable_field`] of an object on a cluster, if its kind has one.
-pub fn immutable_field_of(object: &Value) -> Option<&str> {
+pub(crate) fn immutable_field_of(object: &Value) -> Option<&str> {
     let spec = &object["spec"];
     let variant = &spec["selector"]["matchLabels"]["variant"];
     spec["storageClassName"].as_str().or(variant.as_str())
 }
 
 /// Whether all Pods of a workload run its current template.
-pub fn is_available(workload: &Value) -> bool {
+pub(crate) fn is_available(workload: &Value) -> bool {
     let (status, replicas) = (&workload["status"], &workload["spec"]["replicas"]);
     status["observedGeneration"] == workload["metadata"]["generation"]
         && status["availableReplicas"] == *replicas
         && status["unavailableReplicas"].is_null()
 }
 
-pub fn is_bound(claim: &Value) -> bool {
+pub(crate) fn is_bound(claim: &Value) -> bool {
     claim["status"]["phase"] == "Bound"
 }
 
-pub fn is_terminating(object: &Value) -> bool {
+pub(crate) fn is_terminating(object: &Value) -> bool {
     !object["metadata"]["deletionTimestamp"].is_null()
 }
 
 /// Whether an object has the operator's finalizer.
-pub fn is_guarded(object: &Value) -> bool {
+pub(crate) fn is_guarded(object: &Value) -> bool {
     let finalizers = object["metadata"]["finalizers"].as_array();
     finalizers.is_some_and(|all| all.iter().any(|it| it == FINALIZER))
 }
 
 /// The placements that an object on a cluster names as its owners.
-pub fn owners_of(object: &Value) -> Vec<&str> {
+pub(crate) fn owners_of(object: &Value) -> Vec<&str> {
     let references = object["metadata"]["ownerReferences"].as_array();
     let works = references
         .into_iter()

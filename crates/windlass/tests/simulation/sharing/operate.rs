@@ -24,7 +24,7 @@ fn eviction_path(placement: &str, member: &str) -> String {
 }
 
 impl Sharing {
-    pub fn label_cluster(&self, member: &'static str, env: &'static str) {
+    pub(crate) fn label_cluster(&self, member: &'static str, env: &'static str) {
         self.edit(&format!("labels {member} with env={env}"), |model| {
             model.cluster(member).envs.push(env);
             // An override that protection holds may or may not react to the new label.
@@ -36,7 +36,7 @@ impl Sharing {
         );
     }
 
-    pub fn relabel_cluster(&mut self) -> Option<()> {
+    pub(crate) fn relabel_cluster(&mut self) -> Option<()> {
         let member = self.any_member();
         let old = self.read(|model| model.clusters[member].envs.last().copied())?;
         self.label_cluster(member, ENVS.into_iter().find(|env| *env != old)?);
@@ -44,7 +44,7 @@ impl Sharing {
     }
 
     /// Taints a cluster and evicts what can be evicted, as `windlass drain` does. Most users uncordon it again.
-    pub async fn drain(&mut self) -> Option<()> {
+    pub(crate) async fn drain(&mut self) -> Option<()> {
         let member = self.any_member();
         if !self.read(|model| model.clusters[member].is_tainted) {
             self.edit(&format!("cordons {member}"), |model| {
@@ -93,7 +93,7 @@ impl Sharing {
         }
     }
 
-    pub fn uncordon(&self, member: &'static str) {
+    pub(crate) fn uncordon(&self, member: &'static str) {
         self.edit(&format!("uncordons {member}"), |model| {
             model.cluster(member).is_tainted = false;
             for (name, placement) in &mut model.placements {
@@ -108,7 +108,7 @@ impl Sharing {
     }
 
     /// Deletes the CRD of Widgets on the hub, or installs it again.
-    pub async fn toggle_crd(&mut self) -> Option<()> {
+    pub(crate) async fn toggle_crd(&mut self) -> Option<()> {
         if self.read(|model| model.is_crd_missing) {
             self.install_crd().await;
             return Some(());
@@ -124,7 +124,7 @@ impl Sharing {
         Some(())
     }
 
-    pub async fn install_crd(&mut self) {
+    pub(crate) async fn install_crd(&mut self) {
         while self.get(WIDGET_CRD).is_some() {
             self.sleep(10, 100).await;
         }
@@ -146,7 +146,7 @@ impl Sharing {
         }
     }
 
-    pub fn change_flags(&mut self) -> Option<()> {
+    pub(crate) fn change_flags(&mut self) -> Option<()> {
         let all = [
             Flags::Default,
             Flags::EnableWorkload,
@@ -158,7 +158,7 @@ impl Sharing {
             .then(|| self.restart_with(flags))
     }
 
-    pub fn restart_with(&self, flags: Flags) {
+    pub(crate) fn restart_with(&self, flags: Flags) {
         self.kill_hubs();
         self.edit(
             &format!("restarts the hub with the flags {flags:?}"),
@@ -166,11 +166,11 @@ impl Sharing {
         );
     }
 
-    pub fn is_away(&self, server: &str) -> bool {
+    pub(crate) fn is_away(&self, server: &str) -> bool {
         self.troubles.of(server).is_some_and(Failure::is_silent)
     }
 
-    pub fn refuse_unsigned_images(&self, member: &'static str) {
+    pub(crate) fn refuse_unsigned_images(&self, member: &'static str) {
         if self.is_away(member) {
             return;
         }
@@ -198,7 +198,7 @@ impl Sharing {
         );
     }
 
-    pub fn accept_all_images(&self, member: &'static str) {
+    pub(crate) fn accept_all_images(&self, member: &'static str) {
         if self.read(|model| model.clusters[member].refuses) {
             self.edit(&format!("lets {member} accept all images"), |model| {
                 model.cluster(member).refuses = false;
@@ -211,7 +211,7 @@ impl Sharing {
     }
 
     /// Creates a foreign PVC in an app's namespace on a cluster. Most such PVCs have a cluster-scoped owner.
-    pub async fn add_foreign_object(&mut self) -> Option<()> {
+    pub(crate) async fn add_foreign_object(&mut self) -> Option<()> {
         let namespaces = self
             .oracle
             .state()
@@ -252,13 +252,13 @@ impl Sharing {
         Some(())
     }
 
-    pub async fn any_outage(&mut self) {
+    pub(crate) async fn any_outage(&mut self) {
         let member = self.any_member();
         let server = one_of(&mut self.random, &[HUB, member]);
         self.outage(server).await;
     }
 
-    pub async fn outage(&mut self, server: &'static str) {
+    pub(crate) async fn outage(&mut self, server: &'static str) {
         // After five minutes, the hub no longer selects an unreachable cluster.
         let is_long = server != HUB && once_in(&mut self.random, 4);
         let lasts = Duration::from_secs(if is_long { 380 } else { 10 } + self.random.below(80));

@@ -6,13 +6,13 @@ use serde_json::{Value, json};
 
 use super::objects::{Key, Kind, OPERATOR, OVERRIDDEN_REPLICAS, PARTS, PLACEMENT_API};
 
-pub const PROTECTION: &str = "windlass.dev/deletion-protection";
+pub(crate) const PROTECTION: &str = "windlass.dev/deletion-protection";
 /// The values of the clusters' label `env`.
-pub const ENVS: [&str; 2] = ["prod", "test"];
+pub(crate) const ENVS: [&str; 2] = ["prod", "test"];
 
 /// The part of its app that a placement selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Scope {
+pub(crate) enum Scope {
     /// A ClusterResourcePlacement of the Namespace with its contents. The operator's also selects its CRD.
     Whole,
     /// A ClusterResourcePlacement of the Namespace alone.
@@ -22,7 +22,7 @@ pub enum Scope {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Policy {
+pub(crate) enum Policy {
     /// PickAll, of the clusters with this value of the label `env`, or of all clusters.
     All(Option<&'static str>),
     Fixed(Vec<&'static str>),
@@ -30,7 +30,7 @@ pub enum Policy {
 
 impl Policy {
     /// Returns a policy of the same type, with a typo that selects no cluster.
-    pub fn mistyped(&self) -> Self {
+    pub(crate) fn mistyped(&self) -> Self {
         match self {
             Self::All(_) => Self::All(Some("prdo")),
             Self::Fixed(_) => Self::Fixed(vec!["membre-1"]),
@@ -55,7 +55,7 @@ fn cluster_selector(env: Option<&str>) -> Value {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Protection {
+pub(crate) enum Protection {
     Off,
     True,
     All,
@@ -63,7 +63,7 @@ pub enum Protection {
 
 /// The user's settings for a placement.
 #[derive(Clone, Debug)]
-pub struct Spec {
+pub(crate) struct Spec {
     pub app: String,
     pub scope: Scope,
     pub policy: Policy,
@@ -74,7 +74,7 @@ pub struct Spec {
 }
 
 impl Spec {
-    pub fn new(app: &str, scope: Scope, policy: Policy) -> Self {
+    pub(crate) fn new(app: &str, scope: Scope, policy: Policy) -> Self {
         Self {
             app: app.to_owned(),
             scope,
@@ -86,22 +86,22 @@ impl Spec {
     }
 
     /// Whether the placement selects all parts of an app, and could do without some.
-    pub fn is_divisible(&self) -> bool {
+    pub(crate) fn is_divisible(&self) -> bool {
         self.app != OPERATOR && [Scope::Whole, Scope::Parts(PARTS.into())].contains(&self.scope)
     }
 
-    pub fn is_namespaced(&self) -> bool {
+    pub(crate) fn is_namespaced(&self) -> bool {
         matches!(self.scope, Scope::Parts(_))
     }
 
-    pub fn kind(&self) -> &'static str {
+    pub(crate) fn kind(&self) -> &'static str {
         match self.is_namespaced() {
             true => "ResourcePlacement",
             false => "ClusterResourcePlacement",
         }
     }
 
-    pub fn path(&self, name: &str) -> String {
+    pub(crate) fn path(&self, name: &str) -> String {
         match self.is_namespaced() {
             true => format!(
                 "/apis/{PLACEMENT_API}/namespaces/{}/resourceplacements/{name}",
@@ -112,7 +112,7 @@ impl Spec {
     }
 
     /// Builds the placement's manifest. A ResourcePlacement has one selector for each of `kinds`.
-    pub fn manifest(&self, name: &str, kinds: &BTreeSet<Kind>) -> Value {
+    pub(crate) fn manifest(&self, name: &str, kinds: &BTreeSet<Kind>) -> Value {
         let mut namespace = Kind::Namespace.selector();
         let typed = |word: &str| format!("{word}{}", if self.has_typo { "x" } else { "" });
         namespace["name"] = json!(typed(&self.app));
@@ -149,7 +149,7 @@ impl Spec {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Effect {
+pub(crate) enum Effect {
     /// Sets the replicas of a Deployment.
     Replicas,
     /// Sets the storage class of a PVC, which is immutable.
@@ -159,21 +159,21 @@ pub enum Effect {
 
 /// A ResourceOverride of one object, for all placements.
 #[derive(Clone, Copy, Debug)]
-pub struct Override {
+pub(crate) struct Override {
     pub effect: Effect,
     /// The `env` label of the clusters that the override applies to. `None` means all clusters.
     pub env: Option<&'static str>,
 }
 
 impl Override {
-    pub fn path(key: &Key) -> String {
+    pub(crate) fn path(key: &Key) -> String {
         format!(
             "/apis/{PLACEMENT_API}/namespaces/{}/resourceoverrides/{}",
             key.app, key.name
         )
     }
 
-    pub fn manifest(&self, key: &Key) -> Value {
+    pub(crate) fn manifest(&self, key: &Key) -> Value {
         let patch = |path: &str, value: Value| json!({ "jsonPatchOverrides": [{ "op": "replace", "path": path, "value": value }] });
         let mut rule = match self.effect {
             Effect::Replicas => patch("/spec/replicas", json!(OVERRIDDEN_REPLICAS)),

@@ -17,7 +17,7 @@ fn parts(parts: &[&'static str]) -> Scope {
 
 impl Sharing {
     /// Places a new app with one, two or three placements.
-    pub fn place(&mut self, app: &str) {
+    pub(crate) fn place(&mut self, app: &str) {
         let protections = [Protection::True, Protection::All];
         let is_protected = once_in(&mut self.random, 3);
         let spec = Spec {
@@ -66,7 +66,7 @@ impl Sharing {
         }
     }
 
-    pub fn create_placement(&mut self, spec: Spec) {
+    pub(crate) fn create_placement(&mut self, spec: Spec) {
         let name = format!("placement-{}", self.next_number());
         self.edit(&format!("creates {name}: {spec:?}"), |model| {
             model
@@ -87,7 +87,7 @@ impl Sharing {
         self.fleet.apply(&path, &manifest);
     }
 
-    pub fn set_typo(&self, name: &str, has_typo: bool) {
+    pub(crate) fn set_typo(&self, name: &str, has_typo: bool) {
         let verb = if has_typo { "mistypes" } else { "corrects" };
         self.edit(&format!("{verb} the selectors of {name}"), |model| {
             model.set_typo(name, has_typo);
@@ -95,14 +95,14 @@ impl Sharing {
         self.write_placement(name);
     }
 
-    pub fn set_scope(&self, name: &str, scope: Scope) {
+    pub(crate) fn set_scope(&self, name: &str, scope: Scope) {
         self.edit(&format!("lets {name} select {scope:?}"), |model| {
             model.placement(name).spec.scope = scope;
         });
         self.write_placement(name);
     }
 
-    pub fn set_policy(&self, name: &str, policy: Policy) {
+    pub(crate) fn set_policy(&self, name: &str, policy: Policy) {
         self.edit(&format!("gives {name} the policy {policy:?}"), |model| {
             model.placement(name).set_policy(policy);
         });
@@ -122,11 +122,11 @@ impl Sharing {
         })
     }
 
-    pub fn any_placement(&mut self, fits: impl Fn(&Spec) -> bool) -> Option<(String, Spec)> {
+    pub(crate) fn any_placement(&mut self, fits: impl Fn(&Spec) -> bool) -> Option<(String, Spec)> {
         self.pick(self.placements(fits))
     }
 
-    pub fn unprotect(&self, name: &str) {
+    pub(crate) fn unprotect(&self, name: &str) {
         let spec = self.read(|model| model.placements[name].spec.clone());
         if spec.protection != Protection::Off {
             self.edit(&format!("removes the protection of {name}"), |model| {
@@ -139,13 +139,13 @@ impl Sharing {
         }
     }
 
-    pub fn unprotect_any(&mut self) -> Option<()> {
+    pub(crate) fn unprotect_any(&mut self) -> Option<()> {
         let (name, _) = self.any_placement(|spec| spec.protection != Protection::Off)?;
         self.unprotect(&name);
         Some(())
     }
 
-    pub fn delete_placement(&self, name: &str) {
+    pub(crate) fn delete_placement(&self, name: &str) {
         self.edit(&format!("deletes {name}"), |model| {
             model.placement(name).life = Life::Deleted;
         });
@@ -153,13 +153,13 @@ impl Sharing {
             .delete(&self.read(|model| model.placements[name].spec.path(name)));
     }
 
-    pub fn delete_any_placement(&mut self) -> Option<()> {
+    pub(crate) fn delete_any_placement(&mut self) -> Option<()> {
         let (name, _) = self.any_placement(|_| true)?;
         self.delete_placement(&name);
         Some(())
     }
 
-    pub fn orphan(&mut self) -> Option<()> {
+    pub(crate) fn orphan(&mut self) -> Option<()> {
         // A later placement would adopt the operator's CRD, and so not answer for its resources.
         let (name, spec) =
             self.any_placement(|spec| spec.protection == Protection::Off && spec.app != OPERATOR)?;
@@ -178,7 +178,7 @@ impl Sharing {
     }
 
     /// Replaces a placement with one of another name. Most users create the new one first.
-    pub async fn rename(&mut self) -> Option<()> {
+    pub(crate) async fn rename(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|_| true)?;
         if once_in(&mut self.random, 5) {
             self.delete_placement(&name);
@@ -194,7 +194,7 @@ impl Sharing {
     }
 
     /// Moves some of a placement's objects to a new ResourcePlacement. Half of the users narrow the old one first.
-    pub async fn split(&mut self) -> Option<()> {
+    pub(crate) async fn split(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(Spec::is_divisible)?;
         let (stays, moves) = match spec.scope {
             Scope::Whole => (Scope::NamespaceOnly, parts(&PARTS)),
@@ -217,7 +217,7 @@ impl Sharing {
     }
 
     /// Widens a placement, and deletes the ResourcePlacements that it replaces.
-    pub async fn merge(&mut self) -> Option<()> {
+    pub(crate) async fn merge(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|spec| spec.scope != Scope::Whole)?;
         let mut others = self.placements(|other| other.app == spec.app && other.is_namespaced());
         others.retain(|(other, _)| *other != name);
@@ -239,7 +239,7 @@ impl Sharing {
     }
 
     /// Changes the label by which ResourcePlacements select an object.
-    pub fn move_object(&mut self) -> Option<()> {
+    pub(crate) fn move_object(&mut self) -> Option<()> {
         let (_, spec) = self.any_placement(Spec::is_namespaced)?;
         let (key, object) = self.any_object(|key| key.app == spec.app && !key.is_packed())?;
         let part = PARTS.into_iter().find(|part| *part != object.part)?;
@@ -248,7 +248,7 @@ impl Sharing {
     }
 
     /// Adds another placement of an app's Namespace, as a second Addon in that namespace does.
-    pub fn share_namespace(&mut self) -> Option<()> {
+    pub(crate) fn share_namespace(&mut self) -> Option<()> {
         let (_, spec) = self.any_placement(|_| true)?;
         let policy = self.any_policy();
         self.create_placement(Spec {
@@ -259,7 +259,7 @@ impl Sharing {
         Some(())
     }
 
-    pub fn change_policy(&mut self) -> Option<()> {
+    pub(crate) fn change_policy(&mut self) -> Option<()> {
         let policy = self.any_policy();
         // The type of a policy is immutable.
         let fits = |old: &Policy| {

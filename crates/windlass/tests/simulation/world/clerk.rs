@@ -24,7 +24,7 @@ use crate::wish::Wish;
 /// How long the operator lags or doubts after a change.
 const OPERATOR_NEEDS: Duration = Duration::from_secs(20);
 
-pub struct Clerk {
+pub(super) struct Clerk {
     stage: Stage,
     /// How long users take to approve a stage.
     pub approval: Mutex<Duration>,
@@ -33,7 +33,7 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    pub fn start(stage: &Stage, setting: &Setting) -> Arc<Self> {
+    pub(super) fn start(stage: &Stage, setting: &Setting) -> Arc<Self> {
         let clerk = Arc::new(Self {
             stage: stage.clone(),
             approval: Mutex::new(Duration::from_secs(setting.approval)),

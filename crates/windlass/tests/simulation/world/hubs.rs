@@ -16,13 +16,13 @@ use crate::script::{Setting, Trait};
 use crate::sharing::filter;
 
 #[derive(Clone, Default)]
-pub struct Hubs {
+pub(crate) struct Hubs {
     processes: Arc<Mutex<Vec<Process>>>,
     is_stopped: Arc<AtomicBool>,
 }
 
 impl Hubs {
-    pub fn start(stage: &Stage, kubeconfig: &Path, setting: &Setting) -> Self {
+    pub(crate) fn start(stage: &Stage, kubeconfig: &Path, setting: &Setting) -> Self {
         let (hubs, elects) = (Self::default(), setting.with.contains(&Trait::Elections));
         for number in 0..=u8::from(elects) {
             let (hubs, stage, mut options) = (hubs.clone(), stage.clone(), options(kubeconfig));
@@ -52,12 +52,12 @@ impl Hubs {
     }
 
     /// Ends the hubs for good, and doesn't tell the oracle.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.is_stopped.store(true, Ordering::Relaxed);
         self.kill();
     }
 
-    pub fn kill(&self) {
+    pub(crate) fn kill(&self) {
         std::mem::take(&mut *self.processes.lock())
             .iter()
             .for_each(Process::kill);

@@ -20,21 +20,21 @@ use crate::wish::Wish;
 
 /// A fault that may concern only one cluster.
 #[derive(Clone, Copy)]
-pub struct Glitch {
+pub(super) struct Glitch {
     pub fault: Fault,
     pub cluster: Cluster,
     pub until: Instant,
 }
 
 #[derive(Default)]
-pub struct State {
+pub(super) struct State {
     pub glitch: Option<Glitch>,
     pub queries: u64,
     /// Whether a stage's query leaves out the clusters that have a bad version and that the run has not started.
     is_corrected: bool,
 }
 
-pub struct Prometheus {
+pub(super) struct Prometheus {
     pub stage: Stage,
     pub troubles: Troubles,
     pub state: Mutex<State>,
@@ -46,13 +46,13 @@ fn label<'a>(query: &'a str, name: &str) -> Option<&'a str> {
 }
 
 impl Prometheus {
-    pub fn wire(self: &Arc<Self>) -> Wire {
+    pub(super) fn wire(self: &Arc<Self>) -> Wire {
         let server = Arc::clone(self);
         fake::serve(move |asked| Arc::clone(&server).answer(asked.query))
     }
 
     /// Ends its fault, and lets users correct their query.
-    pub fn calm_down(&self) {
+    pub(super) fn calm_down(&self) {
         let mut state = self.state.lock();
         (state.glitch, state.is_corrected) = (None, true);
     }

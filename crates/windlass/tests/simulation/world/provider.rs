@@ -19,9 +19,9 @@ use crate::oracle::view;
 use crate::script::Failure;
 
 const NAME: &str = "cloud";
-pub const PROGRAM: &str = "program://cloud";
+pub(super) const PROGRAM: &str = "program://cloud";
 
-pub fn providers() -> Providers {
+pub(super) fn providers() -> Providers {
     let hosts = MEMBERS.map(|member| address(member).split_once("://").unwrap().1.to_owned());
     let exec = json!({ "command": "cloud", "args": ["${MEMBER-CLUSTER-NAME}"] });
     let entry =
@@ -30,7 +30,7 @@ pub fn providers() -> Providers {
 }
 
 /// Lets the hub use the provider for a member, until that joins again.
-pub fn adopt(hub: &Server, member: &str) {
+pub(super) fn adopt(hub: &Server, member: &str) {
     let path = format!("/api/v1/namespaces/fleet-system/secrets/{}", secret(member));
     merge(
         hub,
@@ -50,7 +50,7 @@ fn token(hub: &Server, member: &str) -> Option<Value> {
     Some(config["users"][0]["user"]["token"].clone())
 }
 
-pub fn program(stage: &Stage, troubles: &Troubles) -> Wire {
+pub(super) fn program(stage: &Stage, troubles: &Troubles) -> Wire {
     let (stage, troubles) = (stage.clone(), troubles.clone());
     Arc::new(move |request| {
         let (stage, troubles) = (stage.clone(), troubles.clone());

@@ -23,28 +23,33 @@ struct Trouble {
 }
 
 #[derive(Clone)]
-pub struct Troubles {
+pub(crate) struct Troubles {
     stage: Stage,
     all: Arc<Mutex<BTreeMap<&'static str, Trouble>>>,
 }
 
 impl Troubles {
-    pub fn new(stage: &Stage) -> Self {
+    pub(crate) fn new(stage: &Stage) -> Self {
         let (stage, all) = (stage.clone(), Arc::default());
         Self { stage, all }
     }
 
-    pub fn of(&self, server: &str) -> Option<Failure> {
+    pub(crate) fn of(&self, server: &str) -> Option<Failure> {
         self.all.lock().get(server).map(|it| it.how)
     }
 
     /// Whether a server answers nobody.
-    pub fn is_down(&self, server: &str) -> bool {
+    pub(crate) fn is_down(&self, server: &str) -> bool {
         matches!(self.of(server), Some(Failure::Down | Failure::Hangs))
     }
 
     /// Returns none if the server has a failure. If the hub's API server goes down, this waits until it is back.
-    pub async fn fail(&self, server: &'static str, how: Failure, lasts: Duration) -> Option<()> {
+    pub(crate) async fn fail(
+        &self,
+        server: &'static str,
+        how: Failure,
+        lasts: Duration,
+    ) -> Option<()> {
         if self.of(server).is_some() || server == HUB && !how.is_silent() {
             return None;
         }
@@ -122,7 +127,7 @@ impl Troubles {
         }
     }
 
-    pub fn recover(&self, name: &'static str) {
+    pub(crate) fn recover(&self, name: &'static str) {
         let Some(Trouble { how, .. }) = self.all.lock().remove(name) else {
             return;
         };
@@ -144,7 +149,7 @@ impl Troubles {
         self.stage.oracle.recovers(name, how);
     }
 
-    pub fn recover_all(&self) {
+    pub(crate) fn recover_all(&self) {
         let all = Vec::from_iter(self.all.lock().keys().copied());
         all.into_iter().for_each(|it| self.recover(it));
     }

@@ -18,7 +18,7 @@ use crate::oracle::{STRANGER, Sight};
 use crate::script::{Act, Feature, Name, Pruned, Quality, Trait, Tuning};
 use crate::wish::{Image, Wish};
 
-pub const REBALANCE: &str = "windlass.dev/rebalance";
+pub(super) const REBALANCE: &str = "windlass.dev/rebalance";
 
 impl World {
     pub(super) fn install_definitions(&self) {
@@ -456,7 +456,7 @@ impl World {
 }
 
 /// How commands name a placement or a run.
-pub fn reference(object: &Value) -> String {
+pub(super) fn reference(object: &Value) -> String {
     match text(object, "/metadata/namespace") {
         "" => name_of(object).to_owned(),
         namespace => format!("{namespace}/{}", name_of(object)),

@@ -27,7 +27,7 @@ use crate::workloads::{Scale, Workloads};
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
-pub fn parse<T: DeserializeOwned>(value: Value) -> T {
+pub(crate) fn parse<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
 }
 
@@ -36,7 +36,7 @@ fn condition(type_: &str, reason: &str, generation: Option<i64>) -> Value {
         "observedGeneration": generation})
 }
 
-pub struct Fleet {
+pub(crate) struct Fleet {
     pub observed: ObservedState,
     /// The spec of the class; null if the class is missing.
     pub class: Value,
@@ -56,7 +56,7 @@ pub struct Fleet {
 
 impl Fleet {
     /// A new placement that selects all clusters. They have these weights.
-    pub fn new(weights: &[u32], total: u32) -> Self {
+    pub(super) fn new(weights: &[u32], total: u32) -> Self {
         let conditions = ["Joined", "Healthy"].map(|type_| condition(type_, "R", None));
         let cluster = |name: &&str| {
             Arc::new(parse(
@@ -87,7 +87,7 @@ impl Fleet {
         }
     }
 
-    pub fn settled(weights: &[u32], total: u32) -> Self {
+    pub(super) fn settled(weights: &[u32], total: u32) -> Self {
         let mut fleet = Self::new(weights, total);
         fleet.settle();
         fleet
@@ -98,15 +98,15 @@ impl Fleet {
         &mut self.class["replicas"]["clusters"][at]
     }
 
-    pub fn weigh(&mut self, cluster: &str, weight: u32) {
+    pub(crate) fn weigh(&mut self, cluster: &str, weight: u32) {
         self.rule(cluster)["weight"] = json!(weight);
     }
 
-    pub fn limit(&mut self, cluster: &str, max: u32) {
+    pub(super) fn limit(&mut self, cluster: &str, max: u32) {
         self.rule(cluster)["max"] = json!(max);
     }
 
-    pub fn select(&mut self, clusters: &[&str]) {
+    pub(super) fn select(&mut self, clusters: &[&str]) {
         let placement = Arc::make_mut(&mut self.observed.placement);
         let names = json!([{"key": "name", "operator": "In", "values": clusters}]);
         let terms =
@@ -116,19 +116,19 @@ impl Fleet {
         placement.metadata.generation = placement.metadata.generation.map(|it| it + 1);
     }
 
-    pub fn set_ill(&mut self, cluster: &str, is_ill: bool) {
+    pub(crate) fn set_ill(&mut self, cluster: &str, is_ill: bool) {
         match is_ill {
             true => self.observed.unreachable.insert(cluster.to_owned()),
             false => self.observed.unreachable.remove(cluster),
         };
     }
 
-    pub fn binding(&mut self, cluster: &str) -> &mut Binding {
+    pub(super) fn binding(&mut self, cluster: &str) -> &mut Binding {
         let mut all = self.observed.bindings.iter_mut();
         Arc::make_mut(all.find(|it| it.spec.target_cluster == cluster).unwrap())
     }
 
-    pub fn annotate(&mut self, cluster: &str, key: &str, value: Option<&str>) {
+    pub(super) fn annotate(&mut self, cluster: &str, key: &str, value: Option<&str>) {
         let annotations = self.binding(cluster).annotations_mut();
         annotations.remove(key);
         annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
@@ -159,7 +159,7 @@ impl Fleet {
     }
 
     /// Carries out one plan. Deleted bindings disappear at once.
-    pub fn step(&mut self) -> PlacementPlan {
+    pub(super) fn step(&mut self) -> PlacementPlan {
         self.observe();
         let observed = &mut self.observed;
         observed.contents.clear();
@@ -200,7 +200,7 @@ impl Fleet {
     }
 
     /// The clusters report that they are available, unless they are stuck or ill.
-    pub fn report(&mut self) {
+    pub(super) fn report(&mut self) {
         let observed = &mut self.observed;
         let latest = observed.groups.newest().unwrap();
         for binding in &mut observed.bindings {
@@ -227,7 +227,7 @@ impl Fleet {
     }
 
     /// Plans and reports until nothing is written. Returns the counts after each plan that changed them.
-    pub fn settle(&mut self) -> Vec<String> {
+    pub(super) fn settle(&mut self) -> Vec<String> {
         let (before, mut all) = (self.counts(), Vec::new());
         let mut idle = 0;
         for _ in 0..30 {
@@ -249,7 +249,7 @@ impl Fleet {
         panic!("it does not come to rest: {all:?}");
     }
 
-    pub fn counts(&self) -> String {
+    pub(super) fn counts(&self) -> String {
         let count = |name: &&str| {
             let mut bindings = self.observed.bindings.iter();
             let Some(binding) = bindings.find(|it| it.spec.target_cluster == *name) else {
@@ -263,12 +263,12 @@ impl Fleet {
         Vec::from_iter(names.map(count)).join("/")
     }
 
-    pub fn status(&self) -> &PlacementStatus {
+    pub(super) fn status(&self) -> &PlacementStatus {
         self.observed.placement.status.as_ref().unwrap()
     }
 
     /// The status, reason and message of a condition of the placement; empty if it is missing.
-    pub fn condition(&self, type_: &str) -> (&str, &str, &str) {
+    pub(super) fn condition(&self, type_: &str) -> (&str, &str, &str) {
         let found = find(self.status().conditions.as_deref().unwrap(), type_);
         found.map_or(("", "", ""), |it| (&it.status, &it.reason, &it.message))
     }

@@ -12,7 +12,7 @@ use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
 /// An available placement of one divided Deployment. The weights of `e`, `d` and the others are 3, 2 and 1.
-pub fn divided(spec: Value, failover: Value, total: u32) -> World {
+pub(crate) fn divided(spec: Value, failover: Value, total: u32) -> World {
     let rules = json!([{"labelSelector": selector(&["e"]), "weight": 3},
         {"labelSelector": selector(&["d"]), "weight": 2}, {}]);
     let mut world = World::new(
@@ -29,7 +29,7 @@ pub fn divided(spec: Value, failover: Value, total: u32) -> World {
 }
 
 /// Each cluster with its count, such as `d4 e6`.
-pub fn counts(world: &World) -> String {
+pub(crate) fn counts(world: &World) -> String {
     let counts = world.observed.bindings.iter().map(|binding| {
         let shares = shares_of(binding).unwrap_or_default();
         let count: u32 = shares.workloads.values().map(|it| it.count).sum();

@@ -33,10 +33,10 @@ use crate::record::PAUSED_SINCE;
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// The defaults of `after` and `returnAfter`, in seconds.
-pub const AFTER: i64 = 300;
-pub const RETURN_AFTER: i64 = 600;
+pub(crate) const AFTER: i64 = 300;
+pub(crate) const RETURN_AFTER: i64 = 600;
 
-pub fn parse<T: DeserializeOwned>(value: Value) -> T {
+pub(crate) fn parse<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
 }
 
@@ -45,7 +45,7 @@ fn condition(type_: &str, is_true: bool, at: Timestamp) -> Value {
     json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": at})
 }
 
-pub struct World {
+pub(crate) struct World {
     pub observed: ObservedState,
     /// The steps so far, such as `Started Failover e>d`.
     pub steps: Vec<String>,
@@ -62,7 +62,7 @@ pub struct World {
 
 impl World {
     /// The clusters `a` to `e`, and a placement with this spec. On a tie, PickN chooses the last names.
-    pub fn new(spec: Value, class: Value) -> Self {
+    pub(super) fn new(spec: Value, class: Value) -> Self {
         let mut placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1,
             "annotations": {"windlass.dev/class": "c"}}, "spec": spec});
         placement["spec"]["resourceSelectors"] = json!([]);
@@ -88,7 +88,7 @@ impl World {
     }
 
     /// A PickN placement that is available, with these failover settings.
-    pub fn running(number: u32, failover: Value) -> Self {
+    pub(super) fn running(number: u32, failover: Value) -> Self {
         let mut world = Self::new(
             json!({"policy": pick(number)}),
             json!({"failover": failover}),
@@ -98,7 +98,7 @@ impl World {
     }
 
     /// As [`Self::running`], after `e` has failed over to an available replacement.
-    pub fn failed_over(number: u32, failover: Value) -> Self {
+    pub(super) fn failed_over(number: u32, failover: Value) -> Self {
         let mut world = Self::running(number, failover);
         world.lose("e");
         world.converge();
@@ -106,29 +106,29 @@ impl World {
         world
     }
 
-    pub fn set_class(&mut self, spec: Value) {
+    pub(super) fn set_class(&mut self, spec: Value) {
         let class = parse(json!({"metadata": {"name": "c"}, "spec": spec}));
         self.observed.class = Some(Class::new(Arc::new(class)).map(Arc::new));
     }
 
-    pub fn set_policy(&mut self, policy: Value) {
+    pub(super) fn set_policy(&mut self, policy: Value) {
         let placement = Arc::make_mut(&mut self.observed.placement);
         placement.spec.policy = Some(parse(policy));
         placement.metadata.generation = placement.metadata.generation.map(|it| it + 1);
     }
 
-    pub fn annotate(&mut self, key: &str, value: &str) {
+    pub(super) fn annotate(&mut self, key: &str, value: &str) {
         let annotations = Arc::make_mut(&mut self.observed.placement).annotations_mut();
         annotations.insert(key.to_owned(), value.to_owned());
     }
 
-    pub fn set_budget(&mut self, spec: Option<Value>) {
+    pub(crate) fn set_budget(&mut self, spec: Option<Value>) {
         let budget = spec.map(|spec| parse(json!({"metadata": {"name": "web"}, "spec": spec})));
         self.observed.evictions.budget = budget.map(Arc::new);
     }
 
     /// Makes one object the next version.
-    pub fn select(&mut self, object: Value) {
+    pub(super) fn select(&mut self, object: Value) {
         self.observed.hash = Digest::of_json(&object);
         self.observed.manifests = vec![Arc::new(Manifest::of_snapshot(object))];
         let version = (
@@ -138,26 +138,26 @@ impl World {
         self.versions.push(version);
     }
 
-    pub fn edit(&mut self) {
+    pub(super) fn edit(&mut self) {
         let name = format!("v{}", self.versions.len());
         self.select(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}));
     }
 
     /// Sets the current versions of the overrides. Earlier ones stay known.
-    pub fn set_overrides(&mut self, current: &[Version]) {
+    pub(crate) fn set_overrides(&mut self, current: &[Version]) {
         self.overrides.extend_from_slice(current);
         let (key, clusters) = (ObjectKey::cluster("web"), self.observed.clusters.clone());
         let known = self.overrides.clone();
         self.observed.overrides = Resolved::new(key, current.to_vec(), known, clusters, Vec::new());
     }
 
-    pub fn cluster(&mut self, name: &str) -> &mut MemberCluster {
+    pub(super) fn cluster(&mut self, name: &str) -> &mut MemberCluster {
         let mut clusters = self.observed.clusters.iter_mut();
         Arc::make_mut(clusters.find(|it| it.name_any() == name).unwrap())
     }
 
     /// Changes a cluster's health. An unhealthy one gets its permission to fail over at once.
-    pub fn set_health(&mut self, name: &str, is_healthy: bool) {
+    pub(crate) fn set_health(&mut self, name: &str, is_healthy: bool) {
         let now = self.observed.now;
         let own = [
             condition("Joined", true, START),
@@ -182,27 +182,27 @@ impl World {
     }
 
     /// Lets a cluster be unhealthy for the default of `after`.
-    pub fn lose(&mut self, name: &str) {
+    pub(super) fn lose(&mut self, name: &str) {
         self.set_health(name, false);
         self.pass(AFTER);
     }
 
     /// Lets a cluster be healthy for the default of `returnAfter`, and makes all copies available.
-    pub fn recover(&mut self, name: &str) {
+    pub(super) fn recover(&mut self, name: &str) {
         self.set_health(name, true);
         self.converge();
         self.pass(RETURN_AFTER);
         self.converge();
     }
 
-    pub fn pass(&mut self, seconds: i64) {
+    pub(super) fn pass(&mut self, seconds: i64) {
         self.settle();
         self.observed.now += SignedDuration::from_secs(seconds);
         self.settle();
     }
 
     /// One plan, with the contents and heartbeats that it needs.
-    pub fn plan(&mut self) -> PlacementPlan {
+    pub(super) fn plan(&mut self) -> PlacementPlan {
         let observed = &mut self.observed;
         if observed.bindings.iter().any(|it| PAUSED_SINCE.is_set(it)) {
             observed.all_runs.clone_from(&self.ended);
@@ -223,7 +223,7 @@ impl World {
         }
     }
 
-    pub fn load(&mut self, name: &str) {
+    pub(super) fn load(&mut self, name: &str) {
         let content = self.observed.groups.by_name(name).map(|(index, group)| {
             let mut versions = self.versions.iter();
             let (hash, manifests) = versions.find(|it| Some(&*it.0) == group.hash()).unwrap();
@@ -243,7 +243,7 @@ impl World {
 
     /// Carries out one plan. `is_written` says for each write of a binding whether it succeeds. Returns whether the
     /// plan has writes.
-    pub fn step(&mut self, is_written: &mut dyn FnMut() -> bool) -> bool {
+    pub(super) fn step(&mut self, is_written: &mut dyn FnMut() -> bool) -> bool {
         let mut plan = self.plan();
         let now = self.observed.now;
         let mut has_writes = !plan.bindings.is_empty() || plan.moves.ends_rebalance;
@@ -300,13 +300,13 @@ impl World {
     }
 
     /// Plans until nothing is left to write.
-    pub fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         let is_quiet = (0..30).any(|_| !self.step(&mut || true));
         assert!(is_quiet, "no end of writes: {}", self.copies());
     }
 
     /// Reports that a cluster's copy is available. Returns whether that is new.
-    pub fn report(&mut self, cluster: &str) -> bool {
+    pub(super) fn report(&mut self, cluster: &str) -> bool {
         let observed = &mut self.observed;
         let latest = observed.groups.newest().unwrap_or_default();
         let bindings = observed.bindings.iter_mut();
@@ -337,7 +337,7 @@ impl World {
 
     /// Reports that a cluster's copy is applied and not available, with these further conditions as type and reason.
     /// `more` has types and reasons. `ReplicasAvailable` has `observedReplicas` in place of its reason.
-    pub fn report_unavailable(&mut self, cluster: &str, more: &[(&str, &str)]) {
+    pub(crate) fn report_unavailable(&mut self, cluster: &str, more: &[(&str, &str)]) {
         self.report(cluster);
         let (now, mut bindings) = (self.observed.now, self.observed.bindings.iter_mut());
         let binding = Arc::make_mut(
@@ -369,7 +369,7 @@ impl World {
     }
 
     /// Makes the copies on all healthy clusters available, until nothing changes.
-    pub fn converge(&mut self) {
+    pub(super) fn converge(&mut self) {
         let is_quiet = (0..30).any(|_| {
             self.settle();
             let mut names: Vec<_> = self
@@ -385,7 +385,7 @@ impl World {
     }
 
     /// Creates a run of the latest version. Each stage is a list of clusters, which it updates one by one.
-    pub fn start_run(&mut self, stages: &[&[&str]], spec: Value) {
+    pub(super) fn start_run(&mut self, stages: &[&[&str]], spec: Value) {
         let name = format!("run-{}", self.ended.len());
         let mut run =
             json!({"metadata": {"name": name, "uid": name, "generation": 1}, "spec": spec});
@@ -412,7 +412,7 @@ impl World {
         self.settle();
     }
 
-    pub fn binding(&self, cluster: &str) -> &Binding {
+    pub(super) fn binding(&self, cluster: &str) -> &Binding {
         let mut bindings = self.observed.bindings.iter();
         bindings
             .find(|it| it.spec.target_cluster == cluster)
@@ -420,7 +420,7 @@ impl World {
     }
 
     /// Each cluster that has a binding, with the index of its snapshot, such as `d1 e0`.
-    pub fn copies(&self) -> String {
+    pub(super) fn copies(&self) -> String {
         let copies = self.observed.bindings.iter().map(|binding| {
             let name = &binding.spec.resource_snapshot_name;
             let index = self
@@ -438,7 +438,7 @@ impl World {
     }
 
     /// The status and reason of a condition, and its message.
-    pub fn condition(&self, type_: &str) -> (String, String) {
+    pub(super) fn condition(&self, type_: &str) -> (String, String) {
         let status = self.observed.placement.status.as_ref().unwrap();
         let found = status
             .conditions
@@ -451,28 +451,28 @@ impl World {
 
     /// Checks the copies, and the status and reason of the condition Failover.
     #[track_caller]
-    pub fn expect(&self, copies: &str, state: &str) {
+    pub(super) fn expect(&self, copies: &str, state: &str) {
         let (found, message) = self.condition("Failover");
         assert_eq!((&*self.copies(), &*found), (copies, state), "{message}");
     }
 
     #[track_caller]
-    pub fn says(&self, part: &str) {
+    pub(super) fn says(&self, part: &str) {
         let messages = ["Failover", "Rebalance"].map(|it| self.condition(it).1);
         assert!(messages.iter().any(|it| it.contains(part)), "{messages:?}");
     }
 }
 
-pub fn pick(number: u32) -> Value {
+pub(crate) fn pick(number: u32) -> Value {
     json!({"placementType": "PickN", "numberOfClusters": number})
 }
 
-pub fn selector(names: &[&str]) -> Value {
+pub(crate) fn selector(names: &[&str]) -> Value {
     json!({"matchExpressions": [{"key": "name", "operator": "In", "values": names}]})
 }
 
 /// A PickN policy that requires one of these clusters.
-pub fn pick_among(number: u32, names: &[&str]) -> Value {
+pub(crate) fn pick_among(number: u32, names: &[&str]) -> Value {
     let mut policy = pick(number);
     policy["affinity"] = json!({"clusterAffinity": {"requiredDuringSchedulingIgnoredDuringExecution":
         {"clusterSelectorTerms": [{"labelSelector": selector(names)}]}}});
@@ -480,15 +480,15 @@ pub fn pick_among(number: u32, names: &[&str]) -> Value {
 }
 
 /// A PickAll policy that requires one of these clusters.
-pub fn all_among(names: &[&str]) -> Value {
+pub(crate) fn all_among(names: &[&str]) -> Value {
     json!({"placementType": "PickAll", "affinity": pick_among(0, names)["affinity"]})
 }
 
-pub fn claim() -> Value {
+pub(crate) fn claim() -> Value {
     json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}})
 }
 
 /// A class with failover, and a window that allows no update.
-pub fn frozen() -> Value {
+pub(crate) fn frozen() -> Value {
     json!({"failover": {}, "windows": [{"kind": "Deny", "end": "2100-01-01"}]})
 }

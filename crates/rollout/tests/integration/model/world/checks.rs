@@ -71,7 +71,7 @@ impl World {
     }
 
     /// Plans, carries out the plan, and checks the budgets.
-    pub fn step(&mut self) -> RollingPlan {
+    pub(crate) fn step(&mut self) -> RollingPlan {
         self.steps += 1;
         let plan = self.plan();
         let available = self.available();
@@ -136,7 +136,7 @@ impl World {
     }
 
     /// Reconciles and steps. Checks that a second step does nothing, because the first one uses the whole budget.
-    pub fn settle(&mut self) -> RollingPlan {
+    pub(crate) fn settle(&mut self) -> RollingPlan {
         self.look_at_all();
         let first = self.step();
         let again = self.step();

@@ -9,7 +9,7 @@ use super::{Answer, Quality, Said, World};
 
 impl World {
     /// The member reports on its content, or the hub reports on content that it could not send.
-    pub fn report(&mut self, index: usize) {
+    pub(crate) fn report(&mut self, index: usize) {
         let b = &self.bindings[index];
         if b.state == Scheduled || b.deleting || !b.delivered || !self.members[b.member].up {
             return;
@@ -76,7 +76,7 @@ impl World {
     }
 
     /// The finalizer of a binding that is being deleted is removed.
-    pub fn finish(&mut self, index: usize) {
+    pub(crate) fn finish(&mut self, index: usize) {
         let (member, deleting) = (self.bindings[index].member, self.bindings[index].deleting);
         if deleting && self.members[member].up {
             self.deliver(index);
@@ -87,7 +87,7 @@ impl World {
     }
 
     /// One member replaces another.
-    pub fn swap(&mut self, index: usize, member: usize) {
+    pub(crate) fn swap(&mut self, index: usize, member: usize) {
         let free = self
             .bindings
             .iter()
@@ -100,7 +100,7 @@ impl World {
         }
     }
 
-    pub fn happen(&mut self, kind: u8, index: usize) {
+    pub(crate) fn happen(&mut self, kind: u8, index: usize) {
         let size = self.members.len();
         let pick = index % self.bindings.len();
         match kind {
@@ -161,7 +161,7 @@ impl World {
 
     /// From now on everything works: all members are reachable, and the desired version is good. Failures of old
     /// versions stay until they are replaced.
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         for i in 0..self.members.len() {
             self.connect(i, true);
             self.members[i].waits = false;

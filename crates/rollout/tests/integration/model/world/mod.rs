@@ -16,11 +16,11 @@ use windlass_status::processing::{Contact, Facts, apply_timeout, has_timed_out, 
 use windlass_status::{Digest, NewCondition};
 
 /// How many kinds of events there are.
-pub const KINDS: u8 = 22;
+pub(super) const KINDS: u8 = 22;
 
 /// What happens if a version is applied.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Quality {
+pub(super) enum Quality {
     Good,
     Untrackable,
     Stuck,
@@ -51,7 +51,7 @@ enum Said {
 }
 
 #[derive(Clone, Debug)]
-pub struct Member {
+pub(super) struct Member {
     name: String,
     /// Whether the member is connected.
     up: bool,
@@ -68,7 +68,7 @@ pub struct Member {
 }
 
 #[derive(Clone, Debug)]
-pub struct Binding {
+pub(super) struct Binding {
     pub name: String,
     pub member: usize,
     state: BindingState,
@@ -99,7 +99,7 @@ impl Binding {
 }
 
 #[derive(Clone, Debug)]
-pub struct World {
+pub(super) struct World {
     pub now: Timestamp,
     pub members: Vec<Member>,
     pub bindings: Vec<Binding>,
@@ -116,7 +116,12 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(size: usize, wanted: usize, max_unavailable: usize, max_surge: usize) -> Self {
+    pub(super) fn new(
+        size: usize,
+        wanted: usize,
+        max_unavailable: usize,
+        max_surge: usize,
+    ) -> Self {
         let mut world = World {
             now: Timestamp::UNIX_EPOCH,
             members: (0..size)
@@ -147,7 +152,7 @@ impl World {
     }
 
     /// Sets the timeout of reachable clusters.
-    pub fn with_timeout(mut self, timeout: Option<SignedDuration>) -> Self {
+    pub(super) fn with_timeout(mut self, timeout: Option<SignedDuration>) -> Self {
         self.timeout = timeout;
         self
     }
@@ -247,7 +252,7 @@ impl World {
     }
 
     /// The hub notices which members are unreachable and which are back.
-    pub fn notice(&mut self) {
+    pub(super) fn notice(&mut self) {
         for member in &mut self.members {
             member.known_up = match (member.up, member.known_up) {
                 (false, _) => None,
@@ -258,7 +263,7 @@ impl World {
     }
 
     /// Connects or disconnects a member.
-    pub fn connect(&mut self, member: usize, up: bool) {
+    pub(super) fn connect(&mut self, member: usize, up: bool) {
         self.members[member].up = up;
         if up {
             for index in 0..self.bindings.len() {
@@ -270,18 +275,18 @@ impl World {
     }
 
     /// Advances the time.
-    pub fn pass(&mut self, seconds: i64) {
+    pub(super) fn pass(&mut self, seconds: i64) {
         self.now += SignedDuration::from_secs(seconds);
     }
 
     /// The hub reconciles every binding.
-    pub fn look_at_all(&mut self) {
+    pub(super) fn look_at_all(&mut self) {
         for index in 0..self.bindings.len() {
             self.look(index);
         }
     }
 
-    pub fn plan(&self) -> RollingPlan {
+    pub(super) fn plan(&self) -> RollingPlan {
         let bindings: Vec<_> = self
             .bindings
             .iter()
@@ -325,7 +330,7 @@ impl World {
         }
     }
 
-    pub fn is_done(&self) -> bool {
+    pub(super) fn is_done(&self) -> bool {
         self.bindings.len() == self.wanted
             && self.bindings.iter().all(|b| {
                 b.state == Bound && b.version == self.latest() && b.report == Ready && !b.deleting

@@ -20,7 +20,7 @@ const SELECTION_FLAGS: [&str; 4] = [
 ];
 
 /// Fails if a flag means something else to KubeFleet than to Windlass. The error gives the value to use.
-pub fn check_same_selection(theirs: &[String], ours: &[String]) -> Result<(), String> {
+pub(crate) fn check_same_selection(theirs: &[String], ours: &[String]) -> Result<(), String> {
     for flag in SELECTION_FLAGS {
         let (written, given) = (flag_value(theirs, flag), flag_value(ours, flag));
         let needed = effective_kubefleet_value(flag, &written);

@@ -33,14 +33,14 @@ impl ScreenContent for FleetReport {
 
 /// What a log of changes has said last.
 #[derive(Default)]
-pub struct PrintedLines {
+pub(crate) struct PrintedLines {
     by_name: BTreeMap<String, String>,
     notes: Vec<String>,
 }
 
 impl PrintedLines {
     /// One line for each warning, cluster and app that has changed since the last call.
-    pub fn changes(&mut self, report: &FleetReport) -> Vec<String> {
+    pub(super) fn changes(&mut self, report: &FleetReport) -> Vec<String> {
         let warnings = report.warnings().iter().map(|it| format!("warning: {it}"));
         let notes = Vec::from_iter(warnings.chain(report.empty_message()));
         let mut before = std::mem::take(&mut self.by_name);

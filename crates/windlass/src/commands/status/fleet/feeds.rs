@@ -84,7 +84,7 @@ where
     }
 }
 
-pub struct FleetFeeds {
+pub(crate) struct FleetFeeds {
     clusters: KindFeed<MemberCluster>,
     placements: KindFeed<Placement>,
     bindings: KindFeed<Binding>,
@@ -97,7 +97,7 @@ pub struct FleetFeeds {
 
 impl FleetFeeds {
     /// Starts to watch, and waits for the first lists. The watches end with the process.
-    pub async fn start(
+    pub(super) async fn start(
         client: &Client,
         query: &FleetQuery,
         changes: &watch::Sender<()>,
@@ -149,18 +149,18 @@ impl FleetFeeds {
     }
 
     /// Whether a cluster that is not among the objects is not in the fleet.
-    pub fn knows_all_clusters(&self) -> bool {
+    pub(crate) fn knows_all_clusters(&self) -> bool {
         let caches = &self.clusters.caches;
         self.clusters.is_complete() && caches.iter().all(|it| it.unreadable().is_empty())
     }
 
     /// Whether the user may list any cluster or app.
-    pub fn sees_anything(&self) -> bool {
+    pub(crate) fn sees_anything(&self) -> bool {
         self.clusters.is_complete() || self.placements.caches.iter().any(Cache::is_synced)
     }
 
     /// The objects as they are now. `follows` says whether it matters if they stop being updated.
-    pub fn read(&self, follows: bool) -> FleetObjects {
+    pub(super) fn read(&self, follows: bool) -> FleetObjects {
         let mut warnings = self.hidden.clone();
         let mut objects = FleetObjects {
             clusters: self.clusters.read(follows, &mut warnings),

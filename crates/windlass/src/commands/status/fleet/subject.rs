@@ -12,14 +12,14 @@ use crate::exit::ExitError;
 use crate::flags::{app, reference};
 
 /// Whether the first argument is `cluster` or `clusters`, with or without a name.
-pub fn has_cluster_word(args: &StatusArgs) -> bool {
+pub(crate) fn has_cluster_word(args: &StatusArgs) -> bool {
     let word = args.what.as_deref().and_then(|it| it.split('/').next());
     word.is_some_and(|it| ["cluster", "clusters"].contains(&&*it.to_ascii_lowercase()))
 }
 
 /// The subject of `clusters` or `cluster/NAME`. These words can also name a placement, or an object of another kind
 /// such as Cluster API's. They keep that meaning if the object exists, unless a member cluster has the name.
-pub async fn of_cluster_words(
+pub(crate) async fn of_cluster_words(
     client: &Client,
     target: &StatusTarget,
     args: &StatusArgs,
@@ -44,7 +44,7 @@ pub async fn of_cluster_words(
 }
 
 /// What `--unhealthy` filters. An app that doesn't exist is an error, because it must not look healthy.
-pub async fn of_unhealthy(
+pub(crate) async fn of_unhealthy(
     client: &Client,
     target: StatusTarget,
     args: &StatusArgs,

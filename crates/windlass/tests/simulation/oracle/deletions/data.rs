@@ -18,20 +18,20 @@ use crate::fleet::{Fleet, HUB};
 use crate::sharing::objects::{Key, Kind, is_guarded, owners_of};
 
 /// The default of the hub's flag `--data-retention`.
-pub const RETENTION: Duration = Duration::from_hours(24);
+pub(crate) const RETENTION: Duration = Duration::from_hours(24);
 /// Even with faults, a deletion follows the hub's look at the cluster within this time.
 const LONGEST_RACE: Duration = Duration::from_mins(2);
 
 /// The last moment when an object was certainly placed. Its retention can't have started earlier.
 #[derive(Clone, Copy)]
-pub struct Placed {
+pub(super) struct Placed {
     /// Hubs have acted on all that users did before this time. If there is none, `wall` is the object's creation.
     at: Option<Instant>,
     wall: Timestamp,
 }
 
 impl Placed {
-    pub fn at_creation() -> Self {
+    pub(super) fn at_creation() -> Self {
         let (at, wall) = (None, clock::now());
         Self { at, wall }
     }
@@ -129,7 +129,7 @@ impl State {
     }
 
     /// The Database that owns a claim, if it is still on the cluster.
-    pub fn database_of(&self, member: &str, claim: &Seen) -> Option<&Spot> {
+    pub(crate) fn database_of(&self, member: &str, claim: &Seen) -> Option<&Spot> {
         let owner = &claim.object["metadata"]["ownerReferences"][0]["uid"];
         let mut all = self.seen.iter();
         let found =
@@ -156,7 +156,7 @@ impl State {
     }
 
     /// Whether an object may be waiting for the end of its retention.
-    pub fn may_be_retained(&self, spot: &Spot) -> bool {
+    pub(crate) fn may_be_retained(&self, spot: &Spot) -> bool {
         let Some(seen) = self.seen.get(spot).filter(|_| !self.is_retention_over) else {
             return false;
         };

@@ -6,7 +6,7 @@ use crate::oracle::verdicts::{Rule, Violation};
 
 /// A way to lose an app. `docs/development/simulated-clusters.md` says which observation leads to each class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Class {
+pub(crate) enum Class {
     RenameDeletes,
     StaleRemoval,
     StatefulSetNeverReturns,
@@ -29,7 +29,7 @@ pub enum Class {
 }
 
 impl Class {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::RenameDeletes => "rename-deletes",
             Self::StaleRemoval => "stale-removal",
@@ -55,21 +55,21 @@ impl Class {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub(crate) struct Finding {
     pub class: Class,
     text: String,
 }
 
 impl Finding {
-    pub fn new(class: Class, text: String) -> Self {
+    pub(crate) fn new(class: Class, text: String) -> Self {
         Self { class, text }
     }
 
-    pub fn violation(&self) -> Violation {
+    pub(crate) fn violation(&self) -> Violation {
         Violation::new(Rule::SharedObjectLost, self.to_string())
     }
 
-    pub fn other(text: String) -> Self {
+    pub(crate) fn other(text: String) -> Self {
         Self::new(Class::Other, text)
     }
 }

@@ -11,11 +11,11 @@ use crate::sharing::objects::{Key, Kind, OPERATOR, Object, PACKED_PART};
 use crate::sharing::placements::{Effect, Override, Policy, Protection, Scope, Spec};
 
 /// An object on a cluster.
-pub type Spot = (&'static str, Key);
+pub(crate) type Spot = (&'static str, Key);
 
 /// The hub's flags that exclude kinds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Flags {
+pub(crate) enum Flags {
     #[default]
     Default,
     EnableWorkload,
@@ -24,7 +24,7 @@ pub enum Flags {
 }
 
 impl Flags {
-    pub fn excludes(self, kind: Kind) -> bool {
+    pub(crate) fn excludes(self, kind: Kind) -> bool {
         match self {
             Self::Default => false,
             Self::EnableWorkload => kind == Kind::Claim,
@@ -35,14 +35,14 @@ impl Flags {
         }
     }
 
-    pub fn excludes_object(self, key: &Key) -> bool {
+    pub(crate) fn excludes_object(self, key: &Key) -> bool {
         self.excludes(key.kind) || self.excludes(key.selected_as())
     }
 }
 
 /// Whether a placement selects a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Selected {
+pub(crate) enum Selected {
     #[default]
     No,
     Maybe,
@@ -50,7 +50,7 @@ pub enum Selected {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Life {
+pub(crate) enum Life {
     Live,
     Deleted,
     /// The placement was deleted with `--cascade=orphan`.
@@ -59,7 +59,7 @@ pub enum Life {
 
 /// Why an object must stay on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
+pub(crate) enum Reason {
     Wanted,
     Protected,
     /// A typo lets its placement select nothing.
@@ -71,7 +71,7 @@ pub enum Reason {
 
 /// An object that a placement selects for a cluster, or still holds there.
 #[derive(Clone, Copy, Debug)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub since: Instant,
     /// Whether the placement has delivered the object. The hub can hold only objects that it has seen.
     pub is_delivered: bool,
@@ -79,7 +79,7 @@ pub struct Entry {
 
 /// A placement's relation to one cluster.
 #[derive(Clone, Debug, Default)]
-pub struct Target {
+pub(crate) struct Target {
     pub selected: Selected,
     /// The hub has acted on the selection, so a taint or another label no longer changes it.
     pub is_bound: bool,
@@ -91,7 +91,7 @@ pub struct Target {
 }
 
 #[derive(Clone, Debug)]
-pub struct Placement {
+pub(crate) struct Placement {
     pub spec: Spec,
     pub life: Life,
     /// All objects that the placement's selectors have ever matched.
@@ -102,7 +102,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    pub fn new(spec: Spec, members: &[&'static str]) -> Self {
+    pub(crate) fn new(spec: Spec, members: &[&'static str]) -> Self {
         let targets = members
             .iter()
             .map(|member| (*member, Target::default()))
@@ -116,16 +116,16 @@ impl Placement {
         }
     }
 
-    pub fn is_live(&self) -> bool {
+    pub(crate) fn is_live(&self) -> bool {
         self.life == Life::Live
     }
 
-    pub fn is_protected(&self) -> bool {
+    pub(crate) fn is_protected(&self) -> bool {
         self.spec.protection != Protection::Off
     }
 
     /// Changes the policy. The hub then schedules again, so earlier selections no longer count.
-    pub fn set_policy(&mut self, policy: Policy) {
+    pub(crate) fn set_policy(&mut self, policy: Policy) {
         self.spec.policy = policy;
         for target in self.targets.values_mut() {
             target.is_bound = false;
@@ -149,7 +149,7 @@ impl Placement {
 }
 
 #[derive(Debug, Default)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// All values that the cluster's label `env` has had. The last one is current.
     pub envs: Vec<&'static str>,
     pub is_tainted: bool,
@@ -159,7 +159,7 @@ pub struct Cluster {
 
 /// The model's requirements at one moment.
 #[derive(Debug, Default)]
-pub struct Demands {
+pub(crate) struct Demands {
     /// The objects that each placement wants, with their versions.
     pub wants: BTreeMap<(String, Spot), u64>,
     pub stays: BTreeMap<Spot, Reason>,
@@ -172,7 +172,7 @@ pub struct Demands {
 }
 
 #[derive(Debug, Default)]
-pub struct Model {
+pub(crate) struct Model {
     pub objects: BTreeMap<Key, Object>,
     /// The kinds that the ResourcePlacements of each app name.
     pub kinds: BTreeMap<String, BTreeSet<Kind>>,
@@ -191,43 +191,43 @@ pub struct Model {
 }
 
 impl Model {
-    pub fn members(&self) -> Vec<&'static str> {
+    pub(crate) fn members(&self) -> Vec<&'static str> {
         self.clusters.keys().copied().collect()
     }
 
     /// An object on each cluster.
-    pub fn spots(&self, key: &Key) -> Vec<Spot> {
+    pub(crate) fn spots(&self, key: &Key) -> Vec<Spot> {
         let members = self.clusters.keys();
         members.map(|member| (*member, key.clone())).collect()
     }
 
-    pub fn live(&self) -> impl Iterator<Item = (&String, &Placement)> {
+    pub(crate) fn live(&self) -> impl Iterator<Item = (&String, &Placement)> {
         self.placements
             .iter()
             .filter(|(_, placement)| placement.is_live())
     }
 
-    pub fn placement(&mut self, name: &str) -> &mut Placement {
+    pub(crate) fn placement(&mut self, name: &str) -> &mut Placement {
         self.placements.get_mut(name).unwrap()
     }
 
-    pub fn cluster(&mut self, member: &'static str) -> &mut Cluster {
+    pub(crate) fn cluster(&mut self, member: &'static str) -> &mut Cluster {
         self.clusters.entry(member).or_default()
     }
 
     /// Whether the app's Namespace exists on the hub.
-    pub fn has_app(&self, app: &str) -> bool {
+    pub(crate) fn has_app(&self, app: &str) -> bool {
         self.objects.contains_key(&Key::namespace(app))
     }
 
-    pub fn effect(&self, member: &str, key: &Key) -> Option<Effect> {
+    pub(crate) fn effect(&self, member: &str, key: &Key) -> Option<Effect> {
         let rule = self.overrides.get(key)?;
         let matches = rule.env.is_none() || rule.env.as_ref() == self.clusters[member].envs.last();
         matches.then_some(rule.effect)
     }
 
     /// Whether a selector names a kind that the hub can't place. The placement then has no current selection.
-    pub fn is_invalid(&self, placement: &Placement) -> bool {
+    pub(crate) fn is_invalid(&self, placement: &Placement) -> bool {
         let is_missing = |kind: &Kind| {
             self.flags.excludes(*kind) || *kind == Kind::Widget && self.is_crd_missing
         };
@@ -240,14 +240,14 @@ impl Model {
     }
 
     /// Makes or corrects a typo in the selectors of a placement.
-    pub fn set_typo(&mut self, name: &str, has_typo: bool) {
+    pub(crate) fn set_typo(&mut self, name: &str, has_typo: bool) {
         let held = self.matched(&self.placements[name]).cloned().collect();
         let placement = self.placement(name);
         (placement.held, placement.spec.has_typo) = (held, has_typo);
     }
 
     /// Whether a placement selects nothing, while something that it has selected exists on the hub.
-    pub fn may_be_held(&self, placement: &Placement) -> bool {
+    pub(crate) fn may_be_held(&self, placement: &Placement) -> bool {
         let exists = |key: &Key| self.objects.contains_key(key);
         placement.is_live()
             && self.matched(placement).next().is_none()
@@ -263,7 +263,7 @@ impl Model {
     }
 
     /// Whether a placement asks for an object on a cluster, regardless of flags. It may not have selected the cluster.
-    pub fn may_want(&self, placement: &Placement, spot: &Spot) -> bool {
+    pub(crate) fn may_want(&self, placement: &Placement, spot: &Spot) -> bool {
         let (member, key) = spot;
         let object = self.objects.get(key);
         placement.is_live()
@@ -272,7 +272,7 @@ impl Model {
             && self.effect(member, key) != Some(Effect::Delete)
     }
 
-    pub fn anybody_may_want(&self, spot: &Spot) -> bool {
+    pub(crate) fn anybody_may_want(&self, spot: &Spot) -> bool {
         self.live()
             .any(|(_, placement)| self.may_want(placement, spot))
     }
@@ -325,7 +325,7 @@ impl Model {
     }
 
     /// Updates the derived state after a change.
-    pub fn refresh(&mut self) {
+    pub(crate) fn refresh(&mut self) {
         let names: Vec<String> = self.placements.keys().cloned().collect();
         let members = self.members();
         let pairs = || {
@@ -398,7 +398,7 @@ impl Model {
         !self.has_app(&key.app) || !key.is_packed() && !self.objects.contains_key(key)
     }
 
-    pub fn demands(&self) -> Demands {
+    pub(crate) fn demands(&self) -> Demands {
         let mut demands = Demands::default();
         for (name, placement) in &self.placements {
             for (member, target) in &placement.targets {
@@ -434,7 +434,7 @@ impl Model {
     }
 
     /// Whether an object that nobody wants has a reason to stay on a cluster.
-    pub fn may_stay(&self, spot: &Spot) -> bool {
+    pub(crate) fn may_stay(&self, spot: &Spot) -> bool {
         let (member, key) = spot;
         let is_unplaceable =
             self.flags.excludes_object(key) || key.kind == Kind::Widget && self.was_crd_deleted;
@@ -473,7 +473,7 @@ impl Model {
     }
 
     /// Two placements of an app that may both claim an object other than the Namespace.
-    pub fn conflict(&self, app: &str) -> Option<(String, String)> {
+    pub(crate) fn conflict(&self, app: &str) -> Option<(String, String)> {
         let of_app = || {
             self.live()
                 .filter(|(_, placement)| placement.spec.app == app)

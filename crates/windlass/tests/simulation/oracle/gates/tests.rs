@@ -430,7 +430,7 @@ fn new_content_of_a_rollback_waits_for_an_earlier_pause_and_its_dependency() {
 }
 
 /// A history that breaks a rule.
-pub struct Broken {
+pub(crate) struct Broken {
     pub rule: Rule,
     features: &'static str,
     /// Its parts are joined.
@@ -459,7 +459,7 @@ const HALF: &str =
 
 /// Many of these follow something that excuses a similar step, but not this one.
 #[rustfmt::skip]
-pub const BROKEN_HISTORIES: &[Broken] = &[
+pub(crate) const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::NeverAssigned, "", &["1 ready 1 1"]),
     broken(Rule::ClassUnusable, "", &["1 class goes, 9 bind 1 1"]),
     broken(Rule::DependencyOutdated, "dependent", &[

@@ -2,12 +2,11 @@ use std::sync::Arc;
 
 use serde_json::json;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_views::overview::placement_badge;
+use windlass_views::overview::CopyState::*;
+use windlass_views::overview::{ClusterContext, PlacementWithEntries, placement_badge};
 
-use super::*;
 use crate::model::app::App;
 use crate::model::testing::{cluster, conditions, entry, object, placement};
-use windlass_views::overview::CopyState::*;
 
 const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
 
