@@ -903,6 +903,11 @@ spec:
                 items:
                   type: string
                 type: array
+              summary:
+                description: |-
+                  Why the Addon is not ready, as commands print it: the message of Ready without a reason, and without the name of
+                  the placement that the hub has created.
+                type: string
               uncheckedSchema:
                 description: What the hub could not check of the chart's `values.schema.json`.
                 type: string
@@ -931,8 +936,8 @@ spec:
                       - WaitingForValues
                       type: string
                   required:
-                  - rules
                   - clusters
+                  - rules
                   - state
                   type: object
                 type: array

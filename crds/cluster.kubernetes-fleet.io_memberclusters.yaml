@@ -196,6 +196,10 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string
@@ -496,6 +500,10 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string

@@ -155,7 +155,9 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.'
+                description: |-
+                  Extension: the values of appliedVersion, joined with slashes. Statuses and messages name the version
+                  by this text.
                 type: string
             type: object
         required:
@@ -304,7 +306,9 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with slashes. A downgrade needs it.'
+                description: |-
+                  Extension: the values of appliedVersion, joined with slashes. Statuses and messages name the version
+                  by this text.
                 type: string
             type: object
         required:

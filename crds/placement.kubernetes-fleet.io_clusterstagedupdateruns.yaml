@@ -197,6 +197,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string
@@ -1655,6 +1658,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string
@@ -3113,6 +3119,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string

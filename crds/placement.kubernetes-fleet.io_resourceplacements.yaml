@@ -1144,6 +1144,9 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -1194,6 +1197,9 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -2440,6 +2446,9 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -2490,6 +2499,9 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:

@@ -1497,6 +1497,11 @@ spec:
                 items:
                   type: string
                 type: array
+              summary:
+                description: |-
+                  Why the Addon is not ready, as commands print it: the message of Ready without a reason, and without the name of
+                  the placement that the hub has created.
+                type: string
               uncheckedSchema:
                 description: What the hub could not check of the chart's `values.schema.json`.
                 type: string
@@ -1528,8 +1533,8 @@ spec:
                       - WaitingForValues
                       type: string
                   required:
-                  - rules
                   - clusters
+                  - rules
                   - state
                   type: object
                 type: array
@@ -1715,8 +1720,9 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with
-                  slashes. A downgrade needs it.'
+                description: |-
+                  Extension: the values of appliedVersion, joined with slashes. Statuses and messages name the version
+                  by this text.
                 type: string
             type: object
         required:
@@ -1874,8 +1880,9 @@ spec:
                     type: boolean
                 type: object
               digest:
-                description: 'Extension: the values of appliedVersion, joined with
-                  slashes. A downgrade needs it.'
+                description: |-
+                  Extension: the values of appliedVersion, joined with slashes. Statuses and messages name the version
+                  by this text.
                 type: string
             type: object
         required:
@@ -8252,6 +8259,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -8305,6 +8316,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -9770,6 +9785,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -9823,6 +9842,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -10517,6 +10540,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -10570,6 +10597,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -11239,6 +11270,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -11292,6 +11327,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -12869,6 +12908,10 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The
+                  message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are
                   too large for one object. The stages then show only a summary of
@@ -14653,6 +14696,10 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The
+                  message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are
                   too large for one object. The stages then show only a summary of
@@ -16437,6 +16484,10 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The
+                  message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are
                   too large for one object. The stages then show only a summary of
@@ -18812,6 +18863,11 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents
+                        report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string
@@ -19057,6 +19113,11 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents
+                        report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string
@@ -19413,6 +19474,11 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents
+                        report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string
@@ -19753,6 +19819,11 @@ spec:
                       description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
+                    protocol:
+                      description: The protocol of Windlass's agent. Other agents
+                        report none. If the hub has another one, the cluster is paused.
+                      format: int32
+                      type: integer
                     type:
                       description: Type of the agent, such as `MemberAgent`.
                       type: string
@@ -24786,6 +24857,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -24839,6 +24914,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -26295,6 +26374,10 @@ spec:
                         type: object
                       maxItems: 100
                       type: array
+                    notPicked:
+                      description: 'Extension: in an entry without a cluster, why
+                        the scheduler has not picked one of the others.'
+                      type: string
                     observedResourceIndex:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
@@ -26348,6 +26431,10 @@ spec:
                 - id
                 - selected
                 type: object
+              schedulingNotes:
+                description: 'Extension: the problems and omissions that the message
+                  of Scheduled names after its count of clusters.'
+                type: string
               selectedResources:
                 description: The resources of the version that this status describes.
                 items:
@@ -28989,6 +29076,10 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The
+                  message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are
                   too large for one object. The stages then show only a summary of
@@ -30773,6 +30864,10 @@ spec:
                     - Never
                     type: string
                 type: object
+              blocked:
+                description: 'Extension: what blocks the clusters in progress. The
+                  message of Progressing ends with it.'
+                type: string
               compressedClusters:
                 description: 'Extension: the entries of all clusters, if they are
                   too large for one object. The stages then show only a summary of

@@ -296,12 +296,18 @@ spec:
   - expression: '{''pause'': [''pause-reason'', ''rollback-to''], ''requested'': [''requested-reason'',
       ''retry-of''], ''placed'': [''placed-content'']}'
     name: details
+  - expression: variables.now[?'windlass.dev/paused-for'].orValue('')
+    name: pausedFor
+  - expression: variables.pausedFor != variables.before[?'windlass.dev/paused-for'].orValue('')
+      && !(variables.now[?'windlass.dev/pause-reason'].orValue('') in ['rollback to
+      version ' + variables.pausedFor, 'rollback to index ' + variables.pausedFor])
+    name: hasNewTarget
   - expression: '[''pause'', ''skip-windows'', ''skip-dependencies'', ''abort'', ''requested'',
-      ''placed''].filter(name, [name, name + ''-by''].map(key, ''windlass.dev/'' +
-      key).exists(key, key in variables.now && variables.now[?key] != variables.before[?key])
-      || variables.details[?name].orValue([]).map(key, ''windlass.dev/'' + key).exists(key,
-      variables.now[?key] != variables.before[?key] && (key in variables.now || name
-      != ''placed'')))'
+      ''placed''].filter(name, name == ''pause'' && variables.hasNewTarget || [name,
+      name + ''-by''].map(key, ''windlass.dev/'' + key).exists(key, key in variables.now
+      && variables.now[?key] != variables.before[?key]) || variables.details[?name].orValue([]).map(key,
+      ''windlass.dev/'' + key).exists(key, variables.now[?key] != variables.before[?key]
+      && (key in variables.now || name != ''placed'')))'
     name: decided
   - expression: variables.now[?'windlass.dev/state-by'].orValue('')
     name: stateBy
