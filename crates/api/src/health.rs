@@ -27,6 +27,8 @@ pub struct UnhealthyState {
     pub cause: Cause,
     /// When the earliest of the causes began.
     pub since: Timestamp,
+    /// Whether only a preview assumes this, so that the time means nothing.
+    pub is_assumed: bool,
 }
 
 fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
@@ -75,7 +77,12 @@ pub fn unhealthy_state(cluster: &MemberCluster) -> Option<UnhealthyState> {
     let since = times.map(|it| it.last_transition_time.0).min();
     // The hub has not yet written the condition for the annotation.
     let since = since.or_else(|| last_change(cluster)).unwrap_or_default();
-    Some(UnhealthyState { cause, since })
+    let is_assumed = idle.is_none() && unreachable.is_some_and(|it| it.reason == reasons::ASSUMED);
+    Some(UnhealthyState {
+        cause,
+        since,
+        is_assumed,
+    })
 }
 
 /// Since when a cluster has been healthy; none if it is not, or has never reported.
@@ -137,6 +144,7 @@ mod tests {
             let ill = ill.map(|(cause, second)| UnhealthyState {
                 cause,
                 since: at(second),
+                is_assumed: false,
             });
             assert_eq!(
                 (unhealthy_state(&cluster), healthy_since(&cluster)),

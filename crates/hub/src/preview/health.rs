@@ -6,17 +6,18 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_aggregator::reachable::unreachable;
+use windlass_api::Condition;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::FAILOVER_ALLOWED;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling::ineligible;
-use windlass_status::conditions::is_true;
+use windlass_status::conditions::{find, is_true};
 
 use crate::members::status::{condition_setter, conditions_of, member_agent_status_mut};
 
-/// Makes these clusters unhealthy from `now`. Those that already are keep their time.
+/// Makes these clusters unhealthy from `now`. Those that already are keep their time and their reason.
 pub(super) fn mark_unhealthy(
     fleet: &mut [Arc<MemberCluster>],
     names: &BTreeSet<String>,
@@ -26,7 +27,7 @@ pub(super) fn mark_unhealthy(
         let status = Arc::make_mut(cluster).status.get_or_insert_default();
         let agent =
             member_agent_status_mut(status).map(|agent| agent.conditions.get_or_insert_default());
-        let put = |list| {
+        let put = |list: &mut Vec<Condition>| {
             condition_setter(list, None, now)(
                 condition_types::HEALTHY,
                 Status::False,
@@ -36,12 +37,9 @@ pub(super) fn mark_unhealthy(
         };
         agent.into_iter().for_each(put);
         let own = status.conditions.get_or_insert_default();
-        condition_setter(own, None, now)(
-            condition_types::HEALTHY,
-            Status::False,
-            reasons::ASSUMED,
-            "",
-        );
+        if find(own, condition_types::HEALTHY).is_none_or(|it| it.status != "False") {
+            put(own);
+        }
     }
 }
 

@@ -171,8 +171,7 @@ impl Outage {
         let problem = class.filter(|_| live.picture.class().is_none());
         if let Some(condition) = find(&conditions, MoveCondition::Failover.as_str()).or(problem) {
             effect.reason.clone_from(&condition.reason);
-            let assumed = format!("has been unhealthy since {:.0}", live.picture.now);
-            effect.message = condition.message.replace(&assumed, "is unhealthy");
+            effect.message.clone_from(&condition.message);
         }
         let bindings = ended.observed.bindings;
         Some(OutageEndState { effect, bindings })

@@ -228,6 +228,9 @@ fn unhealthy_cluster_message(copy: &ClusterCopy<'_, '_>) -> String {
     match copy.unhealthy.map(|it| it.cause) {
         Some(Cause::Lost) => format!("Cluster {name} is declared lost"),
         Some(Cause::NoNodes) => format!("Cluster {name} has had no ready node since {since:.0}"),
+        Some(_) if copy.unhealthy.is_some_and(|it| it.is_assumed) => {
+            format!("Cluster {name} is unhealthy")
+        }
         Some(_) => format!("Cluster {name} has been unhealthy since {since:.0}"),
         None => "The lost cluster has left the placement".to_owned(),
     }
