@@ -87,6 +87,9 @@ impl Pause {
     #[must_use]
     pub fn command(&self, cluster: &str) -> String {
         match self.agent_protocol {
+            Some(newer) if newer > AGENT_PROTOCOL => {
+                "helm upgrade windlass CHART -n fleet-system".to_owned()
+            }
             Some(_) => format!("windlass join {cluster} --pull --image IMAGE"),
             None => format!("windlass resume cluster/{cluster}"),
         }
@@ -96,6 +99,7 @@ impl Pause {
     #[must_use]
     pub fn advice(&self, cluster: &str) -> String {
         let goal = match self.agent_protocol {
+            Some(newer) if newer > AGENT_PROTOCOL => "to give the hub the agent's release",
             Some(_) => "to give the agent the hub's release",
             None => "to continue",
         };

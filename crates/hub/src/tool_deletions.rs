@@ -9,17 +9,18 @@ use windlass_api::gitops::GitOpsTool;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-
+use windlass_plan::planner::protection::holds_deletion;
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::removal::tools::note_tool_deletion;
 
 /// Notes on a placement if a tool manages it, its Addon, or the Namespace that takes it along. The answer is final once
-/// the deletion is confirmed.
+/// the deletion is confirmed, unless protection holds it: nothing is deleted yet, so a late answer still saves the data.
 pub(crate) async fn note_if_by_tool(
     client: &Client,
     placement: &mut Placement,
 ) -> Result<(), ApiError> {
-    if !is_confirmed(placement) && is_managed_by_tool(client, placement).await? {
+    let is_open = !is_confirmed(placement) || holds_deletion(placement);
+    if is_open && is_managed_by_tool(client, placement).await? {
         note_tool_deletion(placement);
     }
     Ok(())

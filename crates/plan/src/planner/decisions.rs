@@ -55,6 +55,10 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         }
         next.0.insert(gate.skip_annotation(), version);
     }
+    // A resume with kubectl leaves the number, which would let that rollback pass the next pause.
+    if !next.is_paused() && next.get(keys::PAUSED_FOR).is_some() {
+        next.0.insert(keys::PAUSED_FOR, String::new());
+    }
     let mut runs = context.observed.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
         let user = run.annotations().get(keys::REQUESTED_BY).cloned();

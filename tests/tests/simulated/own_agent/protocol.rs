@@ -9,7 +9,7 @@ use super::{MEMBER, WORKS, roll_out, set, value};
 use crate::deletions::app::{delete, is_deleted, place, reports, uids};
 
 const CAUSE: [&str; 2] = [
-    "paused (its agent has protocol 7, but the hub has 1)",
+    "paused (its agent has protocol 0, but the hub has 1)",
     "windlass join member-1 --pull --image IMAGE",
 ];
 
@@ -29,18 +29,20 @@ pub(super) fn agent_with_another_protocol_pauses_its_cluster_until_it_is_replace
     roll_out(fleet, "behind", "1");
     fleet.kill_agent(MEMBER);
     let before = work_versions(fleet);
-    let patch = json!([{"op": "replace", "path": "/status/agentStatus/0/protocol", "value": 7}]);
+    let patch = json!([{"op": "replace", "path": "/status/agentStatus/0/protocol", "value": 0}]);
     let report = format!("internalmembercluster {MEMBER} {WORKS} --subresource=status");
     fleet.kubectl("hub", &format!("patch {report} --type=json -p {patch}"));
     eventually("the cluster is paused", || {
         !incompatibility(fleet).is_empty()
     });
     has_all(&incompatibility(fleet), &CAUSE);
-    let cluster = format!("cluster/{MEMBER}");
-    has_all(&fleet.windlass(&["resume", &cluster]).unwrap_err(), &CAUSE);
-    has_all(&fleet.windlass(&["leave", MEMBER]).unwrap_err(), &CAUSE);
-    let status = fleet.windlass(&["status", &cluster]);
-    has_all(&status.unwrap_or_else(|it| it), &CAUSE);
+    let (cluster, hub) = (format!("cluster/{MEMBER}"), fleet.kubeconfig("hub"));
+    let run = |command, subject| {
+        fleet.windlass(&[command, subject, "--hub-kubeconfig", hub.to_str().unwrap()])
+    };
+    has_all(&run("resume", &*cluster).unwrap_err(), &CAUSE);
+    has_all(&run("leave", MEMBER).unwrap_err(), &CAUSE);
+    has_all(&run("status", &cluster).unwrap_or_else(|it| it), &CAUSE);
 
     set(fleet, "hub", "behind", "2");
     fleet.kubectl("hub", "delete crp doomed --wait=false");

@@ -135,6 +135,12 @@ fn why_removal_waits(
         return Some(format!("when update run {run} ends"));
     } else if !keeper.is_available() || context.are_replicas_still_needed(copy.stored) {
         return Some(format!("when the app is available on {to}"));
+    } else if context
+        .cluster_pause(to)
+        .is_some_and(|it| it.agent_protocol.is_some())
+    {
+        // The status of its binding is no longer updated.
+        return Some(format!("when the agent of {to} has the hub's protocol"));
     }
     if !copy.is_pending_replacement() {
         // Update runs skip a copy that has failed over, so its version is not the one to keep.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
+use windlass_api::member::AGENT_PROTOCOL;
 use windlass_api::registry::keys;
 use windlass_status::runs::has_succeeded;
 
@@ -354,4 +355,33 @@ fn a_paused_cluster_keeps_its_replicas_and_the_others_divide_the_rest() {
     world.set_paused("e", false);
     world.converge();
     assert_eq!(counts(&world), "c4 d8");
+}
+
+#[test]
+fn no_copy_goes_in_favour_of_one_whose_agent_has_another_protocol() {
+    for (protocol, expected) in [(AGENT_PROTOCOL, "d0"), (0, "d0 e0")] {
+        let mut world = World::failed_over(1, json!({"onReturn": "Stay"}));
+        let agents = world
+            .cluster("d")
+            .status
+            .as_mut()
+            .unwrap()
+            .agent_status
+            .as_mut();
+        agents.unwrap()[0].protocol = Some(protocol);
+        world.recover("e");
+        assert_eq!(world.copies(), expected, "{protocol}");
+    }
+}
+
+#[test]
+fn version_of_a_rollbacks_pause_ends_with_that_pause() {
+    for (pause, expected) in [("true", None), ("false", Some(String::new()))] {
+        let mut world = rolling();
+        world.annotate(keys::PAUSE, pause);
+        world.annotate(keys::PAUSED_FOR, "0");
+        let mut written = world.plan().annotations.into_iter();
+        let found = written.find_map(|(key, value)| (key == keys::PAUSED_FOR).then_some(value));
+        assert_eq!(found, expected, "{pause}");
+    }
 }
