@@ -71,9 +71,15 @@ impl ConflictingLease {
         }
     }
 
+    /// A refusal ends the wait: an agent without its rights must still start, so that it can tell the hub.
     async fn wait_for_first_read(&self, mut failed: impl FnMut(ApiError)) {
         while !self.cache.is_synced() {
-            self.cache.failure().into_iter().for_each(&mut failed);
+            let failure = self.cache.failure();
+            let is_refused = matches!(failure, Some(ApiError::Rejected(_)));
+            failure.into_iter().for_each(&mut failed);
+            if is_refused {
+                return;
+            }
             tokio::select! {
                 biased;
                 () = self.cache.wait_synced() => {}
