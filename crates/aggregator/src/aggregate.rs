@@ -555,9 +555,3 @@ impl Aggregate {
         self
     }
 }
-
-/// How many selected clusters have no entry in a written status.
-#[must_use]
-pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    omissions::omitted_clusters(status)
-}

@@ -35,7 +35,7 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, aggregate, omitted_clusters, order};
+pub use aggregate::{Aggregate, aggregate, order};
 pub use cluster::is_change_pending;
 pub use short::unlisted_objects;
 pub use view::{

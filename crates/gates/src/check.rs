@@ -117,12 +117,6 @@ impl Check {
         &self.spec.prometheus
     }
 
-    /// The query to ask.
-    #[must_use]
-    pub const fn query(&self) -> &Query {
-        &self.query
-    }
-
     /// Time from when an updated cluster is available to its first measurement.
     #[must_use]
     pub const fn initial_delay(&self) -> SignedDuration {

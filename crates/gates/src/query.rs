@@ -7,7 +7,7 @@ use crate::variables::{CheckVariable, CheckVariableValues};
 
 /// A query with variables.
 #[derive(Debug)]
-pub struct Query {
+pub(crate) struct Query {
     parts: Vec<QuerySegment>,
 }
 
@@ -66,7 +66,7 @@ impl Query {
     ///
     /// # Errors
     /// The query is blank, or has an open string or a variable that is unknown or outside a string.
-    pub fn new(text: &str) -> Result<Self, String> {
+    pub(crate) fn new(text: &str) -> Result<Self, String> {
         Self::parse(text).map_err(|why| format!("query {why}"))
     }
 
@@ -117,7 +117,7 @@ impl Query {
 
     /// Whether the query has a variable of the cluster, so that it is asked for each one.
     #[must_use]
-    pub fn is_per_cluster(&self) -> bool {
+    pub(crate) fn is_per_cluster(&self) -> bool {
         let mut parts = self.parts.iter();
         parts.any(|part| matches!(part, QuerySegment::Variable(it, _) if it.is_per_cluster()))
     }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
-use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::cause::{Diagnoses, Diagnosis};
 use windlass_render::deletion::{Protection, is_crd};
@@ -89,8 +88,7 @@ impl Member {
     pub fn start_collector(&self, changed: Arc<dyn Fn() + Send + Sync>) -> Collector {
         let crashes = &self.watchers.crashes;
         let listener = crashes.listener(self.watchers.placed.owner_waker());
-        let collector =
-            Collector::with_pod_listener(self.connection.writer.client(), changed, listener);
+        let collector = Collector::start(self.connection.writer.client(), changed, listener);
         crashes.set_source(collector.pods());
         collector
     }
@@ -272,12 +270,6 @@ impl Member {
     #[must_use]
     pub fn cluster_uid(&self) -> Option<String> {
         self.lock_client.cached_cluster_uid()
-    }
-
-    /// When the cluster last answered a delivery or a removal; none before the first time.
-    #[must_use]
-    pub fn last_contact(&self) -> Option<Instant> {
-        self.connection.last_contact()
     }
 
     /// Name of a placement's AppliedWork on this cluster.

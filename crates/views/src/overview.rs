@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_aggregator::is_change_pending;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
-use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
 use windlass_api::class::GateReason;
 use windlass_api::collections::{CollectMap, StableSort};
@@ -23,6 +23,7 @@ use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{Freshness, lag};
+use windlass_status::omissions::omitted_clusters;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 

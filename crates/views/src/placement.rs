@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State, is_summary};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
-use windlass_aggregator::{omitted_clusters, unlisted_objects};
+use windlass_aggregator::unlisted_objects;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
@@ -27,7 +27,7 @@ use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::planner::status::selected_before;
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::{placement_type, rollout_type};
-use windlass_status::omissions::omitted_available;
+use windlass_status::omissions::{omitted_available, omitted_clusters};
 use windlass_status::transitions::placement_deletion_held;
 
 use self::gates::Gates;

@@ -336,8 +336,12 @@ fn select_check_detects_a_missing_biased_keyword() {
 
 /// Messages say "1 cluster" and "3 clusters"; `windlass_api::text` has the functions for that.
 fn no_message_has_a_plural_suffix_in_parentheses() {
-    // Exempt KubeFleet's message and kubectl's heading.
-    let quoted = ["found all cluster needed as specified", "\"Port(s)\""];
+    // Exempt KubeFleet's message, kubectl's heading, and stored messages that `migrate` reads.
+    let quoted = [
+        "found all cluster needed as specified",
+        "\"Port(s)\"",
+        "(\"object(s)",
+    ];
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let source = entry.unwrap().path().join("src");

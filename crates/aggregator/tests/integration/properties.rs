@@ -232,7 +232,7 @@ proptest! {
         let told = scheduled.unwrap_or_default()
             .contains(&format!("{} omitted to limit the size of the status", windlass_api::text::count(result.omitted_clusters, "cluster")));
         prop_assert_eq!(told, result.omitted_clusters > 0);
-        prop_assert_eq!(windlass_aggregator::omitted_clusters(&result.status), result.omitted_clusters);
+        prop_assert_eq!(windlass_status::omissions::omitted_clusters(&result.status), result.omitted_clusters);
         prop_assert_eq!(result.clusters, everything.clusters);
         // A second pass changes nothing, although it has fewer entries as input.
         let second = small.previous(&result).run(2_000);

@@ -1,15 +1,12 @@
 //! Picks the objects that a plan uses from manifests: placements, and what their gates refer to.
 
-use std::path::PathBuf;
-
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::scoped::UpdateStrategy;
 use windlass_api::{PLACEMENT_GROUP, addon, class, crd};
 use windlass_hub::preview::gates::Proposed;
 
-use super::proposal::{is_placement, placements, read_files};
-use crate::Failure;
+use super::proposal::{is_placement, placements};
 
 /// The maximum number of classes, strategies and Addons in the input.
 const MAX_OTHERS: usize = 1000;
@@ -32,11 +29,6 @@ pub struct Others {
 }
 
 impl Files {
-    /// Reads files, folders, or the standard input (`-`). `is_named`: the arguments name a placement.
-    pub fn read(paths: &[PathBuf], is_named: bool) -> Result<Self, Failure> {
-        read_files(paths, |objects| Self::of(objects, is_named))
-    }
-
     /// Sorts objects. Fails if there is no placement, unless one `is_named` and there is something for its gates.
     pub fn of(objects: Vec<Value>, is_named: bool) -> Result<Self, String> {
         let (others, rest): (Vec<_>, Vec<_>) = objects.into_iter().partition(is_gate_input);

@@ -2,13 +2,11 @@
 
 mod set_flag;
 
-use std::path::PathBuf;
-
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd, names};
-use windlass_cluster::files;
+
 use windlass_status::defaults::placement_type;
 use windlass_views::placement::is_external;
 
@@ -34,19 +32,6 @@ pub(crate) struct AdmittedPlacement {
     pub placement: Placement,
     /// One warning for each unknown field.
     pub warnings: Vec<String>,
-}
-
-/// Reads the objects of files, and passes them to `pick`. Its error gets the names of the files.
-pub(super) fn read_files<T: Default>(
-    paths: &[PathBuf],
-    pick: impl FnOnce(Vec<Value>) -> Result<T, String>,
-) -> Result<T, Failure> {
-    if paths.is_empty() {
-        return Ok(T::default());
-    }
-    let objects: Result<Vec<_>, _> = paths.iter().map(|path| files::read(path)).collect();
-    let names: Vec<_> = paths.iter().map(|path| path.to_string_lossy()).collect();
-    pick(objects?.concat()).map_err(|error| format!("{}: {error}", names.join(", ")).into())
 }
 
 /// Picks the placements among the objects. Fails if there is none.
@@ -256,6 +241,8 @@ fn immutability_violations(old: &Placement, new: &Placement) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use windlass_cluster::files;
+
     use super::*;
 
     fn crp(name: &str, spec: &Value) -> Value {

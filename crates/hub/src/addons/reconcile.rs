@@ -63,7 +63,7 @@ impl AddonActor {
     }
 
     async fn reconcile(&self, name: &str, began: Instant) -> Result<Next, ApiError> {
-        let found = self.world.addons.extended.get(&ObjectKey::cluster(name));
+        let found = self.world.addons.of_actors.get(&ObjectKey::cluster(name));
         let addon = match found {
             Some(addon) if addon.metadata.deletion_timestamp.is_none() => {
                 self.ensure_finalizer(addon).await?

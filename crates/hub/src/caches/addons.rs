@@ -78,8 +78,8 @@ pub struct AddonCaches {
     pub charts: Cache<AddonChart>,
     /// All Addons on the hub.
     pub addons: Cache<Addon>,
-    /// The same Addons with all their fields, for their actor.
-    pub(crate) extended: Cache<Addon>,
+    /// The same Addons, in the watch that wakes their actors.
+    pub(crate) of_actors: Cache<Addon>,
     /// Metadata of the Secrets in the hub's namespace.
     pub(crate) secrets: Cache<DynamicObjectMeta>,
     /// Metadata of ClusterResourceEnvelopes and ResourceEnvelopes that Addons have created.
@@ -169,8 +169,8 @@ impl AddonCaches {
                     |chart: &AddonChart| vec![chart.spec.repository.clone()],
                 ),
             ),
-            extended: caches.start(
-                "add-ons with all fields",
+            of_actors: caches.start(
+                "add-ons of actors",
                 Api::all(client.clone()),
                 all(),
                 indexed_options(enqueue_changed(queues), WITH_RULES, |addon: &Addon| {
@@ -247,7 +247,7 @@ impl AddonCaches {
     pub(crate) fn deleted_owner_of(&self, placement: &Placement) -> Option<Arc<Addon>> {
         let mut owners = placement.owner_references().iter();
         let owner = owners.find(|it| it.kind == "Addon")?;
-        let addon = self.extended.get(&ObjectKey::cluster(&owner.name))?;
+        let addon = self.of_actors.get(&ObjectKey::cluster(&owner.name))?;
         let is_awaited = addon.metadata.deletion_timestamp.is_some()
             && windlass_api::finalizers::has(&*addon, labels::ADDON_FINALIZER);
         (is_awaited && addon.metadata.uid.as_ref() == Some(&owner.uid)).then_some(addon)
@@ -256,7 +256,7 @@ impl AddonCaches {
     /// Caches an Addon that was written.
     pub(crate) fn observe(&self, live: &Addon) {
         self.addons.observe(live.clone());
-        self.extended.observe(live.clone());
+        self.of_actors.observe(live.clone());
     }
 
     /// Adds to a handler of MemberClusters: their labels and values decide which variants Addons need.
@@ -265,7 +265,7 @@ impl AddonCaches {
         queues: &Queues,
         next: OnChange<MemberCluster>,
     ) -> OnChange<MemberCluster> {
-        let (addons, queue) = (self.extended.clone(), queues.addons.clone());
+        let (addons, queue) = (self.of_actors.clone(), queues.addons.clone());
         Arc::new(move |change| {
             next(change);
             let [old, new] =

@@ -12,7 +12,6 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
-use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Gate, Writer};
 use windlass_render::manifest::ManifestId;
@@ -41,7 +40,7 @@ pub(crate) struct MemberApiConnection {
     pub applier: Applier,
     pub discovery: Discovery,
     concurrency: usize,
-    contact: Mutex<Option<Instant>>,
+
     owners: KnownOwners,
 }
 
@@ -56,17 +55,9 @@ impl MemberApiConnection {
             writer: MemberWriter::new(writer),
             discovery: Discovery::new(client),
             concurrency: concurrency.max(1),
-            contact: Mutex::default(),
+
             owners: KnownOwners::default(),
         }
-    }
-
-    pub(crate) fn last_contact(&self) -> Option<Instant> {
-        *self.contact.lock()
-    }
-
-    pub(crate) fn record_contact(&self) {
-        *self.contact.lock() = Some(clock::monotonic());
     }
 
     /// Sends requests in parallel up to the limit, and returns the answers in order. The requests are boxed because

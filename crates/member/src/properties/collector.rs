@@ -44,11 +44,7 @@ impl Collector {
     /// Starts the watches. `changed` is called for changes of the nodes' resources and of the custom properties, but
     /// not for Pods, which change too often.
     #[must_use]
-    pub fn start(client: &Client, changed: PropertiesChangedFn) -> Self {
-        Self::with_pod_listener(client, changed, Arc::new(|_| {}))
-    }
-
-    pub(crate) fn with_pod_listener(
+    pub(crate) fn start(
         client: &Client,
         changed: PropertiesChangedFn,
         on_change: OnChange<PodSummary>,

@@ -60,9 +60,7 @@ impl WorkRemover<'_> {
         let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;
         let result = self.remove_all(removal, wants, &mut findings).await;
-        if result.is_ok() {
-            self.connection.record_contact();
-        }
+
         drop(held);
         drop(work_lock);
         let report = result.unwrap_or_else(|error| failure_report(&error));

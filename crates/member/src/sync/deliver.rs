@@ -92,10 +92,7 @@ impl WorkSync<'_> {
             result = self.attempt_again(&mut findings).await;
         }
         let report = match result.map_err(SyncInterruption::into_error) {
-            Ok(passed) => {
-                self.connection.record_contact();
-                passed
-            }
+            Ok(passed) => passed,
             Err(ApiError::NotFound(_)) => {
                 let why = format!(
                     "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} \

@@ -1,4 +1,4 @@
-//! The forms of a selected object in the snapshots of each edition.  Most editions have added a step to the selection.
+//! The forms of a selected object in the snapshots of each edition. Most editions have added a step to the selection.
 
 use serde_json::Value;
 use windlass_status::digest::Digest;

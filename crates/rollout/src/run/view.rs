@@ -8,7 +8,7 @@ use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{ClusterStatus, ClusterVersion, FailureThreshold, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
-use windlass_status::assignment::{Assignment, OverrideSnapshots};
+use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::gates::{RunGates, Wait};
@@ -221,20 +221,6 @@ pub struct Target {
     pub overrides: Option<Vec<NamespacedName>>,
     /// The apply strategy.
     pub apply: ApplyStrategy,
-}
-
-impl Target {
-    fn assignment(&self) -> Assignment<'_> {
-        let overrides =
-            OverrideSnapshots::new(self.cluster_overrides.as_deref(), self.overrides.as_deref());
-        Assignment::new(&self.snapshot, overrides, Some(&self.apply))
-    }
-
-    /// Writes this version into the spec of a binding.
-    pub fn set(&self, spec: &mut BindingSpec) {
-        spec.state = BindingState::Bound;
-        self.assignment().write_to(spec);
-    }
 }
 
 pub(super) fn is_bound_to(spec: &BindingSpec, assignment: Assignment<'_>) -> bool {

@@ -40,12 +40,7 @@ pub fn is_divided(placement: &Placement) -> bool {
 impl Replicas {
     /// Reads the bindings of one placement. Those that are being deleted or have no version yet run nothing. One with
     /// an unreadable record reports that in its status.
-    #[must_use]
-    pub fn of<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
-        Self::read(bindings, &BTreeSet::new())
-    }
-
-    /// As [`Self::of`], without the outdated numbers of the clusters that the placement reports as unreachable.
+    /// It leaves out the outdated numbers of the clusters that the placement reports as unreachable.
     #[must_use]
     pub fn of_placement<'a>(
         placement: &Placement,
@@ -58,10 +53,7 @@ impl Replicas {
         let silent = entries
             .filter(|it| mark_of(it).is_some())
             .filter_map(|it| it.cluster_name.as_deref());
-        Self::read(bindings, &silent.collect())
-    }
-
-    fn read<'a>(bindings: impl IntoIterator<Item = &'a Binding>, silent: &BTreeSet<&str>) -> Self {
+        let silent = BTreeSet::from_iter(silent);
         let mut all: BTreeMap<String, WorkloadReplicaCounts> = BTreeMap::new();
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
@@ -207,7 +199,13 @@ mod tests {
             .unwrap()
             .push(serde_json::from_value(failover).unwrap());
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
-        let text = of_clusters(&placement, now, None, None, &Replicas::of(&bindings));
+        let text = of_clusters(
+            &placement,
+            now,
+            None,
+            None,
+            &Replicas::of_placement(&placement, &bindings),
+        );
         for expected in [
             "  Failover=False (NoCandidate) for 5m: no cluster fits\n",
             "  Deployment shop/web: 18 replicas on 3 clusters, 6 of them on clusters that have failed over, \

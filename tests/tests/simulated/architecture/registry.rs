@@ -29,6 +29,8 @@ const OTHER_STRINGS: &[&str] = &[
     "ConfigMap",
     "ConfigMapKey",
     "DeletionPending",
+    "DeliverPacks",
+    "DeliverWithHooks",
     "Eviction",
     "False",
     "Initialize",

@@ -16,6 +16,7 @@ use windlass_rollout::run::{
     Ask, Init, InitView, Member, Move, RunBinding, RunInput, RunPlan, RunView, Snapshot, Target,
     init, next_step,
 };
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::conditions;
 use windlass_status::ready::Readiness;
 
@@ -379,7 +380,13 @@ impl Fleet {
         let uid = self.run.metadata.uid.clone();
         let mut all = self.bindings.iter_mut();
         let binding = all.find(|b| b.name == name).unwrap();
-        target.set(&mut binding.spec);
+        let overrides = OverrideSnapshots::new(
+            target.cluster_overrides.as_deref(),
+            target.overrides.as_deref(),
+        );
+        binding.spec.state = BindingState::Bound;
+        Assignment::new(&target.snapshot, overrides, Some(&target.apply))
+            .write_to(&mut binding.spec);
         binding.moved_by = uid;
         if binding.readiness != Readiness::Unreachable {
             binding.readiness = Readiness::InProgress;
