@@ -245,7 +245,7 @@ pub struct AgentStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
     pub last_received_heartbeat: Option<Time>,
-    /// The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+    /// Extension: the protocol of Windlass's agent. If the hub has another one, the cluster is paused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<i32>,
 }

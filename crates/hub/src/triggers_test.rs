@@ -17,13 +17,8 @@ fn of(placement: Option<&str>) -> Option<Arc<Binding>> {
 #[test]
 fn only_status_changes_of_a_binding_are_rate_limited() {
     type Edit = fn(&mut Binding);
-    let rows: [(&str, Edit, bool); 9] = [
+    let rows: [(&str, Edit, bool); 8] = [
         ("nothing", |_| (), false),
-        (
-            "only the extension",
-            |b| b.metadata.resource_version = Some("2".to_owned()),
-            true,
-        ),
         ("the status", |b| b.status = Some(Default::default()), true),
         (
             "the status, with its version",

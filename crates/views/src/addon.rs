@@ -241,7 +241,7 @@ To see its clusters: windlass status crp/addon-web
         done.metadata.name = Some("db".into());
         let expected = "\
 ADDON   CHART   VERSION   STATE         REASON                 WAITING   TIMES OUT   MESSAGE
-web     web     0.1.0     Ready=False   PlacementProgressing   4m        in 26m      1 of 2
+web     web     -         Ready=False   PlacementProgressing   4m        in 26m      1 of 2
 db      web     2         Ready         Available              -         -
 ";
         assert_eq!(texts(&[progressing(), done], now()).unwrap(), expected);

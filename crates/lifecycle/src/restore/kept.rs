@@ -116,14 +116,13 @@ pub(crate) mod tests {
 
     /// A cluster that keeps the version in `record`.
     pub(crate) fn kept(cluster: &str, record: &str, reason: &str) -> ClusterKeptVersion {
-        let message = format!("The cluster keeps what it records as {record}");
         let binding = serde_json::from_value(json!({
             "metadata": {"name": "web", "labels": {"kubernetes-fleet.io/parent-CRP": "web"}},
             "spec": {"state": "Bound", "resourceSnapshotName": "web-3-snapshot", "targetCluster": cluster,
                 "schedulingPolicySnapshotName": "web-0",
                 "clusterDecision": {"clusterName": cluster, "selected": true, "reason": ""}},
-            "status": {"conditions": [{"type": "VersionKept", "status": "True", "reason": reason, "message": message,
-                "lastTransitionTime": "2026-01-01T00:00:00Z"}]},
+            "status": {"keptVersion": record, "conditions": [{"type": "VersionKept", "status": "True", "reason": reason,
+                "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]},
         }));
         ClusterKeptVersion::of(binding.unwrap()).unwrap()
     }

@@ -260,14 +260,14 @@ mod tests {
             json!({"type": type_, "status": status, "reason": "R", "message": message,
                 "lastTransitionTime": "2026-01-01T00:00:00Z"})
         };
-        let record = |record: &str| {
-            let message = format!("The cluster keeps what it records as {record}");
-            json!([condition("VersionKept", "True", &message)])
+        let keeping = |record| {
+            let binding = kept("east", record, "UnknownVersion").binding;
+            ClusterState::of(Some(&binding), "d/u/5/h")
         };
         assert_eq!(ClusterState::of(None, "d/u/5/h"), ClusterState::Pending);
         assert_eq!(of(json!([])), ClusterState::Pending, "it is new");
-        assert_eq!(of(record("d/u/5/h")), ClusterState::Pending);
-        assert!(matches!(of(record("e/u/6/i")), ClusterState::Failed(_)));
+        assert_eq!(keeping("d/u/5/h"), ClusterState::Pending);
+        assert!(matches!(keeping("e/u/6/i"), ClusterState::Failed(_)));
         let applied = |status| {
             json!([
                 condition("WorkSynchronized", "True", ""),

@@ -453,11 +453,18 @@ fn keep_version(fleet: &mut Fleet, cluster: &str) {
         cluster,
         &Refusal::Content("it is unknown".to_owned()),
     );
-    let status = fleet.live.get_mut(cluster).unwrap().status.as_mut();
-    let conditions = status.unwrap().conditions.as_mut().unwrap();
+    let status = fleet
+        .live
+        .get_mut(cluster)
+        .unwrap()
+        .status
+        .as_mut()
+        .unwrap();
+    status.kept_version = Some("d/u/5/h".to_owned());
+    let conditions = status.conditions.as_mut().unwrap();
     let mut kept = conditions[0].clone();
     kept.type_ = VERSION_KEPT.to_owned();
-    kept.message = "The cluster keeps what it records as d/u/5/h".to_owned();
+
     conditions.push(kept);
 }
 
