@@ -113,7 +113,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
@@ -327,7 +327,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:

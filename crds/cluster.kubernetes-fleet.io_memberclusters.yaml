@@ -197,7 +197,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
@@ -501,7 +501,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:

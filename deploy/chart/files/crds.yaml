@@ -18864,8 +18864,8 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents
-                        report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent.
+                        If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
@@ -19114,8 +19114,8 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents
-                        report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent.
+                        If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
@@ -19475,8 +19475,8 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents
-                        report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent.
+                        If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
@@ -19820,8 +19820,8 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: The protocol of Windlass's agent. Other agents
-                        report none. If the hub has another one, the cluster is paused.
+                      description: 'Extension: the protocol of Windlass''s agent.
+                        If the hub has another one, the cluster is paused.'
                       format: int32
                       type: integer
                     type:
