@@ -57,11 +57,10 @@ pub(super) fn names_cover_reasons_versions_and_states(bed: &Bed) {
     for scope in &SCOPES {
         let write = |values| {
             let patch = format!(
-                "patch {} --type=merge -p {}",
-                scope.placement,
-                marks(values)
+                "patch {} --type=merge --patch-file /dev/stdin",
+                scope.placement
             );
-            bed.ask(ADMIN, &patch, "").unwrap();
+            bed.ask(ADMIN, &patch, &marks(values).to_string()).unwrap();
         };
         write(
             json!({"pause": "false", "pause-by": "ann", "pause-reason": "a", "placed-by": "ann", "placed-content": "a"}),

@@ -90,6 +90,7 @@ impl Addon {
             next_attempt_time: None,
             processing_since: None,
             processing_digest: None,
+            summary: None,
             ..status.clone()
         };
         assert_eq!(bare(status), bare(was));
