@@ -269,7 +269,7 @@ pub struct Answer {
 impl Answer {
     /// Marks the request as anonymous, for error messages. Use it if the request had only a registry's anonymous token.
     #[must_use]
-    pub(crate) fn to_stranger(mut self) -> Self {
+    pub(crate) fn sent_to_stranger(mut self) -> Self {
         if matches!(self.access, CredentialUse::Given) {
             self.access = CredentialUse::Anonymous;
         }

@@ -155,7 +155,7 @@ impl Elector {
                 Step::Wait(until) => self.wait(until, &changed).await,
                 Step::Look => self.read_lease().await,
                 Step::Write(lease) => self.write(&lease).await,
-                Step::StepDown(loss) => {
+                Step::Resign(loss) => {
                     self.gate.close();
                     self.publish
                         .send_replace(Leadership::Lost(loss.to_string()));

@@ -60,7 +60,7 @@ fn problem_from_get_error(resource: &str, error: kube::Error) -> Problem {
 }
 
 /// A placement on one cluster.
-pub(crate) struct Delivery {
+pub(crate) struct PlacedCopy {
     pub client: Client,
     pub filter: ApiFilter,
     pub placement: Arc<Placement>,
@@ -69,7 +69,7 @@ pub(crate) struct Delivery {
     pub cluster: Result<Arc<MemberCluster>, Problem>,
 }
 
-impl Delivery {
+impl PlacedCopy {
     /// Returns the binding's version and its manifests after overrides. During a rollout, this version can be older
     /// than the hub's latest.
     pub(crate) async fn desired_manifests(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {

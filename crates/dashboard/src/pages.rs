@@ -32,7 +32,7 @@ use windlass_views::run::may_have_checks;
 
 use crate::delta::hash;
 use crate::feed::{BY_PARENT, FeedKind};
-use crate::fetch::{self, Delivery};
+use crate::fetch::{self, PlacedCopy};
 use crate::html::{self, PageContent};
 use crate::model::app::App;
 use crate::model::notice::Problem;
@@ -282,7 +282,7 @@ async fn prepare_objects_page(
     };
     let clusters = reader.read_all::<MemberCluster>().await;
     let cluster = clusters.and_then(|all| require_cluster(&all, &name));
-    let delivery = Delivery {
+    let delivery = PlacedCopy {
         binding: binding.ok_or_else(absent)?,
         groups: Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?),
         client: reader.viewer.client.clone(),
@@ -303,7 +303,7 @@ async fn prepare_objects_page(
 
 /// Renders the page of one object, or the list of all objects if no identifier is given.
 async fn draw_objects(
-    delivery: Delivery,
+    delivery: PlacedCopy,
     id: Option<ManifestId>,
     route: PageRoute,
 ) -> Result<PageContent, Problem> {

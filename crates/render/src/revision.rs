@@ -38,7 +38,7 @@ pub struct Revision {
 }
 
 impl Revision {
-    /// Whether a recorded version came through another binding than the wanted one. The first releases recorded none.
+    /// Whether a recorded version came through another binding than the wanted one. A record without a binding fits any.
     #[must_use]
     pub fn is_of_other_binding(&self, wanted: &Self) -> bool {
         !wanted.binding.starts_with(&self.binding)

@@ -77,7 +77,7 @@ pub fn may_run(placement: &Placement, query: &ImageQuery) -> bool {
         .iter()
         .flat_map(|it| &it.image_sets)
         .flat_map(|it| &it.images);
-    !is_complete(&placement)
+    !is_complete(placement)
         || versions.is_empty()
         || versions
             .iter()
@@ -97,16 +97,14 @@ impl ImageSearch {
     /// Searches the clusters of one placement.
     pub fn add(&mut self, query: &ImageQuery, placement: &Placement, bindings: &[Binding]) {
         let key = ObjectKey::of(placement);
-        let app = self.names.of_placement(&placement);
+        let app = self.names.of_placement(placement);
         let on = |cluster: &str| AppOnCluster {
             app: app.clone(),
             placement: key.name.clone(),
             namespace: key.namespace.clone(),
             cluster: cluster.to_owned(),
         };
-        let silent = entries(&placement)
-            .iter()
-            .filter(|it| mark_of(it).is_some());
+        let silent = entries(placement).iter().filter(|it| mark_of(it).is_some());
         let silent = BTreeSet::from_iter(silent.filter_map(|it| it.cluster_name.as_ref()));
         let open = bindings.iter().filter(|it| may_run_more(it));
         let mut unknown = BTreeSet::from_iter(open.map(|it| it.spec.target_cluster.clone()));

@@ -224,7 +224,7 @@ impl Repository<'_> {
             ask.authorization = ticket.authorization.clone();
             let mut answer = self.registry.http.send(&ask).await?;
             if ticket.identity == RegistryIdentity::Anonymous {
-                answer = answer.to_stranger();
+                answer = answer.sent_to_stranger();
             }
             if self.accept_response(&answer, &ticket).await {
                 return Ok(answer);

@@ -250,10 +250,7 @@ async fn witnesses<'a>(
     if steps.iter().any(is_between)
         && let Ok(members) = Members::of(hub.client()).await
     {
-        let clusters = members
-            .clusters
-            .iter()
-            .filter(|it| Pause::of(&***it).is_some());
+        let clusters = members.clusters.iter().filter(|it| Pause::of(it).is_some());
         paused.extend(clusters.filter_map(|it| it.metadata.name.clone()));
     }
     steps

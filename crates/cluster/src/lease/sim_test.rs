@@ -289,7 +289,7 @@ impl Sim {
                 let wakes = self.true_time(who, until).max(self.now + 1);
                 return self.at(wakes, Event::Wake { who, turn });
             }
-            Step::StepDown(_) => {
+            Step::Resign(_) => {
                 // The contender's process restarts with no state.
                 let fresh = contender(&format!("node-{who}-{turn}"));
                 self.nodes[who].state = LeaseState::new(fresh);

@@ -125,7 +125,7 @@ pub(crate) enum Step {
     /// [`LeaseState::wrote`] or [`LeaseState::failed`].
     Write(Box<Lease>),
     /// Stop working at once. This is final.
-    StepDown(Loss),
+    Resign(Loss),
 }
 
 impl LeaseState {
@@ -331,7 +331,7 @@ fn next_renew_time(wall: Timestamp, spec: &LeaseSpec, is_ours: bool) -> Timestam
 pub(crate) fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
     let timing = &state.contender.timing;
     if let Some(loss) = state.loss_reason(now) {
-        return Step::StepDown(loss);
+        return Step::Resign(loss);
     }
     if let Some(pause) = state.pause.filter(|pause| now < *pause) {
         let deadline = state.acts_until(now);

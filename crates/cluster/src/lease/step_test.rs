@@ -62,7 +62,7 @@ enum Does {
     Look,
     Create,
     Replace(&'static str),
-    StepDown,
+    Resign,
 }
 
 /// A description, the events, when the contender decides, and its decision.
@@ -92,7 +92,7 @@ fn does(history: &[(f64, On)], at: f64) -> Does {
     match step(&state, base + secs(at), wall(5)) {
         Step::Wait(until) => Does::WaitUntil((until - base).as_secs_f64()),
         Step::Look => Does::Look,
-        Step::StepDown(_) => Does::StepDown,
+        Step::Resign(_) => Does::Resign,
         Step::Write(lease) => match lease.metadata.resource_version.as_deref() {
             None => Does::Create,
             Some("1") => Does::Replace("1"),
@@ -104,7 +104,7 @@ fn does(history: &[(f64, On)], at: f64) -> Does {
 
 #[test]
 fn contender_chooses_its_next_step_from_the_lease_history() {
-    use Does::{Create, Look, Replace, StepDown, WaitUntil};
+    use Does::{Create, Look, Replace, Resign, WaitUntil};
     use On::{None, Outage, Raced, Read, Wrote};
     let theirs = Read("other", "1", 10);
     let renewed = Read("other", "2", 10);
@@ -237,7 +237,7 @@ fn contender_chooses_its_next_step_from_the_lease_history() {
             "leads: the server comes back without the lease",
             &[(0.0, Wrote("1")), (2.0, Outage), (2.2, None)],
             2.2,
-            StepDown,
+            Resign,
         ),
         (
             "leads: looks before it renews again",
@@ -283,25 +283,25 @@ fn contender_chooses_its_next_step_from_the_lease_history() {
             "led: somebody else leads now",
             &[(0.0, Wrote("1")), (30.0, Outage), (32.0, renewed)],
             32.0,
-            StepDown,
+            Resign,
         ),
         (
             "led: somebody else has, and has given it back",
             &[(0.0, Wrote("1")), (30.0, Outage), (32.0, Read("", "2", 1))],
             32.0,
-            StepDown,
+            Resign,
         ),
         (
             "led: somebody may have, the lease is deleted",
             &[(0.0, Wrote("1")), (30.0, Outage), (32.0, None)],
             32.0,
-            StepDown,
+            Resign,
         ),
         (
             "led: the server was restored, and names us still",
             &[(0.0, Wrote("1")), (30.0, Outage), (32.0, On::Earlier("2"))],
             32.0,
-            StepDown,
+            Resign,
         ),
         (
             "led: woken up late, renews if nobody was faster",
@@ -313,19 +313,19 @@ fn contender_chooses_its_next_step_from_the_lease_history() {
             "led: away for too long",
             &[(0.0, Wrote("1")), (66.0, Outage)],
             67.0,
-            StepDown,
+            Resign,
         ),
         (
             "leads: taken",
             &[(0.0, Wrote("1")), (2.0, Raced), (2.1, renewed)],
             2.1,
-            StepDown,
+            Resign,
         ),
         (
             "leads: somebody has emptied it",
             &[(0.0, Wrote("1")), (2.0, Raced), (2.1, Read("", "2", 1))],
             2.1,
-            StepDown,
+            Resign,
         ),
         (
             "leads: somebody has deleted it",

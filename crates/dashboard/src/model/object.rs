@@ -265,8 +265,10 @@ mod tests {
             (wrapper(&[secret("hunter2")], 7), "Some(\"7\")"),
         ] {
             let fields = between(&manifest.id, &manifest.object, &member).listed;
-            let mut compared = Compared::default();
-            compared.reported = vec![(manifest.id.clone(), fields)];
+            let compared = Compared {
+                reported: vec![(manifest.id.clone(), fields)],
+                ..Compared::default()
+            };
             let shown = format!(
                 "{:?}",
                 object_view(&manifest, &Binding::default(), compared).actual

@@ -60,7 +60,7 @@ impl Placements {
         // about versions, so it can tell from their counts whether there is such a cluster.
         let with_bindings =
             namespaces(&|it| route.page != DashboardPage::Grid || has_unlisted_clusters(it));
-        let with_runs = namespaces(&|it| is_external(&it));
+        let with_runs = namespaces(&|it| is_external(it));
         Ok(Self {
             runs: caches_by_namespace(with_runs, reader, "Target versions and approvals").await,
             bindings: caches_by_namespace(with_bindings, reader, OMITTED).await,

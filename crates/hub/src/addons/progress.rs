@@ -246,7 +246,7 @@ fn summarize_conditions(subject: &PlacementSubject, conditions: &[Condition]) ->
 
 /// The state for the first condition that is not True.
 fn unfinished_stage_state(subject: &PlacementSubject, stage: &str, first: &Condition) -> Placed {
-    let message = subject.with_hint(&subject.quote(&describe_unfinished(stage, first)));
+    let message = subject.with_hint(&subject.quote(describe_unfinished(stage, first)));
     let fails = [
         Stage::Overridden.as_str(),
         Stage::WorkSynchronized.as_str(),

@@ -97,7 +97,7 @@ impl<'a> CheckTarget<'a> {
         // Maintenance must not fail a version. Only a stage that has ended still has finished clusters that are paused.
         let is_paused = |it: &(Arc<Binding>, Timestamp)| {
             let cluster = world.cluster(&it.0.spec.target_cluster);
-            cluster.is_some_and(|it| Pause::of(&*it).is_some())
+            cluster.is_some_and(|it| Pause::of(&it).is_some())
         };
         if !clusters.iter().all(is_paused) {
             clusters.retain(|it| !is_paused(it));

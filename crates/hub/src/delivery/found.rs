@@ -128,7 +128,7 @@ impl Delivery {
         let mut status = status_with_copy(binding, copy, clock::now());
         status.observed_resource_snapshot_name =
             known.map(|it| master_snapshot(&placement.name, it.index));
-        self.put_status(binding, status.into(), true).await?;
+        self.put_status(binding, status, true).await?;
         Ok(Next::Event)
     }
 

@@ -174,7 +174,7 @@ impl Delivery {
         let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
         let master = ObjectKey::namespaced(&content.placement.namespace, &content.name);
         let master = self.world.snapshots.get(&master);
-        let direction = match ROLLED_BACK.get(&**binding) {
+        let direction = match ROLLED_BACK.get(binding) {
             Some(_) => RolloutDirection::Back,
             None => RolloutDirection::Forward,
         };

@@ -46,12 +46,13 @@ impl Right {
     fn is_optional(&self) -> bool {
         let is_write = !["get", "list", "watch"].contains(&self.verb.as_str());
         match self.resource_and_subresource() {
-            // Only the admission plugin OwnerReferencesPermissionEnforcement asks for these.
-            (_, Some("finalizers")) => true,
-            // The hub makes no request about classes until a placement names one.
-            ("placementclasses" | "clustermetricchecks" | "metricchecks", _) => true,
-            // Flags turn ClusterProfiles and the hub's own Lease off.
-            ("clusterprofiles", _) => true,
+            // Only the admission plugin OwnerReferencesPermissionEnforcement asks for finalizers. The hub makes no
+            // request about classes until a placement names one. Flags turn ClusterProfiles and the hub's Lease off.
+            (_, Some("finalizers"))
+            | (
+                "placementclasses" | "clustermetricchecks" | "metricchecks" | "clusterprofiles",
+                _,
+            ) => true,
             ("leases", _) => self.name.as_ref().is_none_or(|it| it == "windlass-hub"),
             // For members with an agent.
             ("namespaces" | "roles" | "rolebindings" | "internalmemberclusters" | "works", _) => {

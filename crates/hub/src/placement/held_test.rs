@@ -88,7 +88,7 @@ async fn status_is_not_computed_while_its_write_is_delayed() {
     clock::sleep(Duration::from_secs(4)).await;
     let mut state = actor.state_from_caches(&placement);
     let status = actor.plan(&mut state).await.status.unwrap();
-    let written = actor.write_status(&placement, status.into()).await;
+    let written = actor.write_status(&placement, status).await;
     assert!(written.is_err(), "nobody takes it");
     assert_eq!(rolled_up(&registry), before + 1);
     caches.stop();

@@ -132,8 +132,6 @@ impl ListedStateSource {
 }
 
 impl ObservedStateSource for ListedStateSource {
-    /// A preview has all clusters that its user may see.
-
     fn groups(&self) -> Groups {
         self.groups.clone()
     }

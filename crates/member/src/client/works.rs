@@ -261,7 +261,7 @@ impl AppliedWorkStore {
         } else {
             None
         };
-        Ok(found.unwrap_or_else(|| AppliedWork::new(name, AppliedWorkSpec::default()).into()))
+        Ok(found.unwrap_or_else(|| AppliedWork::new(name, AppliedWorkSpec::default())))
     }
 
     /// Name of a placement's AppliedWork on this cluster.

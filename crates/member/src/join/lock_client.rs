@@ -185,10 +185,7 @@ impl OwnershipLockClient {
             Some(_) => None,
             None => self.account_owner_reference().await?,
         };
-        let (work, writer) = (
-            next.to_applied_work(read, owner).into(),
-            &self.connection.writer,
-        );
+        let (work, writer) = (next.to_applied_work(read, owner), &self.connection.writer);
         let written = match read {
             Some(_) => writer.replace(&work).await,
             None => writer.create(&work).await,

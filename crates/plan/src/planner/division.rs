@@ -402,11 +402,12 @@ impl<'a> ReplicaDivision<'a> {
 }
 
 fn new_share(workload: &Workload, count: ReplicaCount) -> Share {
-    let mut share = Share::default();
-    share.count = count.all;
-    share.path = (workload.path != DEFAULT_PATH).then(|| workload.path.clone());
-    share.from = (count.pending() > 0).then_some(count.settled);
-    share
+    Share {
+        count: count.all,
+        path: (workload.path != DEFAULT_PATH).then(|| workload.path.clone()),
+        from: (count.pending() > 0).then_some(count.settled),
+        total: None,
+    }
 }
 
 /// The record with these shares. Its serial increases if the cluster gets anything else.

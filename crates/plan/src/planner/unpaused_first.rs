@@ -23,7 +23,7 @@ pub(super) fn schedule(
     let paused = observed
         .clusters
         .iter()
-        .filter(|it| Pause::of(&***it).is_some());
+        .filter(|it| Pause::of(it).is_some());
     let mut avoided = BTreeSet::from_iter(paused.filter_map(|it| it.metadata.name.as_deref()));
     // A cluster whose binding the hub is deleting has lost the placement.
     for binding in existing

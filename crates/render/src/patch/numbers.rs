@@ -121,8 +121,8 @@ fn convert_text(
             format!("{name} needs a whole number; correct the cluster's label or value")
         })?),
         _ if is_built_in && INTEGERS_OR_TEXTS.contains(&name) => integer,
-        _ if !edition.converts_in_any_field()
-            && !(is_built_in && old.is_some_and(Value::is_boolean)) =>
+        _ if !(edition.converts_in_any_field()
+            || is_built_in && old.is_some_and(Value::is_boolean)) =>
         {
             None
         }

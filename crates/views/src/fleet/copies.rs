@@ -108,7 +108,7 @@ pub(super) fn on_cluster(
     let member = objects.clusters.iter().find(|it| it.name_any() == name);
     let cluster = ViewedCluster {
         name,
-        is_paused: member.is_some_and(|it| Pause::of(&**it).is_some()),
+        is_paused: member.is_some_and(|it| Pause::of(it).is_some()),
         objects,
         context,
         names,
@@ -141,11 +141,11 @@ pub(super) fn on_cluster(
 
 impl ViewedCluster<'_> {
     fn copy_of(&self, placement: &Placement, bindings: &[Binding]) -> Option<AppCopy> {
-        let mut listed = entries(&placement).iter();
+        let mut listed = entries(placement).iter();
         if bindings.is_empty() && !listed.any(|it| it.cluster_name.as_deref() == Some(self.name)) {
             return None;
         }
-        let app = AppIdentity::of(&placement);
+        let app = AppIdentity::of(placement);
         let shared = Vec::from_iter(bindings.iter().map(|it| Arc::new(it.clone())));
         let placed = apps::join(placement, &shared, self.objects);
         let overview = placed.overview(self.context);

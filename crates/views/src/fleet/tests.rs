@@ -31,7 +31,7 @@ fn member(words: &str, mut metadata: Value, taints: &Value) -> Arc<MemberCluster
 fn app(name: &str, own: &str, version: &str, on_east: &str) -> Arc<Placement> {
     let entry = json!({ "clusterName": "east", "observedResourceIndex": version, "conditions": conditions(on_east) });
     let status = json!({ "observedResourceIndex": "2", "conditions": conditions(own), "placementStatuses": [entry] });
-    Arc::new(placement(name, &status).into())
+    Arc::new(placement(name, &status))
 }
 
 fn report(subject: FleetSubject, only_unhealthy: bool, objects: &FleetObjects) -> FleetReport {

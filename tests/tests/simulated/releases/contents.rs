@@ -36,7 +36,7 @@ pub(super) const STORIES: [Story; 7] = [
         record: |fleet| {
             ["1", "2"]
                 .into_iter()
-                .for_each(|it| Shop(fleet).install(it))
+                .for_each(|it| Shop(fleet).install(it));
         },
         holds: |fleet| App::named(fleet, "shop").runs_versions("2 2 2"),
         go_on: addon_goes_back_and_is_removed,
@@ -46,7 +46,7 @@ pub(super) const STORIES: [Story; 7] = [
         record: |fleet| {
             ["1", "2"]
                 .into_iter()
-                .for_each(|it| place_folder(fleet, it))
+                .for_each(|it| place_folder(fleet, it));
         },
         holds: |fleet| has_secret(App::named(fleet, "folder"), "2 2 2"),
         go_on: |fleet| folder_changes_and_goes_back(fleet, "folder", place_folder),

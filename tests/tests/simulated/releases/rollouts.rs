@@ -50,7 +50,7 @@ pub(super) const STORIES: [Story; 8] = [
         go_on: |fleet| {
             App::named(fleet, "failed")
                 .tag("b")
-                .runs_versions("2b 2b 2b")
+                .runs_versions("2b 2b 2b");
         },
     },
     Story {

@@ -142,18 +142,19 @@ impl HubWants {
         let bound = self.bound_versions(&key, binding.as_deref(), ids).await?;
         let mut may_pick = false;
         for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
-            let mut reference = Stake::default();
-            reference.reach = reach(placement, id);
-            (reference.selected, reference.is_new) = (decision.selected, decision.is_new);
-            reference.is_in_latest = latest.places(id);
-            // An app that only waits for a Secret will bring no other objects than those that it has.
-            reference.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES
-                && (decision.selection.is_none() || reference.is_in_latest);
-            reference.must_confirm = is_own && assessment.cause != Cause::Evicted;
-            (reference.bound, reference.picked) = (
+            let is_in_latest = latest.places(id);
+            let reference = Stake {
+                reach: reach(placement, id),
+                selected: decision.selected,
+                is_in_latest,
+                is_new: decision.is_new,
+                // An app that only waits for a Secret will bring no other objects than those that it has.
+                has_just_failed: clock::monotonic() < decision.since + FIRST_RETRIES
+                    && (decision.selection.is_none() || is_in_latest),
+                must_confirm: is_own && assessment.cause != Cause::Evicted,
                 bound,
-                Self::cluster_pick_state(binding.as_deref(), decision, may_pick_later),
-            );
+                picked: Self::cluster_pick_state(binding.as_deref(), decision, may_pick_later),
+            };
             if is_own && reference.is_in_latest && bound != Bound::With {
                 let is_undone = self.is_rolled_back(placement, id, bound).await?;
                 assessment.keeps_inherited = is_undone;

@@ -74,7 +74,7 @@ pub(super) fn report_rollback(
         .clusters
         .iter()
         .filter(|it| target.outdated.contains(&it.name_any()));
-    if let Some((name, pause)) = paused.find_map(|it| Some((it.name_any(), Pause::of(&**it)?))) {
+    if let Some((name, pause)) = paused.find_map(|it| Some((it.name_any(), Pause::of(it)?))) {
         new.message += &format!(" Cluster {name} is {pause}; {}", pause.advice(&name));
     }
     new.observed_generation = observed.placement.metadata.generation;

@@ -471,12 +471,14 @@ fn unchanged_clusters<'a>(context: &PlanContext<'a>, run: &UpdateRun) -> HashSet
 }
 
 fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {
-    let mut spec = MetricCheckSpec::default();
-    spec.run_name = run.name_any();
-    spec.run_uid = run.uid().unwrap_or_default();
-    stage.clone_into(&mut spec.stage_name);
-    check.name().clone_into(&mut spec.check_name);
-    spec.dry_run = check.is_dry_run();
+    let spec = MetricCheckSpec {
+        run_name: run.name_any(),
+        run_uid: run.uid().unwrap_or_default(),
+        stage_name: stage.to_owned(),
+        check_name: check.name().to_owned(),
+        dry_run: check.is_dry_run(),
+        ..MetricCheckSpec::default()
+    };
     let scope = Scope::of(run);
     let owner = OwnerReference {
         api_version: UpdateRun::api_version(&scope).into_owned(),

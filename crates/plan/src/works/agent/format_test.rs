@@ -60,7 +60,7 @@ fn order(manifests: &[Arc<Manifest>], known: Known) -> (AgentOrder, Vec<Vec<Valu
     )
 }
 
-fn facts(cause: Cause, wants: Vec<Want>) -> HubFacts {
+fn facts(cause: Cause, wants: &[Want]) -> HubFacts {
     let facts = json!({"cause": cause, "wants": wants, "isKept": false, "keepsInherited": false});
     serde_json::from_value(facts).unwrap()
 }
@@ -221,11 +221,8 @@ fn abridged_report_gives_the_same_status_as_the_whole_result() {
 fn answer_counts_only_for_its_question() {
     let ids = |count: usize| (0..count).map(|at| config(&format!("c{at}")).id);
     let question = Question::new("one".into(), ids(2), Vec::new());
-    let wanted = facts(
-        Cause::Removed,
-        vec![Want::Wanted(ObjectKey::cluster("other"))],
-    );
-    let all = vec![wanted.clone(), facts(Cause::Override, Vec::new())];
+    let wanted = facts(Cause::Removed, &[Want::Wanted(ObjectKey::cluster("other"))]);
+    let all = vec![wanted.clone(), facts(Cause::Override, &[])];
     let answer = Answer::new(&question, all, Vec::new(), Vec::new());
     assert_eq!(answer.facts(&question).unwrap()[&config("c0").id], wanted);
     assert_eq!(

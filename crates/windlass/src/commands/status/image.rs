@@ -25,7 +25,7 @@ pub(crate) async fn show(
     silence::mark_unreachable_clusters(client, placements.iter_mut().collect()).await;
     let mut search = ImageSearch::new(AppNames::among(placements.iter()));
     for placement in placements.iter().filter(|it| may_run(it, query)) {
-        let bindings = read::bindings::<Binding>(client, &placement).await;
+        let bindings = read::bindings::<Binding>(client, placement).await;
         let bindings = bindings
             .and_then(Found::complete)
             .context("reading the bindings")?;

@@ -93,11 +93,11 @@ impl ScreenContent for Placement {
     }
 
     fn line(&self) -> String {
-        progress(&self)
+        progress(self)
     }
 
     fn name(&self) -> String {
-        placement::name(&self)
+        placement::name(self)
     }
 
     fn json(&self) -> Result<String, Failure> {
