@@ -94,15 +94,19 @@ where
     }
 }
 
-/// The object with that name, if there is one.
+/// The object with that name, if there is one. Unlike [`get`], it keeps the managed fields.
 ///
 /// # Errors
-/// See [`ApiError`]; `Rejected` if it can't be read.
+/// See [`ApiError`].
 pub async fn get_opt<K>(api: &Api<K>, name: &str) -> Result<Option<K>, ApiError>
 where
-    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+    K: Clone + DeserializeOwned + std::fmt::Debug + 'static,
 {
-    Ok(get(api, name).await?.complete()?.pop())
+    let mut found = api.get_opt(name).await.map_err(ApiError::from_kube)?;
+    if let Some(object) = &mut found {
+        windlass_migrate::upgrade(object);
+    }
+    Ok(found)
 }
 
 /// Decodes an object that is not a Secret.
