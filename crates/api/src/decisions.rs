@@ -90,7 +90,9 @@ impl Pause {
             Some(newer) if newer > AGENT_PROTOCOL => {
                 "helm upgrade windlass CHART -n fleet-system".to_owned()
             }
-            Some(_) => format!("windlass join {cluster} --pull --image IMAGE"),
+            Some(_) => {
+                format!("windlass join {cluster} --pull --image IMAGE --member-context CONTEXT")
+            }
             None => format!("windlass resume cluster/{cluster}"),
         }
     }

@@ -11,7 +11,10 @@ use crate::Cli;
 use crate::commands::CliCommand;
 
 /// Texts that name a command without suggesting it.
-const MENTIONS: [&str; 2] = ["windlass run approve", r"windlass dashboard form\0"];
+const MENTIONS: [&str; 2] = [
+    "Approved with windlass run approve",
+    r"windlass dashboard form\0",
+];
 
 fn is_product_source(path: &str) -> bool {
     let parts = Vec::from_iter(path.split('/'));

@@ -143,7 +143,7 @@ impl HubWants {
         let mut may_pick = false;
         for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
             let is_in_latest = latest.places(id);
-            let reference = Stake {
+            let mut reference = Stake {
                 reach: reach(placement, id),
                 selected: decision.selected,
                 is_in_latest,

@@ -10,6 +10,7 @@ use windlass_status::runs::has_succeeded;
 
 use super::replicas::{counts, divided};
 use super::world::{World, frozen, pick, pick_among};
+use crate::planner::observed_state::decided::Decided;
 
 impl World {
     fn set_paused(&mut self, cluster: &str, is_paused: bool) {
@@ -380,6 +381,7 @@ fn version_of_a_rollbacks_pause_ends_with_that_pause() {
         let mut world = rolling();
         world.annotate(keys::PAUSE, pause);
         world.annotate(keys::PAUSED_FOR, "0");
+        world.observed.decided = Decided::of(&world.observed);
         let mut written = world.plan().annotations.into_iter();
         let found = written.find_map(|(key, value)| (key == keys::PAUSED_FOR).then_some(value));
         assert_eq!(found, expected, "{pause}");
