@@ -1152,6 +1152,14 @@ spec:
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
+                      type: string
                   type: object
                 type: array
               rollback:
@@ -2453,6 +2461,14 @@ spec:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
+                      type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
                       type: string
                   type: object
                 type: array

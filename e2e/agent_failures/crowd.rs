@@ -114,10 +114,15 @@ async fn start(hub: &Path, crds: &str, names: &[String]) -> Vec<Agent> {
             std::fs::write(&path, config.to_string()).unwrap();
             path
         };
-        let (mut options, port) = (AgentOptions::new(name, write("hub", &config)), free_port());
-        options.kubeconfig = Some(write("member", &own));
-        options.metrics_bind_address = Some((Ipv4Addr::LOCALHOST, port).into());
-        options.leader_election = None;
+        let port = free_port();
+        let options = AgentOptions {
+            name: name.clone(),
+            hub_kubeconfig: write("hub", &config),
+            kubeconfig: Some(write("member", &own)),
+            context: None,
+            metrics_bind_address: Some((Ipv4Addr::LOCALHOST, port).into()),
+            leader_election: None,
+        };
         let agent = tokio::spawn(windlass_agent::run(options, std::future::pending()));
         // Until the agent has bound its port, the next member could get it.
         while tokio::net::TcpStream::connect((Ipv4Addr::LOCALHOST, port))

@@ -13,7 +13,8 @@ use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use windlass_addons::helm::{Limits, Reading, read};
+use windlass_addons::catalogue::Reading;
+use windlass_addons::helm::{Limits, read};
 use windlass_addons::{Source, catalogue::InUse};
 use windlass_api::addon::RepositorySpec;
 use windlass_cluster::clock;

@@ -13,6 +13,33 @@ use windlass_status::Digest;
 use crate::failure::Failure;
 use crate::version::Loose;
 
+/// The result of reading a repository.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Reading {
+    /// The index has not changed since the validators were issued.
+    Unchanged,
+    /// The repository's contents were read.
+    Read {
+        /// The charts in the repository.
+        catalogue: Catalogue,
+        /// The validators to send with the next read, or `None` for a registry.
+        validators: Option<Validators>,
+        /// Versions whose details have not been fetched yet.
+        pending: Pending,
+    },
+}
+
+/// HTTP cache validators, used to ask the server whether the index has changed.
+///
+/// They describe only the index. Read without them after `charts`, `maxVersions` or the versions in use change.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct Validators {
+    /// The `ETag` header.
+    pub etag: Option<String>,
+    /// The `Last-Modified` header.
+    pub last_modified: Option<String>,
+}
+
 /// The charts found by one read of a repository.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Catalogue {

@@ -40,21 +40,11 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use windlass_api::addon::RepositoryStatus;
 use windlass_api::conditions::Status;
-use windlass_api::registry::condition_types;
 use windlass_status::{Digest, conditions as list};
 
 use crate::catalogue::{Pending, Skipped};
 use crate::failure::{Failure, Fault};
 use crate::schedule::{self, MAX_FAILURES, SHORTEST_INTERVAL};
-
-/// Condition type: the repository is usable.
-pub const READY: &str = condition_types::READY;
-/// Condition type: the last attempt read the repository and updated its AddonCharts.
-pub const SYNCED: &str = condition_types::SYNCED;
-/// Condition type: the hub is still working or retrying. It is either True or absent.
-pub const RECONCILING: &str = condition_types::RECONCILING;
-/// Condition type: the user must act. It is either True or absent.
-pub const STALLED: &str = condition_types::STALLED;
 
 /// The inputs of [`evaluate`].
 #[derive(Clone, Debug)]

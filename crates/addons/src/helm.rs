@@ -1,7 +1,7 @@
 //! Reads the `index.yaml` of a classic repository as a stream.
 //!
 //! ```text
-//! server ─▶ chunks ─▶ a few at a time ─▶ thread: unpack ─▶ count, hash ─▶ YAML or JSON ─▶ pieces ─▶ Collector
+//! server ─▶ chunks ─▶ a few at a time ─▶ thread: unpack ─▶ count ─▶ YAML or JSON ─▶ pieces ─▶ Collector
 //! ```
 //!
 //! The whole index is never in memory: only a few chunks, the current entry, and the versions that the
@@ -25,11 +25,10 @@ use tokio::sync::mpsc;
 use tokio::time::timeout_at;
 use url::Url;
 use windlass_cluster::clock;
-use windlass_status::Digest;
 
 use self::body::{ChannelBodyReader, Chunk, DecompressingReader};
 use self::index::{IndexError, IndexParser, VersionRetention};
-use crate::catalogue::{Catalogue, InUse};
+use crate::catalogue::{InUse, Pending, Reading, Validators};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
 use crate::source::Source;
@@ -53,35 +52,6 @@ impl Default for Limits {
             pause: http::PAUSE,
         }
     }
-}
-
-/// HTTP cache validators, used to ask the server whether the index has changed.
-///
-/// They describe only the index. Read without them after `charts`, `maxVersions` or the versions in use change.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct Validators {
-    /// The `ETag` header.
-    pub etag: Option<String>,
-    /// The `Last-Modified` header.
-    pub last_modified: Option<String>,
-}
-
-/// The result of reading an index.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Reading {
-    /// The index has not changed since the validators were issued.
-    Unchanged,
-    /// The index was downloaded and parsed.
-    Read {
-        /// The charts in the index.
-        catalogue: Catalogue,
-        /// The validators to send with the next read.
-        validators: Validators,
-        /// The digest of the decompressed index.
-        digest: Digest,
-        /// The size of the decompressed index.
-        bytes: u64,
-    },
 }
 
 /// Reads a repository's index, with up to three attempts within the source's timeout. Dropping the future stops all
@@ -278,12 +248,10 @@ impl IndexParseJob {
                 Failure::terminal(Fault::IndexTooLarge, message)
             }
         })?;
-        let (digest, bytes) = decoded.finish();
         Ok(Reading::Read {
             catalogue,
-            validators,
-            digest,
-            bytes,
+            validators: Some(validators),
+            pending: Pending::default(),
         })
     }
 }

@@ -38,6 +38,7 @@ pub mod schedule;
 pub mod source;
 pub mod version;
 
+pub use self::catalogue::Reading;
 pub use self::failure::{Failure, Fault};
-pub use self::reading::{Before, Reading, read};
+pub use self::reading::{Before, read};
 pub use self::source::Source;

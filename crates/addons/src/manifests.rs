@@ -190,15 +190,7 @@ impl Content {
     ///
     /// # Errors
     /// If an object has no apiVersion, kind or name. The error names the template.
-    pub fn of(
-        documents: Vec<Document>,
-        namespace: &str,
-        scope_of: &ScopeOf<'_>,
-    ) -> Result<Self, RenderError> {
-        Self::with_hooks(documents, namespace, scope_of, HookPolicy::Skip)
-    }
-
-    pub(crate) fn with_hooks(
+    pub(crate) fn of(
         documents: Vec<Document>,
         namespace: &str,
         scope_of: &ScopeOf<'_>,
@@ -239,18 +231,6 @@ impl Content {
         }
         content.assumed = assumed.into_iter().collect();
         Ok(content)
-    }
-
-    /// Counts the objects by kind.
-    #[must_use]
-    pub fn counts(&self) -> BTreeMap<String, i32> {
-        let mut counts = BTreeMap::new();
-        for object in &self.objects {
-            *counts
-                .entry(ObjectId::of(object).kind.to_owned())
-                .or_default() += 1;
-        }
-        counts
     }
 }
 

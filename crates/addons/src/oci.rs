@@ -46,14 +46,14 @@ use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use url::Url;
-use windlass_api::addon::{ChartSpec, ChartVersion};
+use windlass_api::addon::ChartVersion;
 use windlass_cluster::clock::{self, Instant};
 
 use self::chart::Found;
 pub(crate) use self::chart::resolve_chart_manifest;
 pub(crate) use self::held::check_not_blocked;
 use self::registry::{AT_ONCE, Registry};
-use crate::catalogue::{Catalogue, Collector, InUse, Skipped, is_chart_name};
+use crate::catalogue::{Catalogue, Collector, InUse, Pending, Skipped, is_chart_name};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Http};
 use crate::source::{Source, is_repository_name};
@@ -103,15 +103,6 @@ pub struct Known {
     pub versions: Vec<ChartVersion>,
 }
 
-impl From<&ChartSpec> for Known {
-    fn from(spec: &ChartSpec) -> Self {
-        Self {
-            description: spec.description.clone(),
-            versions: spec.versions.clone(),
-        }
-    }
-}
-
 /// The data from the previous read, by chart name. Leave it empty to force a full read, and after the source has
 /// changed: the same tag at another URL may be a different chart.
 pub type KnownTags = BTreeMap<String, Known>;
@@ -121,10 +112,8 @@ pub type KnownTags = BTreeMap<String, Known>;
 pub struct Reading {
     /// The charts and their versions.
     pub catalogue: Catalogue,
-    /// The number of versions whose details were not fetched. The next read retries them.
-    pub pending: usize,
-    /// The last error from fetching the details of a pending version.
-    pub cause: Option<Failure>,
+    /// The versions whose details were not fetched. The next read retries them.
+    pub pending: Pending,
 }
 
 /// Reads a registry. An error for a single tag doesn't fail the read, unless it is an authentication error. That
@@ -177,8 +166,8 @@ pub async fn read(
             collector.add(name, entry);
         }
         skipped.extend(found.skipped);
-        reading.pending += found.pending;
-        reading.cause = found.cause.or(reading.cause);
+        reading.pending.number += found.pending;
+        reading.pending.cause = found.cause.or(reading.pending.cause);
     }
     reading.catalogue = collector.finish();
     reading.catalogue.skipped.extend(skipped);

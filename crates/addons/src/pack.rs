@@ -26,8 +26,9 @@ use windlass_api::collections::CollectMap;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::ADDON_VOUCHED;
 use windlass_api::text::start_chars;
-use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon, labels};
+use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon};
 use windlass_render::fields::annotation;
 use windlass_render::{ObjectId, open};
 use windlass_status::Digest;
@@ -89,10 +90,10 @@ impl Envelope {
         let mut object = self.to_selected_object();
         let metadata = json!({
             "name": self.name,
-            "labels": { labels::ADDON: addon_label(&mark.addon) },
+            "labels": { keys::ADDON: addon_label(&mark.addon) },
             "annotations": {
-                labels::ADDON_RENDER: mark.render.to_string(),
-                labels::ADDON_PARTS: parts.to_string(),
+                keys::ADDON_RENDER: mark.render.to_string(),
+                keys::ADDON_PARTS: parts.to_string(),
             },
             "ownerReferences": [mark.owner],
         });
@@ -110,7 +111,7 @@ impl Envelope {
             "apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
             "kind": self.kind(),
             "metadata": {
-                "name": self.name, "namespace": self.namespace, "annotations": {labels::ADDON_VOUCHED: ""},
+                "name": self.name, "namespace": self.namespace, "annotations": {ADDON_VOUCHED: ""},
             },
             "data": self.data,
         })
@@ -272,7 +273,7 @@ fn fill_envelopes(
     Ok(envelopes.collect())
 }
 
-/// Returns the value of [`labels::ADDON`]: the Addon's name, shortened if it is too long for a label.
+/// Returns the value of [`keys::ADDON`]: the Addon's name, shortened if it is too long for a label.
 #[must_use]
 pub(crate) fn addon_label(addon: &str) -> String {
     truncate_with_hash(addon, LONGEST_NAME)

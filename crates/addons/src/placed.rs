@@ -25,20 +25,18 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::addon::AddonStatus;
 use windlass_api::conditions::Status;
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_status::NewCondition;
 use windlass_status::conditions::time;
 
-use crate::evaluate::{READY, RECONCILING, STALLED};
 use crate::render_error::RenderError;
 use crate::schedule;
 
 pub use self::clock::{Terms, again};
 pub use self::message::Message;
 
-/// Condition type: the chart is rendered and passed to the placement.
-pub(crate) const RENDERED: &str = condition_types::RENDERED;
 /// Maximum length of `status.summary`, in bytes. A condition has the same limit.
 const LONGEST_SUMMARY: usize = 32_768;
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
@@ -89,9 +87,6 @@ impl Why {
         }
     }
 }
-
-/// The reason of Ready if the render is available on all reachable clusters, but some clusters are unreachable.
-pub const CLUSTER_UNREACHABLE: &str = reasons::CLUSTER_UNREACHABLE;
 
 /// The state of an Addon's placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -189,7 +184,7 @@ fn conditions(
     };
     let mut all = vec![
         build(READY, ready.is, &ready.why),
-        build(RENDERED, rendered.is, &rendered.why),
+        build(condition_types::RENDERED, rendered.is, &rendered.why),
     ];
     match ready.extra {
         ExtraCondition::Nothing => {}
@@ -237,7 +232,7 @@ fn assess_rendered_and_ready(inputs: &Inputs<'_>) -> (ConditionAssessment, Condi
         Outcome::Failed(why, _) => return both(Status::False, why, ExtraCondition::Retrying),
         Outcome::Rendered(placed) => placed,
     };
-    let rendered = Why::new(RENDERED, rendered_message(inputs.known));
+    let rendered = Why::new(condition_types::RENDERED, rendered_message(inputs.known));
     let rendered = assess(Status::True, &rendered, ExtraCondition::Nothing);
     let no = |reason, message: &Message, extra| {
         assess(Status::False, &Why::new(reason, message.clone()), extra)

@@ -1,26 +1,10 @@
 //! Reads a repository with either protocol, classic or OCI.
 
-use crate::catalogue::{Catalogue, InUse, Pending};
+use crate::catalogue::{InUse, Reading, Validators};
 use crate::failure::Failure;
-use crate::helm::{self, Validators};
+use crate::helm;
 use crate::oci::{self, KnownTags};
 use crate::source::{Protocol, Source};
-
-/// The result of reading a repository.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Reading {
-    /// The index has not changed since the validators were issued.
-    Unchanged,
-    /// The repository's contents were read.
-    Read {
-        /// The charts in the repository.
-        catalogue: Catalogue,
-        /// The validators to send with the next read, or `None` for a registry.
-        validators: Option<Validators>,
-        /// Versions whose details have not been fetched yet.
-        pending: Pending,
-    },
-}
 
 /// Data from the previous read, used to avoid requests.
 #[derive(Clone, Debug, Default)]
@@ -39,19 +23,7 @@ pub async fn read(source: &Source, in_use: &InUse, before: &Before) -> Result<Re
     match source.protocol {
         Protocol::Helm => {
             let known = before.validators.as_ref();
-            let limits = helm::Limits::default();
-            Ok(match helm::read(source, in_use, known, &limits).await? {
-                helm::Reading::Unchanged => Reading::Unchanged,
-                helm::Reading::Read {
-                    catalogue,
-                    validators,
-                    ..
-                } => Reading::Read {
-                    catalogue,
-                    validators: Some(validators),
-                    pending: Pending::default(),
-                },
-            })
+            helm::read(source, in_use, known, &helm::Limits::default()).await
         }
         Protocol::Oci => {
             let limits = oci::Limits::default();
@@ -59,10 +31,7 @@ pub async fn read(source: &Source, in_use: &InUse, before: &Before) -> Result<Re
             Ok(Reading::Read {
                 catalogue: reading.catalogue,
                 validators: None,
-                pending: Pending {
-                    number: reading.pending,
-                    cause: reading.cause,
-                },
+                pending: reading.pending,
             })
         }
     }

@@ -153,17 +153,6 @@ pub struct Rendered {
     pub helm_version: String,
 }
 
-impl Rendered {
-    /// Returns the digest of the objects. If it differs between two renders with the same inputs, the chart uses random
-    /// values or dates.
-    #[must_use]
-    pub fn digest(&self) -> Digest {
-        let objects = self.content.objects.iter().cloned().collect::<Value>();
-        let namespace = self.content.namespace.clone();
-        Digest::of_json(&json!([objects, namespace]))
-    }
-}
-
 /// What one run of Helm gets besides the [`RenderRequest`].
 #[derive(Clone, Copy, Default)]
 pub(crate) struct HelmRunOptions<'a> {
@@ -327,7 +316,7 @@ impl Renderer {
         }
         Ok(HelmRunOutput {
             rendered: Rendered {
-                content: Content::with_hooks(documents, &request.namespace, scope_of, run.hooks)?,
+                content: Content::of(documents, &request.namespace, scope_of, run.hooks)?,
                 helm_version: helm.version,
             },
             lookups: server.lookups().record(),

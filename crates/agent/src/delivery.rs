@@ -48,7 +48,7 @@ use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};
 use self::reporter::Reporter;
 use self::sync::{AgentSyncEngine, AgentSyncResult, PlacementSyncState};
-use self::work::{BY_PLACEMENT, HubWork};
+use self::work::{BY_PLACEMENT, HubWork, StoredDesiredState};
 
 /// How long a new leader waits for the hub before it uses its copies, which may be outdated.
 const HUB_WAIT: Duration = Duration::from_secs(5);
@@ -209,7 +209,7 @@ impl Delivery {
 
     /// Waits for the first lists of AppliedWorks and Works.
     pub(crate) async fn wait_listed(&self) {
-        self.engine.member().wait_for_works().await;
+        self.engine.member.wait_for_works().await;
         self.works.wait_synced_or_failed().await;
     }
 
@@ -219,7 +219,7 @@ impl Delivery {
 
     /// The placements that run here and are not known to have a Work, with their UIDs; none before the first list.
     pub(crate) fn possible_orphans(&self) -> Option<BTreeMap<ObjectKey, String>> {
-        let mut all = self.engine.member().running_placements()?;
+        let mut all = self.engine.member.running_placements()?;
         if self.has_current_works() {
             all.retain(|it, _| {
                 self.works
@@ -231,7 +231,7 @@ impl Delivery {
     }
 
     pub(crate) fn member(&self) -> &Member {
-        self.engine.member()
+        &self.engine.member
     }
 
     /// Closes the queues, so that no new sync starts.
@@ -244,7 +244,7 @@ impl Delivery {
     pub(crate) fn stop(&self) {
         self.works.stop();
         self.copies.stop();
-        self.engine.member().stop();
+        self.engine.member.stop();
     }
 
     /// Loads the copies, and starts with them if the hub does not answer.
@@ -340,7 +340,7 @@ impl Delivery {
         let is_confirmed = head.is_some() && self.works.failure().is_none();
         let parent = &progress.loaded.desired_state.parent;
         progress.work = self.engine.applied_work_name(name, parent).await?;
-        if !is_confirmed && !self.engine.member().has_work(&progress.work).await? {
+        if !is_confirmed && !self.engine.member.has_work(&progress.work).await? {
             return Ok(Next::Backoff(Some(HUB_WAIT)));
         }
         let others = head.iter().flat_map(|head| self.sibling_work_names(head));
@@ -365,11 +365,7 @@ impl Delivery {
             self.forget(name).await;
         }
         self.copies.delete(name).await?;
-        let find = |name: &str| {
-            self.works
-                .get(&ObjectKey::namespaced(&self.namespace, name))
-        };
-        let stored = work::assemble_desired_state(head, find);
+        let stored = self.stored_desired_state(head);
         let Some(loaded) = stored.and_then(|it| LoadedDesiredState::of(&it, &self.rules)) else {
             return Ok(Next::Event);
         };
@@ -379,7 +375,7 @@ impl Delivery {
             .lock()
             .insert(name.to_owned(), work.clone());
         let ids = loaded.manifests.iter().map(|it| it.id.clone()).collect();
-        let observed = self.engine.member().observe_copy(&work, ids).await?;
+        let observed = self.engine.member.observe_copy(&work, ids).await?;
         if let Some(copy) = &mut report.findings.found {
             copy.is_available = observed.is_available == Some(true);
         }
@@ -392,6 +388,11 @@ impl Delivery {
         };
         self.reporter.enqueue_result(name, result);
         Ok(Next::Event.sooner(observed.retry))
+    }
+
+    fn stored_desired_state(&self, head: &HubWork) -> Option<StoredDesiredState> {
+        let key = |name: &str| ObjectKey::namespaced(&self.namespace, name);
+        work::assemble_desired_state(head, |name| self.works.get(&key(name)))
     }
 
     /// The names of the placement's other Works.
@@ -414,11 +415,7 @@ impl Delivery {
         {
             return Ok(());
         }
-        let find = |name: &str| {
-            self.works
-                .get(&ObjectKey::namespaced(&self.namespace, name))
-        };
-        let Some(stored) = work::assemble_desired_state(head, find) else {
+        let Some(stored) = self.stored_desired_state(head) else {
             return Ok(());
         };
         let Some(loaded) = LoadedDesiredState::of(&stored, &self.rules) else {
@@ -439,7 +436,7 @@ impl Delivery {
         let waiting = self.waiting_copies.lock().remove(name);
         let delivered = self.replace_sync_state(name, None).map(|it| it.work);
         if let Some(work) = delivered.or(waiting) {
-            self.engine.member().forget(&work).await;
+            self.engine.member.forget(&work).await;
         }
         self.reporter.forget(name);
     }

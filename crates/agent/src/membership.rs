@@ -45,8 +45,9 @@ const LIST_WAIT: Duration = Duration::from_secs(3);
 /// Minimum time between a heartbeat and a report of changes, so that many new nodes cause few writes.
 const SPACING: Duration = Duration::from_secs(1);
 
-/// What [`MembershipController`] works with.
-pub(crate) struct MembershipDependencies {
+/// What the leading agent works with.
+#[derive(Clone)]
+pub(crate) struct AgentParts {
     pub instructions: InternalMemberClusterWatch,
     pub hub: Writer,
     pub member: Writer,
@@ -71,7 +72,7 @@ struct LastHeartbeat {
 
 /// The leader's loop.
 pub(crate) struct MembershipController {
-    parts: MembershipDependencies,
+    parts: AgentParts,
     collector: Collector,
     /// The UID of the cluster's namespace `kube-system`.
     uid: Option<String>,
@@ -85,7 +86,7 @@ pub(crate) struct MembershipController {
 
 impl MembershipController {
     /// Follows the instructions for as long as the process runs.
-    pub(crate) async fn run(parts: MembershipDependencies, collector: Collector) {
+    pub(crate) async fn run(parts: AgentParts, collector: Collector) {
         let this = Self {
             parts,
             collector,

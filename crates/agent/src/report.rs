@@ -3,14 +3,14 @@
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
-use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
+use windlass_api::registry::keys::CLUSTER_UID;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::Usage;
 use windlass_member::properties::{
-    COLLECTED, Custom, HostingState, NODE_COUNT, VERSION, collected, set_value,
+    Custom, HostingState, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::agent::AgentKind;
@@ -130,7 +130,13 @@ pub(crate) fn joined_status(
     let refusal = facts.refusal.as_deref().filter(|_| facts.usage.is_none());
     if facts.usage.is_some() || refusal.is_some() {
         let (is_collected, reason, message) = collected(refusal);
-        put(list, COLLECTED, is_collected, reason, message);
+        put(
+            list,
+            condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+            is_collected,
+            reason,
+            message,
+        );
     }
     if let Some(custom) = &facts.custom {
         custom.apply(

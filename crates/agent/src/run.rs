@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
 use prometheus::IntGauge;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, names};
@@ -17,10 +16,10 @@ use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Se
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ConnectOptions, Writer};
 
-use crate::connection::{CredentialValidity, HubCredentialManager, HubLink};
+use crate::connection::{HubCredentialManager, HubLink};
 use crate::delivery::{Delivery, DeliveryOptions};
 use crate::instructions::InternalMemberClusterWatch;
-use crate::membership::{MembershipController, MembershipDependencies};
+use crate::membership::{AgentParts, MembershipController};
 
 const IDENTITY: Identity = Identity {
     field_manager: names::AGENT,
@@ -46,21 +45,6 @@ pub struct AgentOptions {
     pub metrics_bind_address: Option<SocketAddr>,
     /// Timing of the leader election on the member. With `None`, this process leads without an election.
     pub leader_election: Option<Timing>,
-}
-
-impl AgentOptions {
-    /// The default options: with a leader election, and without metrics.
-    #[must_use]
-    pub fn new(name: impl Into<String>, hub_kubeconfig: impl Into<PathBuf>) -> Self {
-        Self {
-            name: name.into(),
-            hub_kubeconfig: hub_kubeconfig.into(),
-            kubeconfig: None,
-            context: None,
-            metrics_bind_address: None,
-            leader_election: Some(Timing::default()),
-        }
-    }
 }
 
 /// Runs the agent until `shutdown` is done. Several agents can run in one process.
@@ -112,10 +96,11 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
         gate,
         changed: changed.clone(),
     };
-    let agent = AgentProcess {
+    let agent = AgentParts {
         delivery: Delivery::new(&delivery, &process.setup.registry)?,
         instructions,
         hub: writer,
+        member: process.writer.clone(),
         validity: credentials.validity(),
         changed,
     };
@@ -132,15 +117,7 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
     result
 }
 
-struct AgentProcess {
-    delivery: Arc<Delivery>,
-    instructions: InternalMemberClusterWatch,
-    hub: Writer,
-    validity: Arc<Mutex<CredentialValidity>>,
-    changed: Signal,
-}
-
-impl Controllers for AgentProcess {
+impl Controllers for AgentParts {
     type Error = ProcessError;
 
     async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), ProcessError> {
@@ -152,15 +129,8 @@ impl Controllers for AgentProcess {
             .member()
             .start_collector(Arc::new(move || changed.notify()));
         self.delivery.run(workers);
-        let parts = MembershipDependencies {
-            instructions: self.instructions.clone(),
-            hub: self.hub.clone(),
-            member: process.writer.clone(),
-            delivery: Arc::clone(&self.delivery),
-            validity: Arc::clone(&self.validity),
-            changed: self.changed.clone(),
-        };
-        workers.spawn("membership", MembershipController::run(parts, collector));
+        let membership = MembershipController::run(self.clone(), collector);
+        workers.spawn("membership", membership);
         Ok(())
     }
 

@@ -4,9 +4,8 @@
 //! before it applies anything, even if Works are already waiting.
 
 use kube::ResourceExt;
-use windlass_api::labels::CLUSTER_UID;
 use windlass_api::pull::InternalMemberCluster;
-use windlass_member::claim::HUB_UID;
+use windlass_api::registry::keys::{CLUSTER_UID, HUB_UID};
 
 /// Where the agent runs.
 #[derive(Clone, Debug, PartialEq, Eq)]

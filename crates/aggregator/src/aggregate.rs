@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::{
@@ -11,6 +10,7 @@ use windlass_api::placement::{
     ResourceIdentifier, RolloutStrategyType,
 };
 use windlass_api::raw::stored_size;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, text};
@@ -40,21 +40,8 @@ pub struct Aggregate {
     pub omitted_clusters: usize,
     /// Selected resources without an entry, to limit the size.
     pub omitted_resources: usize,
-    /// Number of selected clusters, by state.
-    pub clusters: Counts,
     /// Whether every condition of the chain is True, so that the desired state runs everywhere.
     pub completed: bool,
-}
-
-/// Number of selected clusters, by state. Each is counted once.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// A condition is False.
-    pub failing: usize,
-    /// A condition is Unknown, or (RollingUpdate) the cluster is not on the latest snapshot.
-    pub changing: usize,
-    /// Every condition is True.
-    pub settled: usize,
 }
 
 /// Computes the status of a placement.
@@ -161,7 +148,6 @@ fn lacks_cluster_names(policy: Option<&PlacementPolicy>) -> bool {
 /// The status while scheduling is incomplete. It still reports the current state, per cluster and in total.
 fn aggregate_while_scheduling(
     view: &AggregateView<'_>,
-
     unreachable: &Unreachable<'_>,
     scheduled: Status,
     message: &str,
@@ -169,7 +155,6 @@ fn aggregate_while_scheduling(
 ) -> Aggregate {
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
-
         return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now);
     };
     let scheduled = not_scheduled_condition(view, scheduled, message.to_owned());
@@ -270,7 +255,7 @@ fn aggregate_decisions(
     out.status.conditions = Some(build_placement_conditions(view, scheduled, rollup, now));
     let entries = clusters
         .into_iter()
-        .map(|cluster| out.count_and_prioritize(view, cluster));
+        .map(|cluster| prioritize(view, cluster));
     let slots = slots
         .into_iter()
         .map(|slot| PrioritizedEntry::new(EntryPriority::Unfilled, slot));
@@ -278,6 +263,36 @@ fn aggregate_decisions(
     out.fill_resources(view, resources, &entries);
     let available = out.fill_entries(view, entries);
     out.record_omissions(view, available, now)
+}
+
+/// A cluster's entry with its importance.
+fn prioritize(view: &AggregateView<'_>, cluster: ClusterStatusEntry<'_>) -> PrioritizedEntry {
+    let rolling = view.strategy == RolloutStrategyType::RollingUpdate;
+    let class = if cluster.has_condition_with_status(Status::False) {
+        // During a large rollout, most False conditions only say that something is in progress.
+        match failing_entry(&cluster.entry) {
+            Some(_) => EntryPriority::Failing,
+            None => EntryPriority::Changing,
+        }
+    } else if cluster.has_condition_with_status(Status::Unknown)
+        || rolling && cluster.target != ClusterVersionState::Current
+    {
+        EntryPriority::Changing
+    } else {
+        EntryPriority::Settled
+    };
+    let entry = cluster.entry;
+    let list = entry.conditions.as_deref().unwrap_or_default();
+    let class = if conditions::is_true(list, WORKLOAD_FAILING) {
+        EntryPriority::Failing
+    } else if reachable::mark_of(&entry).is_some() {
+        class.min(EntryPriority::Changing)
+    } else if short::listed_objects(&entry).is_some() {
+        class.min(EntryPriority::Differing)
+    } else {
+        class
+    };
+    PrioritizedEntry::new(class, entry)
 }
 
 /// Copies the condition that says why a workload is not available.
@@ -429,7 +444,6 @@ impl Aggregate {
             status,
             omitted_clusters: 0,
             omitted_resources: 0,
-            clusters: Counts::default(),
             completed: false,
         }
     }
@@ -455,43 +469,6 @@ impl Aggregate {
         )];
         self.omitted_resources = list.len() - kept.len();
         self.status.selected_resources = (!kept.is_empty()).then(|| kept.to_vec());
-    }
-
-    /// Counts a cluster, and returns its entry with its importance.
-    fn count_and_prioritize(
-        &mut self,
-        view: &AggregateView<'_>,
-        cluster: ClusterStatusEntry<'_>,
-    ) -> PrioritizedEntry {
-        let rolling = view.strategy == RolloutStrategyType::RollingUpdate;
-        let class = if cluster.has_condition_with_status(Status::False) {
-            self.clusters.failing += 1;
-            // During a large rollout, most False conditions only say that something is in progress.
-            match failing_entry(&cluster.entry) {
-                Some(_) => EntryPriority::Failing,
-                None => EntryPriority::Changing,
-            }
-        } else if cluster.has_condition_with_status(Status::Unknown)
-            || rolling && cluster.target != ClusterVersionState::Current
-        {
-            self.clusters.changing += 1;
-            EntryPriority::Changing
-        } else {
-            self.clusters.settled += 1;
-            EntryPriority::Settled
-        };
-        let entry = cluster.entry;
-        let list = entry.conditions.as_deref().unwrap_or_default();
-        let class = if conditions::is_true(list, WORKLOAD_FAILING) {
-            EntryPriority::Failing
-        } else if reachable::mark_of(&entry).is_some() {
-            class.min(EntryPriority::Changing)
-        } else if short::ObjectListKind::of(&entry).is_some() {
-            class.min(EntryPriority::Differing)
-        } else {
-            class
-        };
-        PrioritizedEntry::new(class, entry)
     }
 
     /// Adds the entries that fit, and notes in the Scheduled message what was left out. Returns how many of the omitted

@@ -162,8 +162,7 @@ fn choose_detail_levels(
         true => space.raise_detail_level(of(EntryPriority::Changing), EntryDetailLevel::Full),
         false => {
             // Only the minimal form says that objects differ without listing them.
-            let lists_nothing =
-                |at: &usize| short::ObjectListKind::of(&entries[*at].entry).is_none();
+            let lists_nothing = |at: &usize| short::listed_objects(&entries[*at].entry).is_none();
             space.raise_detail_level(
                 of(EntryPriority::Changing).filter(lists_nothing),
                 EntryDetailLevel::Brief,

@@ -12,8 +12,11 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{AWAITS_CHANGE, Reason, SCHEDULED, Stage, Status};
-use windlass_api::placement::{PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType};
+use windlass_api::conditions::{AWAITS_CHANGE, Reason, Stage, Status};
+use windlass_api::placement::{
+    OmittedDetail, PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType,
+};
+use windlass_api::registry::condition_types::SCHEDULED;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -166,11 +169,9 @@ pub(crate) fn unfilled_entry(
 /// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
 #[must_use]
 pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
-    match entry.conditions.as_deref().unwrap_or_default() {
-        // A minimal entry records the pending change in its only message.
-        [only] if only.message == condition_types::CHANGE_PENDING => true,
-        all => conditions::is_true(all, condition_types::CHANGE_PENDING),
-    }
+    let all = entry.conditions.as_deref().unwrap_or_default();
+    entry.omits == Some(OmittedDetail::Change)
+        || conditions::is_true(all, condition_types::CHANGE_PENDING)
 }
 
 /// Name of the snapshot with the given index, from the binding's spec or else from its status.

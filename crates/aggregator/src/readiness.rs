@@ -110,7 +110,7 @@ impl Readiness {
         } else if decisive.reason == Reason::InvalidResourceSelectors.as_str() {
             with(State::Stalled)
         } else {
-            timed_out(status, |_| true).unwrap_or_else(|| with(State::Reconciling))
+            timed_out(status).unwrap_or_else(|| with(State::Reconciling))
         }
     }
 
@@ -118,7 +118,7 @@ impl Readiness {
     /// none.
     #[must_use]
     pub fn reported(placement: &Placement) -> Option<Self> {
-        let list = placement.status.as_ref()?.conditions.as_deref()?;
+        let list = placement.conditions();
         let ready = conditions::find(list, State::Ready.as_str())
             .filter(|ready| ready.observed_generation >= placement.metadata.generation)?;
         let mut states = State::ALL.into_iter();
@@ -210,13 +210,9 @@ pub fn clear(status: &mut PlacementStatus) {
     }
 }
 
-/// Returns Stalled if a cluster that passes the filter `counts` has timed out. A timeout of an older version is
-/// ignored, because the new version may fix it.
-#[must_use]
-pub(crate) fn timed_out(
-    status: &PlacementStatus,
-    counts: impl Fn(&str) -> bool,
-) -> Option<Readiness> {
+/// Returns Stalled if a cluster has timed out. A timeout of an older version is ignored, because the new version may
+/// fix it.
+fn timed_out(status: &PlacementStatus) -> Option<Readiness> {
     let number = |index: &Option<String>| index.as_ref()?.parse::<u64>().ok();
     let mut entries = status.placement_statuses.iter().flatten();
     // During an update run, the clusters have different versions, and the placement has no index.
@@ -232,7 +228,7 @@ pub(crate) fn timed_out(
         if has_reported && number(&entry.observed_resource_index) != newest {
             return None;
         }
-        let cluster = entry.cluster_name.as_deref().filter(|name| counts(name))?;
+        let cluster = entry.cluster_name.as_deref()?;
         let message = format!("Cluster {cluster}: {}", late.message);
         Some(Readiness::new(State::Stalled, TIMEOUT, &message))
     })
@@ -266,8 +262,7 @@ mod tests {
                 {"clusterName": "b", "observedResourceIndex": late, "conditions": list("", "Available=False/Timeout/2")},
             ]});
             let status: PlacementStatus = serde_json::from_value(status).unwrap();
-            assert_eq!(timed_out(&status, |_| true).is_some(), is_stalled, "{late}");
-            assert_eq!(timed_out(&status, |cluster| cluster == "a"), None);
+            assert_eq!(timed_out(&status).is_some(), is_stalled, "{late}");
         }
     }
 

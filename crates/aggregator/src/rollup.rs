@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status};
 use windlass_api::scoped::Scope;
+use windlass_api::text;
 
 use crate::cluster::{ClusterStatusEntry, ClusterVersionState};
 use crate::view::{AggregateView, ExternalUnset, StatusForm};
@@ -175,7 +176,7 @@ fn all_true_condition(stage: Stage, clusters: &[ClusterStatusEntry<'_>]) -> Roll
             1 => "No overrides apply to the cluster".to_owned(),
             number => format!(
                 "No overrides apply to any of {}",
-                words::format_cluster_count(number)
+                text::count(number, "cluster")
             ),
         };
     }
@@ -242,8 +243,8 @@ fn index_mismatch_message(view: &AggregateView<'_>, clusters: &[ClusterStatusEnt
         .into_iter()
         .take(NAMED)
         .map(|(index, count)| match index {
-            Some(index) => format!("version {index} on {}", words::format_cluster_count(count)),
-            None => format!("none on {}", words::format_cluster_count(count)),
+            Some(index) => format!("version {index} on {}", text::count(count, "cluster")),
+            None => format!("none on {}", text::count(count, "cluster")),
         })
         .collect();
     if more > 0 {

@@ -1,62 +1,38 @@
 //! Shorter forms of a cluster's entry. The cluster's binding has the details.
 
 use windlass_api::Condition;
-use windlass_api::conditions::{BindingReason, SCHEDULED, Stage, Status};
-use windlass_api::placement::PerClusterPlacementStatus as Entry;
-use windlass_api::registry::condition_types;
+use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::placement::{OmittedDetail, PerClusterPlacementStatus as Entry};
+use windlass_api::registry::condition_types::SCHEDULED;
 use windlass_status::conditions::status;
 
 use crate::cluster::is_change_pending;
 use crate::reachable;
 
-/// The objects that a full entry lists.
-#[derive(Clone, Copy)]
-pub(crate) enum ObjectListKind {
-    Diffed,
-    Drifted,
-    Leftovers,
-}
-
-impl ObjectListKind {
-    /// The first kind of object list that the entry contains.
-    pub(crate) fn of(entry: &Entry) -> Option<Self> {
-        let lists = [
-            (Self::Diffed, entry.diffed_placements.is_some()),
-            (Self::Drifted, entry.drifted_placements.is_some()),
-            (Self::Leftovers, entry.leftover_placements.is_some()),
-        ];
-        lists
-            .into_iter()
-            .find_map(|(list, has)| has.then_some(list))
-    }
-
-    /// The message that replaces the list in a minimal entry, and what it means.
-    const fn marker_and_meaning(self) -> (&'static str, &'static str) {
-        match self {
-            Self::Diffed => ("Differs", "objects differ; the binding lists them"),
-            Self::Drifted => ("Drifted", "objects have drifted; the binding lists them"),
-            Self::Leftovers => (
-                "Leftovers",
-                "objects are not deleted yet; the binding lists them",
-            ),
-        }
-    }
+/// The first kind of object list that the entry contains.
+pub(crate) fn listed_objects(entry: &Entry) -> Option<OmittedDetail> {
+    let lists = [
+        (OmittedDetail::Diffs, entry.diffed_placements.is_some()),
+        (OmittedDetail::Drift, entry.drifted_placements.is_some()),
+        (
+            OmittedDetail::Leftovers,
+            entry.leftover_placements.is_some(),
+        ),
+    ];
+    lists
+        .into_iter()
+        .find_map(|(list, has)| has.then_some(list))
 }
 
 /// Says which objects a short entry would list if it had the space. None if there are none, or the entry is not short.
 #[must_use]
 pub fn unlisted_objects(entry: &Entry) -> Option<&'static str> {
-    let [only] = entry.conditions.as_deref()? else {
-        return None;
-    };
-    let mut all = [
-        ObjectListKind::Diffed,
-        ObjectListKind::Drifted,
-        ObjectListKind::Leftovers,
-    ]
-    .map(ObjectListKind::marker_and_meaning)
-    .into_iter();
-    all.find_map(|(word, text)| (word == only.message).then_some(text))
+    match entry.omits? {
+        OmittedDetail::Change => None,
+        OmittedDetail::Diffs => Some("objects differ; the binding lists them"),
+        OmittedDetail::Drift => Some("objects have drifted; the binding lists them"),
+        OmittedDetail::Leftovers => Some("objects are not deleted yet; the binding lists them"),
+    }
 }
 
 /// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
@@ -88,23 +64,20 @@ pub(crate) fn brief_entry(entry: &Entry) -> Entry {
 }
 
 /// The name, the index and one condition without its message: Reachable if that is False, and else the last one.
-/// There is no room for the condition ChangePending or for lists of objects, so one word in the message stands for them.
+/// There is no room for the condition ChangePending or for lists of objects, so `omits` stands for them.
 pub(crate) fn minimal_entry(entry: &Entry) -> Entry {
     let last = entry.conditions.iter().flatten().next_back();
     let kept = reachable::mark_of(entry).or(last).map(|kept| Condition {
-        type_: kept.type_.clone(),
-        status: kept.status.clone(),
-        reason: kept.reason.clone(),
-        message: match is_change_pending(entry) {
-            true => condition_types::CHANGE_PENDING.to_owned(),
-            false => ObjectListKind::of(entry)
-                .map_or("", |list| list.marker_and_meaning().0)
-                .to_owned(),
-        },
-        observed_generation: kept.observed_generation,
-        last_transition_time: kept.last_transition_time.clone(),
+        message: String::new(),
+        ..kept.clone()
     });
-    entry_with_conditions(entry, kept.map(|kept| vec![kept]))
+    Entry {
+        omits: match is_change_pending(entry) {
+            true => Some(OmittedDetail::Change),
+            false => listed_objects(entry),
+        },
+        ..entry_with_conditions(entry, kept.map(|kept| vec![kept]))
+    }
 }
 
 fn entry_with_conditions(entry: &Entry, conditions: Option<Vec<Condition>>) -> Entry {

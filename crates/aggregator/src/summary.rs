@@ -11,22 +11,16 @@ mod progress;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Write};
+use std::fmt;
 
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
-use windlass_api::registry::reasons;
 use windlass_api::text;
 
 pub use self::progress::{Progress, Report};
 use crate::view::Mode;
-
-/// The reason of `Ready` while the rollout continues and nothing blocks it.
-pub const PROGRESSING: &str = reasons::PROGRESSING;
-/// The reason of `Ready` if only unreachable clusters keep it from being True.
-pub const READY_WHERE_REACHABLE: &str = reasons::READY_WHERE_REACHABLE;
 
 /// How many problems a summary explains, and how many clusters it names for each.
 const SHOWN: usize = 3;
@@ -217,15 +211,6 @@ impl Summary {
         self
     }
 
-    /// The sentence "8 of 40 clusters have version 3, 32 waiting."
-    #[must_use]
-    pub fn counts_sentence(&self) -> String {
-        let mut text = String::new();
-        self.write_counts(&mut text)
-            .map(|()| text)
-            .unwrap_or_default()
-    }
-
     /// How many clusters are in each state.
     #[must_use]
     pub const fn counts(&self) -> Counts {
@@ -325,7 +310,9 @@ impl Summary {
         self.takes_room && self.counts.waiting > 0 && self.counts.updating == 0
     }
 
-    fn write_counts(&self, out: &mut impl Write) -> fmt::Result {
+    /// The sentence "8 of 40 clusters have version 3, 32 waiting."
+    #[must_use]
+    pub fn counts_sentence(&self) -> String {
         let counts = self.counts;
         // Some of them may never have had the version that a rollback takes away.
         let have = text::agree(counts.updated, "has", "have");
@@ -338,7 +325,7 @@ impl Summary {
             (Mode::ReportDiff, Goal::Index(index)) => format!("compared with version {index}"),
         };
         let total = text::count(counts.total, "cluster");
-        write!(out, "{} of {total} {done}", counts.updated)?;
+        let mut parts = vec![format!("{} of {total} {done}", counts.updated)];
         for (number, least, state) in [
             // Omit a count of one, because the summary has already named that cluster.
             (counts.failing, 2, "failing"),
@@ -347,10 +334,10 @@ impl Summary {
             (counts.unreachable, 1, "unreachable"),
         ] {
             if number >= least {
-                write!(out, ", {number} {state}")?;
+                parts.push(format!("{number} {state}"));
             }
         }
-        out.write_char('.')
+        parts.join(", ") + "."
     }
 }
 
@@ -379,7 +366,7 @@ impl fmt::Display for Summary {
                 group.text
             )?;
         }
-        self.write_counts(out)?;
+        out.write_str(&self.counts_sentence())?;
         if self.has_timed_out {
             out.write_str(match self.goal {
                 Goal::Rollback(_) => " The rollback has timed out.",

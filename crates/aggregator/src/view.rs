@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use windlass_api::conditions::{SCHEDULED, Stage, Status};
+use windlass_api::conditions::{Stage, Status};
 use windlass_api::placement::{
     ApplyStrategy, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
     RolloutStrategyType,
 };
+use windlass_api::registry::condition_types::SCHEDULED;
 use windlass_api::scoped::{Binding, PolicySnapshot, Scope};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_status::defaults::{self, EffectiveApply};

@@ -66,14 +66,9 @@ pub(crate) fn condition_message(stage: Stage, status: Status, clusters: &str) ->
 pub(crate) fn format_cluster_list(names: &[&str]) -> String {
     format!(
         "{}: {}",
-        format_cluster_count(names.len()),
+        text::count(names.len(), "cluster"),
         text::some_of(names, NAMED)
     )
-}
-
-/// Formats a number of clusters, such as "5 clusters".
-pub(crate) fn format_cluster_count(clusters: usize) -> String {
-    text::count(clusters, "cluster")
 }
 
 /// Formats the total number of clusters, such as "all 5 clusters" or "1 cluster".
@@ -81,7 +76,7 @@ pub(crate) fn format_all_clusters(clusters: usize) -> String {
     format!(
         "{}{}",
         text::agree(clusters, "", "all "),
-        format_cluster_count(clusters)
+        text::count(clusters, "cluster")
     )
 }
 

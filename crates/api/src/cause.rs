@@ -1,12 +1,6 @@
 //! Why a rollout does not finish on a cluster.
 
-use crate::registry::condition_types;
 use crate::words::words;
-
-/// Condition type of a binding whose cluster reports why a workload is not available. It exists only while it is
-/// True. Its reason is a [`Cause`]. Its message names neither the cluster nor a Pod, so that clusters with the same
-/// problem have the same message.
-pub const WORKLOAD_FAILING: &str = condition_types::WORKLOAD_FAILING;
 
 words! {
     /// What blocks a rollout on a cluster. It is also the label `cause` in metrics.

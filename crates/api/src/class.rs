@@ -1,7 +1,7 @@
 //! Placement classes (`placement.windlass.dev/v1alpha1`, a Windlass extension): the gates of a rollout.
 //!
-//! A placement names a [`PlacementClass`] in the annotation [`CLASS`]. For each check of the class, an update run gets
-//! a [`MetricCheck`](crate::scoped::MetricCheck) per stage, in which the hub records its measurements.
+//! A placement names a [`PlacementClass`] in the annotation [`keys::CLASS`]. For each check of the class, an update run
+//! gets a [`MetricCheck`](crate::scoped::MetricCheck) per stage, in which the hub records its measurements.
 
 mod check;
 mod failover;
@@ -33,25 +33,16 @@ pub const GROUP: &str = "placement.windlass.dev";
 /// The only API version of these kinds.
 pub const VERSION: &str = "v1alpha1";
 
-/// Annotation on a placement or an Addon: the name of its class.
-pub const CLASS: &str = keys::CLASS;
-/// Annotation on a placement or an Addon: the placements and Addons that it depends on, separated by commas.
-pub const DEPENDS_ON: &str = keys::DEPENDS_ON;
-/// Annotation on a placement: the hub's record of the versions that have started and succeeded.
-pub const AUTO_RUN_RECORD: &str = keys::AUTO_RUN_RECORD;
-/// Label on an update run that the hub has created: `version` or `catch-up`.
-pub const AUTO_RUN: &str = keys::AUTO_RUN;
-
 /// The name of the class that a placement or an Addon names.
 #[must_use]
 pub fn class_of<K: Resource>(object: &K) -> Option<&str> {
-    let name = object.annotations().get(CLASS)?.trim();
+    let name = object.annotations().get(keys::CLASS)?.trim();
     (!name.is_empty()).then_some(name)
 }
 
-/// The names in the annotation [`DEPENDS_ON`]. Commas and white space separate them.
+/// The names in the annotation [`keys::DEPENDS_ON`]. Commas and white space separate them.
 pub fn dependencies_of<K: Resource>(object: &K) -> impl Iterator<Item = &str> {
-    let text = object.annotations().get(DEPENDS_ON);
+    let text = object.annotations().get(keys::DEPENDS_ON);
     let names = text.map_or("", String::as_str);
     let names = names.split(|letter: char| letter == ',' || letter.is_whitespace());
     names.filter(|name| !name.is_empty())

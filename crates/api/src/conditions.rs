@@ -1,6 +1,6 @@
 //! Condition types and reasons: enums, with one place that turns them into strings.
 
-use crate::registry::{condition_types, reasons};
+use crate::registry::condition_types;
 use crate::scoped::Scope;
 use crate::words::words;
 
@@ -113,11 +113,6 @@ impl Stage {
 pub const AWAITS_CHANGE: &str =
     "; a change of overrides or of the apply strategy waits for its turn";
 
-/// Condition type `Scheduled` of a cluster's entry and of a policy snapshot.
-pub const SCHEDULED: &str = condition_types::SCHEDULED;
-/// Condition type of a ClusterResourcePlacement: its status was copied into the selected namespace.
-pub const STATUS_SYNCED: &str = condition_types::CLUSTER_RESOURCE_PLACEMENT_STATUS_SYNCED;
-
 /// Condition type of a placement: its policy is fulfilled.
 #[must_use]
 pub const fn placement_scheduled(scope: Scope) -> &'static str {
@@ -144,17 +139,6 @@ pub const fn placement_data_retained(scope: Scope) -> &'static str {
         Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_DATA_RETAINED,
     }
 }
-
-/// Reason of the Ready condition of a workload that is ready with nothing running, because its spec asks for that. The
-/// message of Available on its cluster contains the same word.
-pub const SCALED_TO_ZERO: &str = reasons::SCALED_TO_ZERO;
-
-/// Extension: reason of WorkSynchronized False of a binding that is being deleted: the placed objects are being removed,
-/// and nothing blocks that.
-pub const REMOVAL_IN_PROGRESS: &str = reasons::REMOVAL_IN_PROGRESS;
-
-/// Extension: condition type of a binding: statuses were copied onto the hub's objects.
-pub const STATUS_REPORTED_BACK: &str = condition_types::STATUS_REPORTED_BACK;
 
 /// Extension: the condition type of a placement whose statuses were copied as its reportBackStrategy asks.
 #[must_use]

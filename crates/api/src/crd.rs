@@ -37,7 +37,7 @@ use crate::pull::{InternalMemberCluster, Work};
 use crate::runtime::{self, Runtime};
 use crate::snapshot::{ClusterResourceSnapshot, ClusterSchedulingPolicySnapshot};
 use crate::work::AppliedWork;
-use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_OVERRIDES, STORAGE_VERSION};
+use crate::{SERVED_VERSIONS, SERVED_VERSIONS_WITH_ALPHA, STORAGE_VERSION};
 
 /// Every CRD of the API as JSON, in a fixed order.
 ///
@@ -65,14 +65,13 @@ pub fn hub_crds() -> Result<Vec<Value>, serde_json::Error> {
         Work::crd(),
     ]
     .into_iter()
-    .map(finish_crd)
+    .map(|crd| finish_crd(crd, &SERVED_VERSIONS))
     .collect::<Result<Vec<_>, _>>()?;
     crds.extend(namespaced_crds()?);
     let copy =
         status_copy::from_placement_crd(serde_json::to_value(ClusterResourcePlacement::crd())?);
-    crds.push(finish_with_served_versions(copy, &SERVED_VERSIONS)?);
-    crds.extend(override_crds()?);
-    crds.extend(eviction_crds()?);
+    crds.push(finish_with_served_versions(copy, &SERVED_VERSIONS));
+    crds.extend(override_and_eviction_crds()?);
     crds.extend(envelope::crds());
     crds.extend(runs::crds()?);
     crds.extend(addon_crds()?);
@@ -85,7 +84,7 @@ pub fn hub_crds() -> Result<Vec<Value>, serde_json::Error> {
 /// # Errors
 /// As [`all_crds`].
 pub fn applied_work() -> Result<Value, serde_json::Error> {
-    finish_crd(AppliedWork::crd())
+    finish_crd(AppliedWork::crd(), &SERVED_VERSIONS)
 }
 
 /// The CRD for a cluster that runs `windlass operator`. A hub needs it only to place Runtimes.
@@ -94,11 +93,7 @@ pub fn applied_work() -> Result<Value, serde_json::Error> {
 /// As [`all_crds`].
 pub(crate) fn runtime() -> Result<Value, serde_json::Error> {
     let crd = serde_json::to_value(Runtime::crd())?;
-    let mut crd = default_observed_generation(finish_with_storage_version(
-        crd,
-        &[runtime::VERSION],
-        runtime::VERSION,
-    )?);
+    let mut crd = default_observed_generation(finish_with_one_version(crd, runtime::VERSION));
     let spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec";
     if let Some(spec) = crd.pointer_mut(spec) {
         bounds::add(spec);
@@ -106,49 +101,27 @@ pub(crate) fn runtime() -> Result<Value, serde_json::Error> {
     Ok(crd)
 }
 
-fn override_crds() -> Result<Vec<Value>, serde_json::Error> {
+fn override_and_eviction_crds() -> Result<Vec<Value>, serde_json::Error> {
     [
         ClusterResourceOverride::crd(),
         ResourceOverride::crd(),
         ClusterResourceOverrideSnapshot::crd(),
         ResourceOverrideSnapshot::crd(),
-    ]
-    .into_iter()
-    .map(|crd| {
-        finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES)
-    })
-    .collect()
-}
-
-fn eviction_crds() -> Result<Vec<Value>, serde_json::Error> {
-    [
         ClusterResourcePlacementEviction::crd(),
         ClusterResourcePlacementDisruptionBudget::crd(),
     ]
     .into_iter()
-    .map(|crd| {
-        finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES)
-    })
+    .map(|crd| finish_crd(crd, &SERVED_VERSIONS_WITH_ALPHA))
     .collect()
 }
 
-fn addon_crds() -> Result<Vec<Value>, serde_json::Error> {
-    let finished = |crd| {
-        finish_with_storage_version(
-            serde_json::to_value(crd)?,
-            &[addon::VERSION],
-            addon::VERSION,
-        )
-    };
-
-    Ok(vec![
+fn addon_crds() -> Result<[Value; 3], serde_json::Error> {
+    let finished =
+        |crd| serde_json::to_value(crd).map(|crd| finish_with_one_version(crd, addon::VERSION));
+    Ok([
         default_observed_generation(finished(AddonRepository::crd())?),
         finished(AddonChart::crd())?,
-        default_observed_generation(finish_with_storage_version(
-            serde_json::to_value(Addon::crd())?,
-            &[addon::VERSION],
-            addon::VERSION,
-        )?),
+        default_observed_generation(finished(Addon::crd())?),
     ])
 }
 
@@ -211,16 +184,21 @@ fn namespaced_crds() -> Result<Vec<Value>, serde_json::Error> {
     twins
         .into_iter()
         .map(|(crd, twin, versions)| {
-            finish_with_served_versions(twin.convert_crd(serde_json::to_value(crd)?), versions)
+            let namespaced = twin.convert_crd(serde_json::to_value(crd)?);
+            Ok(finish_with_served_versions(namespaced, versions))
         })
         .collect()
 }
 
-fn finish_crd(crd: CustomResourceDefinition) -> Result<Value, serde_json::Error> {
-    finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS)
+fn finish_crd(crd: CustomResourceDefinition, served: &[&str]) -> Result<Value, serde_json::Error> {
+    serde_json::to_value(crd).map(|crd| finish_with_served_versions(crd, served))
 }
 
-fn finish_with_served_versions(crd: Value, served: &[&str]) -> Result<Value, serde_json::Error> {
+fn finish_with_one_version(crd: Value, version: &str) -> Value {
+    finish_with_storage_version(crd, &[version], version)
+}
+
+fn finish_with_served_versions(crd: Value, served: &[&str]) -> Value {
     let crd = match crd["spec"]["names"]["kind"].as_str() {
         Some("ClusterResourcePlacement" | "ResourcePlacement") => default_observed_generation(crd),
         _ => crd,
@@ -228,11 +206,7 @@ fn finish_with_served_versions(crd: Value, served: &[&str]) -> Result<Value, ser
     finish_with_storage_version(crd, served, STORAGE_VERSION)
 }
 
-fn finish_with_storage_version(
-    mut crd: Value,
-    served: &[&str],
-    stored: &str,
-) -> Result<Value, serde_json::Error> {
+fn finish_with_storage_version(mut crd: Value, served: &[&str], stored: &str) -> Value {
     let kind = crd["spec"]["names"]["kind"]
         .as_str()
         .unwrap_or_default()
@@ -248,7 +222,7 @@ fn finish_with_storage_version(
         && let Some(root) = schema.as_object_mut()
     {
         root.remove("required");
-        // `WorkStatus` is public, so it can't get the field.
+        // The hub and the agent read this field with their own types, so `WorkStatus` lacks it.
         root["properties"]["status"]["properties"]["report"] = json!({
             "type": "string",
             "description": "The Windlass agent's report on the whole placement, as JSON. Only the placement's first \
@@ -268,5 +242,5 @@ fn finish_with_storage_version(
     crd["spec"]["versions"] = Value::Array(versions);
     crd["spec"]["names"]["listKind"] = json!(format!("{kind}List"));
     crd["spec"]["conversion"] = json!({ "strategy": "None" });
-    Ok(crd)
+    crd
 }

@@ -9,6 +9,7 @@ use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::member::{AGENT_PROTOCOL, MemberCluster};
+use crate::names::{AGENT, HUB_NAMESPACE};
 use crate::registry::keys;
 
 /// The stage that the request [`rollback_now_request_name`] names.
@@ -36,6 +37,8 @@ pub struct Pause {
     pub reason: Option<String>,
     /// The protocol of the cluster's agent, if that is not the hub's. Only an upgrade ends this pause.
     pub agent_protocol: Option<i32>,
+    /// Whether the cluster is leaving the fleet. It then can't join again to get another agent.
+    is_leaving: bool,
 }
 
 impl Pause {
@@ -45,19 +48,21 @@ impl Pause {
         let by_user = Self::by_user(cluster);
         match cluster.other_agent_protocol() {
             None => by_user,
-            agent_protocol => Some(Self {
-                agent_protocol,
-                ..by_user.unwrap_or_default()
-            }),
+            Some(protocol) => Some(by_user.unwrap_or_default().with_protocol(cluster, protocol)),
         }
     }
 
     /// The pause of a cluster whose agent has this protocol.
     #[must_use]
-    pub fn for_protocol(protocol: i32) -> Self {
+    pub fn for_protocol(cluster: &MemberCluster, protocol: i32) -> Self {
+        Self::default().with_protocol(cluster, protocol)
+    }
+
+    fn with_protocol(self, cluster: &MemberCluster, protocol: i32) -> Self {
         Self {
             agent_protocol: Some(protocol),
-            ..Self::default()
+            is_leaving: cluster.metadata.deletion_timestamp.is_some(),
+            ..self
         }
     }
 
@@ -79,7 +84,7 @@ impl Pause {
         Self {
             by: line(by),
             reason: line(reason).map(|it| crate::text::cut_chars(&it, LONGEST_REASON)),
-            agent_protocol: None,
+            ..Self::default()
         }
     }
 
@@ -90,6 +95,9 @@ impl Pause {
             Some(newer) if newer > AGENT_PROTOCOL => {
                 "helm upgrade windlass CHART -n fleet-system".to_owned()
             }
+            Some(_) if self.is_leaving => format!(
+                "kubectl --context CONTEXT -n {HUB_NAMESPACE} set image deployment/{AGENT} '*=IMAGE'"
+            ),
             Some(_) => {
                 format!("windlass join {cluster} --pull --image IMAGE --member-context CONTEXT")
             }

@@ -4,18 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::registry::{condition_types, keys};
-
-/// Annotation on a workload, set to `true`: the clusters share its replicas, if the placement's class has `replicas`.
-pub const DIVIDE_REPLICAS: &str = keys::DIVIDE_REPLICAS;
-/// Annotation on a cluster's copy of a divided workload: the JSON pointer to its count, which is only a share.
-pub const DIVIDED_FIELD: &str = keys::DIVIDED_FIELD;
-/// Annotation on a binding: its [`Shares`], as JSON.
-pub const REPLICAS: &str = keys::REPLICAS;
-/// Annotation on a binding: the eviction that waits until other clusters have its replicas.
-pub const EVICTING: &str = keys::EVICTING;
-/// The condition of a placement that divides replicas.
-pub const REPLICAS_DIVIDED: &str = condition_types::REPLICAS_DIVIDED;
 /// JSON pointer to the replica count of a Deployment, and of most other workloads.
 pub const DEFAULT_PATH: &str = "/spec/replicas";
 

@@ -6,7 +6,7 @@ use kube_core::ResourceExt;
 
 use crate::Condition;
 use crate::member::MemberCluster;
-use crate::moves::LOST;
+use crate::registry::keys::LOST;
 use crate::registry::{condition_types, reasons};
 
 /// Why a cluster is unhealthy.
@@ -36,7 +36,7 @@ fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Conditio
     conditions.iter().find(|it| it.type_ == type_)
 }
 
-/// Whether a cluster has the annotation [`LOST`].
+/// Whether a cluster has the annotation `keys::LOST`.
 #[must_use]
 pub fn is_declared_lost(cluster: &MemberCluster) -> bool {
     let value = cluster.annotations().get(LOST);

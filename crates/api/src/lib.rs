@@ -88,7 +88,6 @@ pub const CLUSTER_GROUP: &str = "cluster.kubernetes-fleet.io";
 pub const STORAGE_VERSION: &str = "v1beta1";
 /// Every served version; the first is the one that discovery prefers.
 pub(crate) const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
-/// Served versions of overrides and their snapshots. Many existing manifests still use `v1alpha1`.
-pub(crate) const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
-/// Served versions of the cluster-scoped kinds of update runs. Many existing manifests still use `v1alpha1`.
-pub(crate) const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;
+/// Served versions of overrides, evictions, disruption budgets, and the cluster-scoped kinds of update runs. Many
+/// existing manifests still use `v1alpha1`.
+pub(crate) const SERVED_VERSIONS_WITH_ALPHA: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];

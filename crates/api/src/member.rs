@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::placement::TaintEffect;
-use crate::registry::reasons;
+use crate::registry::{keys, reasons};
 use crate::{labels, schema};
 
 /// MemberCluster is a cluster that has joined the fleet or will join it.
@@ -271,7 +271,7 @@ impl MemberCluster {
     #[must_use]
     pub fn is_push(&self) -> bool {
         self.annotations()
-            .get(labels::DELIVERY)
+            .get(keys::DELIVERY)
             .is_some_and(|mode| mode == labels::DELIVERY_PUSH)
     }
 }

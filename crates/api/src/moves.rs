@@ -4,28 +4,9 @@
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
-use crate::registry::{condition_types, keys};
+use crate::registry::keys;
 use crate::scoped::Placement;
 use crate::words::words;
-
-/// Condition of an unhealthy MemberCluster. Its placements fail over once it has been True for their `after`.
-pub const FAILOVER_ALLOWED: &str = condition_types::FAILOVER_ALLOWED;
-/// Annotation on a MemberCluster, set to `true` by an administrator: the cluster is unhealthy, and its placements fail
-/// over at once, whatever the failover rate limit says.
-pub const LOST: &str = keys::LOST;
-
-/// Annotation on a binding: the cluster whose copy it replaces.
-pub const REPLACES: &str = keys::REPLACES;
-/// Annotation on a binding with [`REPLACES`]: its [`Replacement`], as JSON.
-pub const REPLACEMENT: &str = keys::REPLACEMENT;
-/// Annotation on a binding: since when other clusters do the work of its cluster, which is or was unhealthy.
-pub const FAILED_OVER: &str = keys::FAILED_OVER;
-/// Annotation on a binding that a move removes: the cluster whose copy stays.
-pub const MOVES_TO: &str = keys::MOVES_TO;
-/// Annotation on a binding: the [`MoveReason`] while its divided replicas move to the other clusters, or back.
-pub const MOVING_REPLICAS: &str = keys::MOVING_REPLICAS;
-/// Annotation on a placement: a [`Rebalance`], as JSON. The hub removes it when the moves have ended.
-pub const REBALANCE: &str = keys::REBALANCE;
 
 words! {
     /// Why a placement moves from one cluster to another.
@@ -84,7 +65,7 @@ impl Rebalance {
     #[must_use]
     pub fn of(placement: &Placement) -> Option<Result<Self, serde_json::Error>> {
         Some(serde_json::from_str(
-            placement.annotations().get(REBALANCE)?,
+            placement.annotations().get(keys::REBALANCE)?,
         ))
     }
 }

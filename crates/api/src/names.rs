@@ -39,18 +39,14 @@ pub fn master_snapshot(placement: &str, index: u64) -> String {
 /// The index in the name of a placement's master resource snapshot; none if it is the name of anything else.
 #[must_use]
 pub fn master_snapshot_index(placement: &str, name: &str) -> Option<u64> {
-    parse_index_suffix(name.strip_suffix("-snapshot")?, placement)
+    snapshot_index(placement, name.strip_suffix("-snapshot")?)
 }
 
 /// The index in the name of a snapshot of a policy or of an override; none if it is the name of anything else.
+/// It must be in the form that hubs write, and fit in an `i32`, because KubeFleet can't read a larger one on every
+/// platform.
 #[must_use]
 pub fn snapshot_index(of: &str, name: &str) -> Option<u64> {
-    parse_index_suffix(name, of)
-}
-
-/// The number after `{of}-`, in the form that hubs write. It must fit in an `i32`, because KubeFleet can't read a
-/// larger one on every platform.
-fn parse_index_suffix(name: &str, of: &str) -> Option<u64> {
     let digits = name.strip_prefix(of)?.strip_prefix('-')?;
     let index = digits.parse::<u32>().ok()?;
     (index.to_string() == digits && i32::try_from(index).is_ok()).then_some(index.into())

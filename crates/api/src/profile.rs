@@ -9,16 +9,12 @@ use kube_derive::CustomResource;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::registry::condition_types;
-
 /// Name of the CRD.
 pub const CLUSTER_PROFILE_CRD: &str = "clusterprofiles.multicluster.x-k8s.io";
 /// Label with the name of a profile's cluster manager.
 pub const CLUSTER_MANAGER_LABEL: &str = "x-k8s.io/cluster-manager";
 /// The cluster manager in a fleet's profiles, whichever hub implementation creates them.
 pub const CLUSTER_MANAGER: &str = "KubeFleet";
-/// The condition that reports whether the cluster's API server is healthy.
-pub const CONTROL_PLANE_HEALTHY: &str = condition_types::CONTROL_PLANE_HEALTHY;
 
 /// What a ClusterProfile is of.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
@@ -57,7 +53,7 @@ pub struct ClusterManager {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterProfileStatus {
-    /// [`CONTROL_PLANE_HEALTHY`], and the conditions of other controllers.
+    /// `condition_types::CONTROL_PLANE_HEALTHY`, and the conditions of other controllers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conditions: Option<Vec<Condition>>,
     /// The cluster's version.

@@ -9,6 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::{DynamicResourceScope, PartialObjectMeta, Resource};
 use serde::{Deserialize, Serialize};
 
+use crate::Condition;
 use crate::binding::{BindingSpec, BindingStatus};
 use crate::class::{self, MetricCheckSpec, MetricCheckStatus};
 use crate::log::PlacementLogSpec;
@@ -232,7 +233,27 @@ pub struct NoStatus {}
 /// Metadata of a snapshot object, as the watch delivers it.
 pub type SnapshotMeta = PartialObjectMeta<Snapshot>;
 
+impl Binding {
+    /// The conditions in the status.
+    #[must_use]
+    pub fn conditions(&self) -> &[Condition] {
+        let status = self.status.as_ref();
+        status
+            .and_then(|it| it.conditions.as_deref())
+            .unwrap_or_default()
+    }
+}
+
 impl Placement {
+    /// The conditions in the status.
+    #[must_use]
+    pub fn conditions(&self) -> &[Condition] {
+        let status = self.status.as_ref();
+        status
+            .and_then(|it| it.conditions.as_deref())
+            .unwrap_or_default()
+    }
+
     /// The versions that the status lists, oldest first.
     #[must_use]
     pub fn versions(&self) -> &[VersionStatus] {

@@ -131,13 +131,7 @@ impl VersionName {
     pub fn note(&self, index: u64) -> Option<String> {
         let link = self.link.as_ref().map(|it| format!("({it})"));
         let parts = Vec::from_iter(self.describe().into_iter().chain(link));
-        (!parts.is_empty()).then(|| note_prefix(index) + &parts.join(" "))
-    }
-
-    /// A [note](Self::note) without its index. A run stores a version's name only as such a note.
-    #[must_use]
-    pub fn text_of_note(note: &str, index: u64) -> &str {
-        note.strip_prefix(&note_prefix(index)).unwrap_or(note)
+        (!parts.is_empty()).then(|| format!("Version {index}: {}", parts.join(" ")))
     }
 
     /// The name for a sentence: `3f2a9c1 by Alice: Fix the cart`.
@@ -230,8 +224,4 @@ fn short_revision(revision: &str) -> String {
         40 | 64 => format!("{}{}", &revision[..SHORT_HASH], &revision[digits..]),
         _ => text::cut_chars(revision, LONGEST_LABEL),
     }
-}
-
-fn note_prefix(index: u64) -> String {
-    format!("Version {index}: ")
 }

@@ -14,6 +14,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::run::skip::Request;
 use windlass_views::run::view;
 
+use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure, objects};
 
 /// The API and the label selector for the checks of all runs with this run's name.
@@ -66,7 +67,7 @@ pub async fn skip(
     let mut retry = ConflictRetry::immediate();
     loop {
         let objects = list(hub.client(), run).await;
-        let objects = objects.map_err(|error| api_failure("reading the metric checks", &error))?;
+        let objects = objects.context("reading the metric checks")?;
         let view = view::with_checks(run, &objects);
         let (stage, check) = request.find(&view)?;
         let skipped = Skipped {
@@ -99,7 +100,7 @@ pub async fn skip(
 pub(crate) async fn user_name(hub: &Writer) -> Result<String, Failure> {
     const DOING: &str = "asking the API server for your user name";
     let review = hub.create(&SelfSubjectReview::default()).await;
-    let review = review.map_err(|error| api_failure(DOING, &error))?;
+    let review = review.context(DOING)?;
     let name = review.status.and_then(|status| status.user_info?.username);
     name.filter(|name| !name.is_empty())
         .ok_or_else(|| format!("{DOING} failed: it names no user; use other credentials").into())

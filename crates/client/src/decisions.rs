@@ -4,9 +4,7 @@ pub mod cluster;
 
 use std::time::Duration;
 
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
+use k8s_openapi::api::authorization::v1::ResourceAttributes;
 use kube::api::ListParams;
 use kube::core::ApiResource;
 use kube::{Resource, ResourceExt};
@@ -15,16 +13,18 @@ use windlass_api::decisions::{
     ApprovalTool, OF_PAUSE, RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value,
     rollback_now_request_name, rollback_reason,
 };
+use windlass_api::labels::placement_selector;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::snapshots::policy_index;
 use windlass_status::decisions::paused_condition;
 use windlass_views::run::has_ended;
 
-use crate::{Failure, api_failure, checks, objects, runs};
+use crate::kubernetes::{ApiErrorContext, is_denied};
+use crate::{Failure, checks, objects, runs};
 
 /// How long a command waits for the hub to take note of a decision.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -52,7 +52,7 @@ where
     let (namespace, name) = (meta.namespace.as_deref(), object.name_any());
     let kind = ApiResource::erase::<K>(&Scope::of_namespace(namespace));
     let sent = hub.merge_patch_dyn(&kind, namespace, &name, &patch).await;
-    sent.map_err(|error| api_failure(doing, &error))
+    sent.context(doing)
 }
 
 /// Waits briefly until `read` returns a value. None if the hub doesn't react in time.
@@ -148,7 +148,7 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
         .into_iter()
         .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
     let values = Vec::from_iter(values);
-    let own = ListParams::default().labels(&format!("{}={}", labels::PARENT_PLACEMENT, key.name));
+    let own = ListParams::default().labels(&placement_selector(&key.name));
     let api = api_in::<PolicySnapshot>(hub.client().clone(), &key.namespace);
     let latest = api
         .list(&own)
@@ -224,22 +224,15 @@ pub async fn abort(hub: &Writer, run: &UpdateRun) -> Result<(), Failure> {
 /// Fails if the API server says that the user can't approve in this namespace.
 pub async fn require_approver(hub: &Writer, namespace: &str) -> Result<(), Failure> {
     let resource = ApprovalRequest::plural(&Scope::of_namespace(Some(namespace))).into_owned();
-    let review = SelfSubjectAccessReview {
-        spec: SelfSubjectAccessReviewSpec {
-            resource_attributes: Some(ResourceAttributes {
-                group: Some(PLACEMENT_GROUP.to_owned()),
-                resource: Some(resource.clone()),
-                subresource: Some("status".to_owned()),
-                namespace: Some(namespace.to_owned()),
-                verb: Some("patch".to_owned()),
-                ..ResourceAttributes::default()
-            }),
-            ..SelfSubjectAccessReviewSpec::default()
-        },
-        ..SelfSubjectAccessReview::default()
+    let right = ResourceAttributes {
+        group: Some(PLACEMENT_GROUP.to_owned()),
+        resource: Some(resource.clone()),
+        subresource: Some("status".to_owned()),
+        namespace: Some(namespace.to_owned()),
+        verb: Some("patch".to_owned()),
+        ..ResourceAttributes::default()
     };
-    let answer = hub.create(&review).await.ok().and_then(|it| it.status);
-    match answer.is_some_and(|it| !it.allowed) {
+    match is_denied(hub, right).await {
         false => Ok(()),
         true => Err(format!(
             "--now skips approvals, so it needs an approver's right to patch {resource}/status; nothing was changed. \

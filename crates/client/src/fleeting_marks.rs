@@ -8,13 +8,12 @@ use windlass_api::addon::Addon;
 use windlass_api::gitops::{FLUX_NAME, LASTING_FLAG, safety_marks_that_flux_removes};
 use windlass_api::scoped::Placement;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::status::selected_before;
 use windlass_render::manifest::ManifestId;
-
-use crate::kubernetes::dynamic_api;
 
 /// How many marks a warning names.
 const NAMED: usize = 10;

@@ -4,23 +4,15 @@ pub mod connect;
 pub mod update;
 pub mod wait;
 
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview};
 use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
-use windlass_api::labels;
 use windlass_api::scoped::Scope;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_render::manifest::ManifestId;
 
 use crate::{Failure, api_failure};
-
-/// The API for any kind. An empty namespace means all namespaces, or a cluster-scoped kind.
-pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<DynamicObject> {
-    match namespace {
-        "" => Api::all_with(client.clone(), kind),
-        namespace => Api::namespaced_with(client.clone(), namespace, kind),
-    }
-}
 
 /// The APIs of a type that exists in both scopes: the namespaced kind in a namespace, or both kinds without one.
 pub fn scoped_apis<K: Scoped>(client: &Client, namespace: &str) -> Vec<(Scope, Api<K>)> {
@@ -29,11 +21,6 @@ pub fn scoped_apis<K: Scoped>(client: &Client, namespace: &str) -> Vec<(Scope, A
         "" => Scope::BOTH.map(all).into(),
         namespace => vec![(Scope::Namespaced, api_in(client.clone(), namespace))],
     }
-}
-
-/// The label selector for the objects of a placement, such as its bindings and snapshots.
-pub fn placement_selector(name: &str) -> String {
-    format!("{}={name}", labels::PARENT_PLACEMENT)
 }
 
 /// Reads an object of any kind. Returns `None` if the object or its kind does not exist.
@@ -47,6 +34,14 @@ pub async fn get_object(
     };
     let namespace = id.namespace.as_deref();
     server.get_dyn(&kind.resource, namespace, &id.name).await
+}
+
+/// Whether the server says that the user lacks a right. If it doesn't answer, the request itself will tell.
+pub async fn is_denied(server: &Writer, right: ResourceAttributes) -> bool {
+    let mut review = SelfSubjectAccessReview::default();
+    review.spec.resource_attributes = Some(right);
+    let answer = server.create(&review).await;
+    answer.is_ok_and(|it| it.status.is_some_and(|status| !status.allowed))
 }
 
 /// Turns the error of a request into a message for the user.

@@ -9,7 +9,8 @@ use prometheus::Registry;
 use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_FLAG;
 use windlass_api::member::MemberCluster;
-use windlass_api::{labels, names, text};
+use windlass_api::registry::keys;
+use windlass_api::{names, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::server;
@@ -19,9 +20,9 @@ use windlass_cluster::{
 use windlass_hub::members::claims::is_the_hub;
 use windlass_member::claim::Elsewhere;
 use windlass_member::credentials::{self, KUBECONFIG_KEY};
-use windlass_plan::cluster::is_push;
 use windlass_plan::works::agent::DeliveryKind;
 
+use crate::kubernetes::ApiErrorContext;
 use crate::member_credentials::{Credentials, MemberIdentity, flag_for};
 use crate::{Failure, api_failure, suggest};
 
@@ -57,7 +58,7 @@ impl Members {
     pub async fn of(hub: &Client) -> Result<Self, Failure> {
         let found = once::list::<MemberCluster>(&Api::all(hub.clone()), None)
             .await
-            .map_err(|error| api_failure("reading the member clusters", &error))?;
+            .context("reading the member clusters")?;
         Ok(Self {
             unreadable: found.unreadable,
             ..Self::new(hub, found.objects.into_iter().map(Arc::new).collect())?
@@ -123,7 +124,7 @@ impl Members {
 
     /// Whether an agent delivers to the named cluster.
     pub fn has_agent(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|cluster| !is_push(cluster))
+        self.get(name).is_some_and(|cluster| !cluster.is_push())
     }
 
     /// Whether the Windlass agent delivers to the named cluster.
@@ -184,7 +185,7 @@ impl Members {
         }
         match self.own.kubeconfig_for(name) {
             Some(Ok(kubeconfig)) => Box::pin(self.connect_as_user(cluster, &kubeconfig, to)).await,
-            _ if is_push(cluster) => self.connect_as_hub(name, to).await,
+            _ if cluster.is_push() => self.connect_as_hub(name, to).await,
             _ => Err(self.no_credentials_message(&[name])),
         }
     }
@@ -299,7 +300,7 @@ fn unverified_cluster_message(name: &str, server: &str, uid: Option<&str>) -> St
         Some(uid) => format!(
             "the hub has no record of that cluster's UID. If it is the right cluster, record the UID, and run this \
              command again: kubectl annotate membercluster {name} {}={uid}{} {LASTING_FLAG}",
-            labels::CLUSTER_UID,
+            keys::CLUSTER_UID,
             suggest::flags()
         ),
         None => "your credentials may not read its namespace kube-system".to_owned(),

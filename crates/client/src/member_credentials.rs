@@ -9,8 +9,9 @@ use kube::config::Kubeconfig;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::member_namespace;
+use windlass_api::registry::keys;
+use windlass_api::text;
 use windlass_api::work::AppliedWork;
-use windlass_api::{labels, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
@@ -113,7 +114,7 @@ impl MemberIdentity {
 
     /// Whether this is the cluster, according to the UID. `None` if either side's is unknown.
     pub(crate) fn has_uid_of(&self, cluster: &MemberCluster) -> Option<bool> {
-        Some(cluster.annotations().get(labels::CLUSTER_UID)? == self.uid.as_ref()?)
+        Some(cluster.annotations().get(keys::CLUSTER_UID)? == self.uid.as_ref()?)
     }
 
     /// Whether this is the cluster. Without UIDs, an AppliedWork for its name decides.
@@ -142,7 +143,7 @@ impl MemberIdentity {
         }
         if let Some((recorded, uid)) = wanted
             .annotations()
-            .get(labels::CLUSTER_UID)
+            .get(keys::CLUSTER_UID)
             .zip(self.uid.as_ref())
         {
             return Some(format!(
@@ -162,7 +163,7 @@ mod tests {
 
     fn cluster(name: &str, uid: Option<&str>) -> Arc<MemberCluster> {
         let mut cluster = MemberCluster::new(name, Default::default());
-        let recorded = uid.map(|uid| (labels::CLUSTER_UID.to_owned(), uid.to_owned()));
+        let recorded = uid.map(|uid| (keys::CLUSTER_UID.to_owned(), uid.to_owned()));
         cluster.annotations_mut().extend(recorded);
         Arc::new(cluster)
     }

@@ -7,13 +7,15 @@ use kube::api::{ListParams, PartialObjectMeta};
 use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Placement;
+use windlass_api::labels::placement_selector;
+use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, Unreadable};
-use windlass_hub::caches::scoped::api_in;
+use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_views::table::line;
 
-use crate::{Failure, api_failure};
+use crate::Failure;
+use crate::kubernetes::ApiErrorContext;
 
 /// Returns a cached object, if it exists. For an unreadable object, the cache has an outdated state or none.
 pub fn current<K>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Failure>
@@ -65,12 +67,40 @@ where
 /// Reads a placement by key. Returns `None` if it does not exist.
 pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
     let found = placement(client, key).await;
-    found.map_err(|error| api_failure("reading the placement", &error))
+    found.context("reading the placement")
 }
 
 /// As [`existing`], for a caller that retries.
 pub async fn placement(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, ApiError> {
     get(&api_in(client.clone(), &key.namespace), &key.name).await
+}
+
+/// The objects of a kind that belong to a placement, such as its snapshots.
+pub async fn owned_by<K: Scoped>(
+    client: &Client,
+    placement: &ObjectKey,
+) -> Result<Vec<K>, ApiError> {
+    let api = api_in(client.clone(), &placement.namespace);
+    list(&api, Some(&placement_selector(&placement.name))).await
+}
+
+pub(crate) async fn bindings(
+    client: &Client,
+    placement: &ObjectKey,
+) -> Result<Vec<Binding>, Failure> {
+    let found = owned_by(client, placement).await;
+    found.context("reading the bindings")
+}
+
+/// The metadata of a placement's snapshots.
+pub(crate) async fn snapshot_metadata(
+    client: &Client,
+    placement: &ObjectKey,
+) -> Result<Vec<PartialObjectMeta<Snapshot>>, ApiError> {
+    let api: Api<Snapshot> = api_in(client.clone(), &placement.namespace);
+    let own = ListParams::default().labels(&placement_selector(&placement.name));
+    let found = api.list_metadata(&own).await;
+    Ok(found.map_err(ApiError::from_kube)?.items)
 }
 
 /// Reads an object by name, if it exists. If it can't be decoded, the error names the field.

@@ -42,9 +42,10 @@ use windlass_plan::selection::rules::ApiFilter;
 use self::files::Others;
 use self::gates::Gates;
 use self::input::Input;
+use crate::kubernetes::ApiErrorContext;
 use crate::member_credentials::Credentials;
 use crate::objects::existing;
-use crate::{Failure, api_failure, fleeting_marks};
+use crate::{Failure, fleeting_marks};
 
 /// The view model of a plan. The command prints it, and the dashboard draws it.
 #[derive(Serialize)]
@@ -78,6 +79,8 @@ pub struct View {
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
     pub warnings: Vec<String>,
+    /// Objects that match the selectors, but are not placed.
+    left_out: Vec<left_out::Row>,
     #[serde(skip)]
     scheduling: SchedulingProblems,
     /// The placement after the proposed change.
@@ -134,7 +137,7 @@ impl View {
             others.push(other);
         }
         let visible = tenant::read(client, proposal).await;
-        let mut visible = visible.map_err(|error| api_failure("reading the hub", &error))?;
+        let mut visible = visible.context("reading the hub")?;
         let (gates, about_gates) =
             read_gates(client, &mut visible, input.for_gates, &others).await?;
         let live = visible.state;
@@ -157,6 +160,24 @@ impl View {
         if is_hypothetical {
             for deletion in &mut view.deletions {
                 deletion.effect.suppose_deletion();
+            }
+        }
+        Ok(view)
+    }
+
+    /// Also lists what the selectors leave out, which costs further requests. If that fails, the plan has a warning.
+    pub async fn read_with_left_out(
+        client: &Client,
+        input: Input,
+        set: &[String],
+        filter: &ApiFilter,
+        own: &Credentials,
+    ) -> Result<Self, Failure> {
+        let mut view = Self::read(client, input, set, filter.clone(), own.clone()).await?;
+        if view.is_decided() {
+            match left_out::read(client, &view.placement, filter.clone()).await {
+                Ok(rows) => view.left_out = rows,
+                Err(warning) => view.warnings.push(warning),
             }
         }
         Ok(view)
@@ -243,7 +264,7 @@ impl View {
             false => BTreeMap::new(),
         };
         let deletions = preview::deletions::read(client, live, others).await;
-        let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
+        let deletions = deletions.context("reading the hub")?;
         Ok(Self {
             preview,
             outline: None,
@@ -255,6 +276,7 @@ impl View {
             override_names,
             deletions: deletions.objects,
             warnings: deletions.warnings,
+            left_out: Vec::new(),
             scheduling: SchedulingProblems::default(),
             placement,
         })
@@ -265,45 +287,23 @@ impl View {
         self.preview.decided.is_some() || self.outline.is_some()
     }
 
-    /// Reads the selected objects and fields that are not delivered. A failure becomes a warning.
-    pub(crate) async fn read_left_out(
-        &mut self,
-        client: &Client,
-        filter: ApiFilter,
-    ) -> Vec<left_out::Row> {
-        if !self.is_decided() {
-            return Vec::new();
-        }
-        let rows = left_out::read(client, &self.placement, filter).await;
-        rows.map_err(|warning| self.warnings.push(warning))
-            .unwrap_or_default()
-    }
-
-    /// Formats the plan. `deletes` is set if it previews a deletion. `all` shows long lists in full.
-    pub fn text(
-        &self,
-        left_out: &[left_out::Row],
-        deletes: bool,
-        all: bool,
-    ) -> Result<String, Failure> {
+    /// Formats the whole plan. `deletes` is set if it previews a deletion.
+    pub fn text(&self, deletes: bool) -> Result<String, Failure> {
         let text = match deletes {
             true => text::format_deletion_preview(&self.preview, &self.warnings, &self.deletions),
             false => {
                 let outline = self.outline.as_ref().map(outline::text).transpose()?;
                 let gates = self.gates.as_ref();
-                let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(all));
-                text::format_preview(&self.preview, gates, &self.moves, &self.warnings, all)
+                let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(true));
+                text::format_preview(&self.preview, gates, &self.moves, &self.warnings)
                     + &outline.unwrap_or_default()
                     + &after_outline.unwrap_or_default()
-                    + &left_out::text(left_out, all)
+                    + &left_out::text(&self.left_out, true)
                     + &self.switch_text()
             }
         };
-        let changes = changes::text(&self.changes, all);
-        Ok(text
-            + &changes
-            + &text::format_hooks(&self.hooks)
-            + &deletions::text(&self.deletions, all))
+        let changes = changes::text(&self.changes);
+        Ok(text + &changes + &text::format_hooks(&self.hooks) + &deletions::text(&self.deletions))
     }
 
     /// The whole manifests that each group of clusters gets. They have the values of Secrets.
@@ -349,7 +349,7 @@ async fn read_gates(
     let invalid = invalid.filter(|(name, _)| reported != Some(*name));
     warnings.extend(invalid.map(|(_, why)| why));
     let gates = preview::gates::read(client, live, proposed).await;
-    let gates = gates.map_err(|error| api_failure("reading the hub", &error))?;
+    let gates = gates.context("reading the hub")?;
     warnings.extend_from_slice(gates.warnings());
     Ok((gates, warnings))
 }

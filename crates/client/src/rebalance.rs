@@ -1,12 +1,12 @@
 //! Finds the moves of a rebalance, and what has become of them. It only reads.
 
-use kube::{Api, Client};
+use kube::Client;
 use serde::Serialize;
-use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::ObjectKey;
+use windlass_api::moves::Route;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::record::{FAILED_OVER, MOVES_TO};
 use windlass_plan::selection::rules::ApiFilter;
@@ -103,10 +103,7 @@ pub async fn progress(
     placement: &ObjectKey,
     routes: &[Route],
 ) -> Result<Vec<Move>, Failure> {
-    let api: Api<Binding> = api_in(client.clone(), &placement.namespace);
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
-    let bindings = objects::list(&api, Some(&label)).await;
-    let bindings = bindings.map_err(|error| api_failure("reading the bindings", &error))?;
+    let bindings = objects::bindings(client, placement).await?;
     Ok(routes
         .iter()
         .map(|route| Move::of(route, &bindings))

@@ -3,10 +3,10 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::OVERRIDES_BEFORE;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_cluster::Writer;
-use windlass_plan::planner::history::OVERRIDES_BEFORE;
 use windlass_status::runs::index_used;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::{AutoRun, Phase};

@@ -8,7 +8,7 @@ pub mod rolling;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kube::api::{ListParams, PartialObjectMeta};
+use kube::api::PartialObjectMeta;
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
@@ -16,13 +16,14 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::OVERRIDES_BEFORE;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
-use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_plan::planner::history::{History, OVERRIDES_BEFORE};
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::planner::history::History;
 use windlass_plan::planner::rollback::unused_indexes;
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
@@ -33,6 +34,7 @@ use windlass_views::run::{has_ended, is_under_way};
 use self::departures::Departures;
 pub(crate) use self::gated::read_class_strategy;
 use self::in_progress::InProgress;
+use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure, decisions, objects};
 
 /// Longest name of a run that the CRD allows.
@@ -97,7 +99,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let placement = read_placement(hub, key).await?;
     require_external(&placement)?;
     let runs = list_runs(hub, key).await?;
-    let bindings = list_bindings(hub, key).await?;
+    let bindings = objects::bindings(hub.client(), key).await?;
     let all_bindings = Vec::from_iter(&bindings);
     let history = History::of(&placement, runs.iter().collect(), &all_bindings);
     let Target {
@@ -250,8 +252,7 @@ pub struct NeedsIndex(String);
 
 /// Reads a placement, which must exist.
 pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
-    let found = objects::placement(hub.client(), key).await;
-    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    let found = objects::existing(hub.client(), key).await?;
     found.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));
         format!("there is no {} {}", Placement::kind(&scope), key.name).into()
@@ -270,17 +271,11 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
     }
 }
 
-/// The API and the label selector for a placement's objects of one kind.
-pub(crate) fn api_and_selector<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
-    let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    (api_in(hub.client().clone(), &key.namespace), selector)
-}
-
 /// The runs of the placement, the newest last.
 pub async fn list_runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
     let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
     let runs = objects::list(&api, None).await;
-    let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
+    let mut runs = runs.context("reading the update runs")?;
     runs.retain(|run| run.spec.placement_name == key.name);
     runs.stable_sort_by_key(|run| (run.creation_timestamp(), run.metadata.name.clone()));
     Ok(runs)
@@ -291,14 +286,8 @@ async fn list_snapshot_metadata(
     hub: &Writer,
     key: &ObjectKey,
 ) -> Result<Vec<PartialObjectMeta<Snapshot>>, Failure> {
-    let (api, selector) = api_and_selector::<Snapshot>(hub, key);
-    let list = api
-        .list_metadata(&ListParams::default().labels(&selector))
-        .await;
-    let list = list
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the versions", &error))?;
-    Ok(list.items)
+    let found = objects::snapshot_metadata(hub.client(), key).await;
+    found.context("reading the versions")
 }
 
 /// One line for each of these indexes whose version has a name. A rollback must not fail for lack of them.
@@ -342,12 +331,6 @@ fn complete_indexes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> 
         .into_iter()
         .filter(|(_, (there, of))| of.is_some_and(|of| *there >= of));
     whole.map(|(index, _)| index).collect()
-}
-
-pub(crate) async fn list_bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
-    let (api, selector) = api_and_selector::<Binding>(hub, key);
-    let list = objects::list(&api, Some(&selector)).await;
-    list.map_err(|error| api_failure("reading the bindings", &error))
 }
 
 /// A cluster that has joined again shows its version only when a run reaches it.

@@ -19,6 +19,7 @@ use windlass_views::naming::run_text;
 use windlass_views::run::is_under_way;
 use windlass_views::table::line;
 
+use crate::kubernetes::ApiErrorContext;
 use crate::kubernetes::connect::TENANT_HINT;
 use crate::{Failure, api_failure, checks, objects};
 
@@ -81,7 +82,7 @@ pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result
             // A JSON patch could create the map only by replacing one that the hub has just written.
             let empty = json!({ "metadata": { "annotations": { keys::STATE_BY: "" } } });
             let sent = hub.merge_patch_dyn(&kind, namespace, name, &empty).await;
-            sent.map_err(|error| api_failure("changing the run's state", &error))?;
+            sent.context("changing the run's state")?;
         }
         let path = pointer::child("/metadata/annotations", keys::STATE_BY);
         patch.extend([
@@ -168,7 +169,7 @@ async fn read_request(
 ) -> Result<ApprovalRequest, Failure> {
     let api = api_in::<ApprovalRequest>(hub.client().clone(), namespace);
     let found = api.get_opt(name).await.map_err(ApiError::from_kube);
-    let found = found.map_err(|error| api_failure("reading the approval request", &error))?;
+    let found = found.context("reading the approval request")?;
     found.ok_or_else(|| {
         format!(
             "there is no approval request {name} yet. The hub creates it; try again in a moment"

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
 use similar::TextDiff;
+use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
-use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::render;
@@ -18,13 +18,11 @@ use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_views::manifest::versions;
 
+use crate::objects;
+
 /// The versions that the hub has of a placement, without their content.
-pub async fn list_versions(client: &Client, placement: &ObjectKey) -> Result<Groups, kube::Error> {
-    let api: Api<Snapshot> = api_in(client.clone(), &placement.namespace);
-    let selector = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
-    let all = api
-        .list_metadata(&ListParams::default().labels(&selector))
-        .await?;
+pub async fn list_versions(client: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
+    let all = objects::snapshot_metadata(client, placement).await?;
     Ok(Groups::of(&Vec::from_iter(all.into_iter().map(Arc::new))))
 }
 

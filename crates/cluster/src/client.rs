@@ -11,9 +11,10 @@ use std::borrow::Borrow;
 use std::time::Duration;
 
 use http::{HeaderValue, Request, Response, StatusCode};
-use kube::Client;
+use kube::api::{ApiResource, DynamicObject};
 use kube::client::{AuthError, Body, ClientBuilder, DynBody};
 use kube::config::Kubeconfig;
+use kube::{Api, Client};
 use tower::limit::ConcurrencyLimitLayer;
 use tower::util::BoxService;
 use tower::{BoxError, ServiceExt};
@@ -29,6 +30,15 @@ use crate::{clock, simulated, target};
 /// An HTTP service for an API server, independent of the connection type.
 type GenericService = BoxService<Request<Body>, Response<Box<DynBody>>, BoxError>;
 
+/// The name of this client in the server's audit log.
+const USER_AGENT: &str = concat!("windlass/", env!("CARGO_PKG_VERSION"));
+
+/// Limit for the TCP and TLS handshakes.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Limit for the time until a response begins.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// A watch may be silent for minutes. The server ends it after five at most.
 const READ_TIMEOUT: Duration = Duration::from_secs(330);
 
@@ -40,14 +50,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 pub struct ConnectOptions {
     /// Name of the server in metrics: `hub`, or the member's name.
     pub target: String,
-    /// The name of this client in the server's audit log.
-    pub user_agent: String,
     /// Maximum number of parallel requests. A watch counts until it is established.
     pub concurrency: usize,
-    /// Limit for the time until a response begins; see [`crate::TransportLayer`].
-    pub request_timeout: Duration,
-    /// Limit for the TCP and TLS handshakes.
-    pub connect_timeout: Duration,
     /// Whether only GET requests and dry runs of patches are sent.
     pub read_only: bool,
     /// Limit for the requests per second; none: no limit.
@@ -60,10 +64,7 @@ impl ConnectOptions {
     pub fn new(target: impl Into<String>) -> Self {
         Self {
             target: target.into(),
-            user_agent: concat!("windlass/", env!("CARGO_PKG_VERSION")).to_owned(),
             concurrency: 64,
-            request_timeout: Duration::from_secs(30),
-            connect_timeout: Duration::from_secs(10),
             read_only: false,
             rate: None,
         }
@@ -95,11 +96,9 @@ pub async fn connect(
     requests: &RequestCounter,
 ) -> Result<Client, ConnectError> {
     let mut config = target::client_config(kubeconfig.borrow(), &Proxies::from_env())?;
-    let user_agent = HeaderValue::from_str(&options.user_agent).map_err(|_| {
-        ConnectError::Unusable("the user agent is not a valid header value".to_owned())
-    })?;
+    let user_agent = HeaderValue::from_static(USER_AGENT);
     config.headers.push((http::header::USER_AGENT, user_agent));
-    config.connect_timeout = Some(options.connect_timeout);
+    config.connect_timeout = Some(CONNECT_TIMEOUT);
     config.read_timeout = Some(READ_TIMEOUT);
     let namespace = config.default_namespace.clone();
     let service: GenericService = match simulated::simulated_service(&config) {
@@ -121,7 +120,7 @@ pub async fn connect(
     )
     .with_layer(
         &requests
-            .layer(&options.target, options.request_timeout)
+            .layer(&options.target, REQUEST_TIMEOUT)
             .read_only(options.read_only),
     )
     .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
@@ -178,6 +177,15 @@ fn unusable_kubeconfig_error(
         }
         _ => why,
     })
+}
+
+/// The API of a kind in one namespace, or in the whole cluster if `namespace` is empty.
+#[must_use]
+pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<DynamicObject> {
+    match namespace {
+        "" => Api::all_with(client.clone(), kind),
+        namespace => Api::namespaced_with(client.clone(), namespace, kind),
+    }
 }
 
 #[cfg(test)]
@@ -259,10 +267,5 @@ mod tests {
             matches!(&bad, ConnectError::Unusable(why) if !why.contains("word")),
             "{bad}"
         );
-        let odd = ConnectOptions {
-            user_agent: "a\nb".into(),
-            ..options
-        };
-        assert!(connect(&good, &odd, &requests).await.is_err());
     }
 }

@@ -119,20 +119,6 @@ impl Discovery {
         }
     }
 
-    /// The API resource of a kind, and whether it is namespaced; none if the server does not know it.
-    ///
-    /// # Errors
-    /// The server did not answer.
-    pub async fn resolve(
-        &self,
-        kind: &GroupVersionKind,
-    ) -> Result<Option<(ApiResource, bool)>, ApiError> {
-        Ok(self
-            .kind(kind)
-            .await?
-            .map(|known| (known.resource, known.namespaced)))
-    }
-
     /// Looks up a kind; none if the server does not know it.
     ///
     /// # Errors

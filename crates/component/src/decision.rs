@@ -155,7 +155,8 @@ fn compare_content(
     let interval = wanted.treatment.policies.reapply;
     let interval = SignedDuration::try_from(interval).unwrap_or(SignedDuration::MAX);
     let is_due = item
-        .applied_at()
+        .last_applied_at
+        .as_ref()
         .is_none_or(|at| facts.now.duration_since(at.0) >= interval);
     if is_due { Content::Due } else { Content::Equal }
 }

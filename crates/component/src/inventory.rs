@@ -4,7 +4,6 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
-use windlass_api::Time;
 use windlass_member::manifest::ManifestId;
 use windlass_status::conditions;
 
@@ -124,12 +123,6 @@ impl InventoryItem {
         if is_ready {
             self.phase = Phase::Ready;
         }
-    }
-
-    /// When the object was last applied.
-    #[must_use]
-    pub fn applied_at(&self) -> Option<&Time> {
-        self.last_applied_at.as_ref()
     }
 }
 

@@ -32,33 +32,15 @@ pub trait Reference: Serialize + for<'de> Deserialize<'de> + Send + Sync + 'stat
     /// The loaded content.
     type Content: Any + Send + Sync;
 
-    /// Loads the content. `namespace` is the component's namespace. Implement either this or [`Self::load_for`].
+    /// Loads the content for a component.
     ///
     /// # Errors
     /// The message should explain what is missing and how to fix it. Prefer [`Error::retriable`].
-    fn load<'a>(
-        &'a self,
-        _client: &'a Client,
-        _namespace: &'a str,
-    ) -> BoxFuture<'a, Result<Self::Content, Error>> {
-        let what = format!(
-            "references of the kind {} can't be loaded: implement load or load_for",
-            Self::KIND
-        );
-        Box::pin(async { Err(Error::Failed(what)) })
-    }
-
-    /// Loads the content, with access to the component.
-    ///
-    /// # Errors
-    /// See [`Self::load`].
     fn load_for<'a>(
         &'a self,
         client: &'a Client,
         referrer: Referrer<'a>,
-    ) -> BoxFuture<'a, Result<Self::Content, Error>> {
-        self.load(client, referrer.namespace())
-    }
+    ) -> BoxFuture<'a, Result<Self::Content, Error>>;
 
     /// Digest of the content. A new digest counts as a change of the component.
     fn digest(content: &Self::Content) -> Digest;
@@ -67,21 +49,11 @@ pub trait Reference: Serialize + for<'de> Deserialize<'de> + Send + Sync + 'stat
 /// The component whose reference is loaded.
 #[derive(Clone, Copy)]
 pub struct Referrer<'a> {
-    namespace: &'a str,
-    component: Option<&'a (dyn Any + Send + Sync)>,
+    pub(crate) namespace: &'a str,
+    pub(crate) component: &'a (dyn Any + Send + Sync),
 }
 
 impl<'a> Referrer<'a> {
-    pub(crate) const fn new(
-        namespace: &'a str,
-        component: Option<&'a (dyn Any + Send + Sync)>,
-    ) -> Self {
-        Self {
-            namespace,
-            component,
-        }
-    }
-
     /// The component's namespace.
     #[must_use]
     pub const fn namespace(&self) -> &'a str {
@@ -91,7 +63,7 @@ impl<'a> Referrer<'a> {
     /// The component, or `None` if it is not a `C`.
     #[must_use]
     pub fn component<C: Any>(&self) -> Option<&'a C> {
-        self.component?.downcast_ref()
+        self.component.downcast_ref()
     }
 }
 

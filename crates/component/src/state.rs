@@ -37,12 +37,13 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Time;
 use windlass_api::conditions::Status;
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED};
 use windlass_api::registry::reasons;
 use windlass_status::clock::{self, Stored};
 use windlass_status::{Digest, NewCondition, conditions, duration};
 
 use crate::error::Error;
-use crate::status::{ComponentStatus, READY, RECONCILING, Reason, STALLED, State};
+use crate::status::{ComponentStatus, Reason, State};
 
 /// Retry delay for a missing reference, unless a watch reports it sooner.
 pub const MISSING_AGAIN: Duration = Duration::from_secs(10);

@@ -10,13 +10,6 @@ use crate::policy::{AdoptionPolicy, DeletePolicy, ReconcilePolicy, UpdatePolicy}
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::schema;
 
-/// Type of the only condition that is always present.
-pub const READY: &str = condition_types::READY;
-/// Type of the condition that is present only while somebody must act.
-pub const STALLED: &str = condition_types::STALLED;
-/// Type of the condition that is present only while the component is progressing.
-pub const RECONCILING: &str = condition_types::RECONCILING;
-
 /// The state of a component.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Hash, JsonSchema)]
 pub enum State {
@@ -163,7 +156,10 @@ impl ComponentStatus {
     /// The Ready condition.
     #[must_use]
     pub fn ready(&self) -> Option<&Condition> {
-        windlass_status::conditions::find(self.conditions.as_deref().unwrap_or_default(), READY)
+        windlass_status::conditions::find(
+            self.conditions.as_deref().unwrap_or_default(),
+            condition_types::READY,
+        )
     }
 
     /// The items of the inventory.

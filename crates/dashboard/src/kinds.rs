@@ -6,8 +6,9 @@ use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
 
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
-use windlass_api::conditions::{SCHEDULED, Stage};
+use windlass_api::conditions::Stage;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::condition_types::SCHEDULED;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,

@@ -19,16 +19,3 @@ pub(crate) mod scheduling;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod versions;
-
-use windlass_views::overview;
-use windlass_views::tone::Tone;
-
-/// A state, as a word with a tone. Unlike [`overview::Badge`], a page can draw it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Badge(pub Tone, pub &'static str);
-
-impl From<overview::Badge> for Badge {
-    fn from(badge: overview::Badge) -> Self {
-        Self(badge.0, badge.1)
-    }
-}

@@ -150,12 +150,12 @@ impl Check {
     /// The limits, with their defaults.
     #[must_use]
     pub fn limits(&self) -> CheckLimits {
-        let mut limits = CheckLimits::default();
-        limits.min.clone_from(&self.spec.min);
-        limits.max.clone_from(&self.spec.max);
-        limits.passes = self.spec.passes.unwrap_or(1).max(1);
-        limits.max_failures = self.spec.max_failures.unwrap_or(0).max(0);
-        limits
+        CheckLimits {
+            min: self.spec.min.clone(),
+            max: self.spec.max.clone(),
+            passes: self.spec.passes.unwrap_or(1).max(1),
+            max_failures: self.spec.max_failures.unwrap_or(0).max(0),
+        }
     }
 }
 

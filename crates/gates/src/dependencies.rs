@@ -8,8 +8,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use windlass_api::class::{DEPENDS_ON, GateReason, dependencies_of};
+use windlass_api::class::{GateReason, dependencies_of};
 use windlass_api::names::is_object_name;
+use windlass_api::registry::keys::DEPENDS_ON;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 

@@ -11,11 +11,16 @@ const DEFAULT_RETURN_AFTER: SignedDuration = SignedDuration::from_mins(10);
 /// Valid failover settings.
 #[derive(Clone, Debug)]
 pub struct Failover {
-    after: SignedDuration,
-    timeout: SignedDuration,
-    on_return: OnReturn,
-    return_after: SignedDuration,
-    allows_volumes: bool,
+    /// How long a cluster must be unhealthy before it fails over.
+    pub after: SignedDuration,
+    /// How long a new copy, or additional replicas, may take to become available.
+    pub timeout: SignedDuration,
+    /// Which copy stays after a recovery.
+    pub on_return: OnReturn,
+    /// How long a cluster must be healthy again before that applies.
+    pub return_after: SignedDuration,
+    /// Whether apps with persistent volumes fail over.
+    pub allows_volumes: bool,
 }
 
 impl Failover {
@@ -37,35 +42,5 @@ impl Failover {
             )?,
             allows_volumes: spec.allow_volumes.unwrap_or_default(),
         })
-    }
-
-    /// How long a cluster must be unhealthy before it fails over.
-    #[must_use]
-    pub const fn after(&self) -> SignedDuration {
-        self.after
-    }
-
-    /// How long a new copy, or additional replicas, may take to become available.
-    #[must_use]
-    pub const fn timeout(&self) -> SignedDuration {
-        self.timeout
-    }
-
-    /// Which copy stays after a recovery.
-    #[must_use]
-    pub const fn on_return(&self) -> OnReturn {
-        self.on_return
-    }
-
-    /// How long a cluster must be healthy again before that applies.
-    #[must_use]
-    pub const fn return_after(&self) -> SignedDuration {
-        self.return_after
-    }
-
-    /// Whether apps with persistent volumes fail over.
-    #[must_use]
-    pub const fn allows_volumes(&self) -> bool {
-        self.allows_volumes
     }
 }

@@ -1,6 +1,7 @@
 //! Why a class or a dependency can't be used.
 
 use windlass_api::class::GateReason;
+use windlass_api::registry::keys;
 
 /// Why a class or a dependency can't be used. No rollout starts until it is fixed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +22,7 @@ impl Problem {
     pub fn class_not_found(class: &str) -> Self {
         let message = format!(
             "PlacementClass {class} does not exist; create it, or correct the annotation {}",
-            windlass_api::class::CLASS
+            keys::CLASS
         );
         Self::new(GateReason::ClassNotFound, message)
     }

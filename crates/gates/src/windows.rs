@@ -116,13 +116,6 @@ impl Windows {
         self.all.is_empty()
     }
 
-    /// When the windows open, if all of them apply; none if updates may start now.
-    #[must_use]
-    pub fn closed(&self, now: Timestamp) -> Option<Closed> {
-        let all = (0..self.all.len()).map(|at| (at, None));
-        self.closed_state_for(&ApplicableWindows(all.collect()), now)
-    }
-
     /// Whether all clusters have the same windows.
     #[must_use]
     pub fn are_same_for_all_clusters(&self) -> bool {
@@ -166,7 +159,7 @@ impl Windows {
             let period = local.unwrap_or_else(|| entry.period.clone());
             match entry.spec.kind {
                 WindowKind::Allow => calendar.allow.push(period),
-                _ => calendar.deny.push(period),
+                WindowKind::Deny => calendar.deny.push(period),
             }
         }
         calendar.closed_state(now)
@@ -306,6 +299,6 @@ const fn weekday(day: Day) -> Weekday {
         Day::Thu => Weekday::Thursday,
         Day::Fri => Weekday::Friday,
         Day::Sat => Weekday::Saturday,
-        _ => Weekday::Sunday,
+        Day::Sun => Weekday::Sunday,
     }
 }

@@ -50,7 +50,6 @@ use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
 use windlass_plan::{report_back, shares};
 use windlass_render::Confinement;
-use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::ReplicaCountsRevision;
@@ -70,7 +69,7 @@ use crate::members::{DeliveryKind, Members};
 use crate::mirror::ReportBack;
 use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
-use crate::pull::packs::{COMPRESSION, PackCache};
+use crate::pull::packs::COMPRESSION;
 use crate::restores::WATCH_RETRY;
 use crate::worker::run_worker;
 use crate::world::World;
@@ -86,7 +85,6 @@ pub(crate) struct Delivery {
     lanes: PerClusterLimiter,
     budget: Arc<DeliveryByteBudget>,
     sizes: ManifestSizes,
-    packs: PackCache,
     confinement: Confinement,
     pull: Pull,
     watched: LastPlacementCacheCheck,
@@ -106,12 +104,13 @@ impl Delivery {
         writer: Writer,
         report_back: ReportBack,
         confinement: Confinement,
+        retention: Duration,
     ) -> Self {
         let queue = world.queues.bindings.clone();
         let resume = move |key| queue.add(key);
         Self {
             pull: Pull::new(world.pull.clone(), writer.clone()),
-            discovery: Discovery::new(writer.client().clone()),
+            discovery: report_back.discovery.clone(),
             world,
             contents,
             members,
@@ -120,20 +119,10 @@ impl Delivery {
             lanes: PerClusterLimiter::new(resume.clone()),
             budget: DeliveryByteBudget::new(resume),
             sizes: ManifestSizes::default(),
-            packs: PackCache::default(),
             confinement,
             watched: LastPlacementCacheCheck::default(),
             waiting: RemovalWaiters::default(),
-            retention: DEFAULT_RETENTION,
-        }
-    }
-
-    /// Sets how long data stays, and shares the hub's knowledge of its own kinds.
-    pub(crate) fn with_retention(self, retention: Duration, discovery: Discovery) -> Self {
-        Self {
-            discovery,
             retention,
-            ..self
         }
     }
 

@@ -4,13 +4,13 @@
 //! timestamp was written since the hub last looked. This type stores when the hub saw the last change. Deadlines
 //! count from there, with the monotonic clock.
 //!
-//! | the hub has seen the timestamp | conclusion | verdict |
+//! | the hub has seen the timestamp | conclusion | silent |
 //! |---|---|---|
-//! | never | none | [`Verdict::Unknown`] |
-//! | once, for less than the threshold | it may have been written long ago, or just now | [`Verdict::Unknown`] |
-//! | once, for the threshold or longer | nobody writes it | [`Verdict::Silent`] |
-//! | change, less than the threshold ago | somebody writes it | [`Verdict::Alive`] |
-//! | change, the threshold ago or longer | nobody writes it any more | [`Verdict::Silent`] |
+//! | never | none | no |
+//! | once, for less than the threshold | it may have been written long ago, or just now | no |
+//! | once, for the threshold or longer | nobody writes it | yes |
+//! | change, less than the threshold ago | somebody writes it | no |
+//! | change, the threshold ago or longer | nobody writes it any more | yes |
 //!
 //! So after a restart, no cluster is silent before a full threshold has passed, and none is alive because of an old
 //! timestamp (docs/development/design.md#heartbeats).
@@ -31,15 +31,13 @@ pub struct Moment {
     pub time: Timestamp,
 }
 
-/// Whether the writer of a heartbeat is alive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    /// Nothing is known yet.
-    Unknown,
-    /// The value changed within the threshold.
-    Alive,
-    /// The value did not change within the threshold.
-    Silent,
+impl Moment {
+    pub(crate) fn now() -> Self {
+        Self {
+            instant: clock::monotonic(),
+            time: clock::now(),
+        }
+    }
 }
 
 /// Tracks when the hub last saw a member change a value. `T` is that value: `lastReceivedHeartbeat`, or the status of a
@@ -68,11 +66,7 @@ impl<T: PartialEq> Heartbeat<T> {
     pub fn observe(&mut self, value: T, now: Moment) -> bool {
         match &mut self.seen {
             None => {
-                self.seen = Some(ObservedHeartbeat {
-                    value,
-                    first: now,
-                    changed: None,
-                });
+                self.expect(value, now);
                 false
             }
             Some(seen) if seen.value == value => false,
@@ -99,24 +93,14 @@ impl<T: PartialEq> Heartbeat<T> {
         self.seen.as_ref()?.changed
     }
 
-    /// Returns whether the writer is alive, silent or unknown at `now`. `threshold` is the longest tolerated silence.
+    /// Whether the value has stayed the same for `threshold` or longer.
     #[must_use]
-    pub fn verdict(&self, now: Instant, threshold: Duration) -> Verdict {
-        let Some(seen) = &self.seen else {
-            return Verdict::Unknown;
-        };
-        let since = seen.changed.unwrap_or(seen.first).instant;
-        if now.saturating_duration_since(since) >= threshold {
-            return Verdict::Silent;
-        }
-        match seen.changed {
-            Some(_) => Verdict::Alive,
-            None => Verdict::Unknown,
-        }
+    pub fn is_silent(&self, now: Instant, threshold: Duration) -> bool {
+        self.seen.is_some() && self.until_silent(now, threshold).is_none()
     }
 
-    /// How long until the verdict is Silent if the value does not change, so when to check again. None if it is
-    /// already Silent, or if the value was never seen.
+    /// How long until the writer is silent if the value does not change, so when to check again. None if it is
+    /// already silent, or if the value was never seen.
     #[must_use]
     pub(crate) fn until_silent(&self, now: Instant, threshold: Duration) -> Option<Duration> {
         let seen = self.seen.as_ref()?;
@@ -169,10 +153,7 @@ impl KnownSince {
     #[must_use]
     pub(crate) fn now() -> Self {
         Self {
-            moment: Moment {
-                instant: clock::monotonic(),
-                time: clock::now(),
-            },
+            moment: Moment::now(),
             periods: clock::jitter(Duration::from_millis(750), 1.0 / 3.0).as_secs_f64(),
         }
     }
@@ -216,37 +197,29 @@ mod tests {
     #[test]
     fn verdict_depends_on_time_since_the_last_observed_change() {
         let start = clock::monotonic();
-        // Columns: the observed values by second, the expected verdicts by second, the second of the last change.
+        // Columns: the observed values by second, whether it is silent by second, the second of the last change.
         type Row = (
             &'static [(u64, &'static str)],
-            &'static [(u64, Verdict)],
+            &'static [(u64, bool)],
             Option<u64>,
         );
         let rows: [Row; 5] = [
-            (&[], &[(0, Verdict::Unknown), (999, Verdict::Unknown)], None),
+            (&[], &[(0, false), (999, false)], None),
             (
                 &[(0, "a"), (30, "a")],
-                &[
-                    (0, Verdict::Unknown),
-                    (59, Verdict::Unknown),
-                    (60, Verdict::Silent),
-                ],
+                &[(0, false), (59, false), (60, true)],
                 None,
             ),
             (
                 &[(0, "a"), (30, "b")],
-                &[
-                    (30, Verdict::Alive),
-                    (89, Verdict::Alive),
-                    (90, Verdict::Silent),
-                ],
+                &[(30, false), (89, false), (90, true)],
                 Some(30),
             ),
             // The member's clock was set back. An earlier timestamp is a sign of life, too.
-            (&[(0, "b"), (70, "a")], &[(70, Verdict::Alive)], Some(70)),
+            (&[(0, "b"), (70, "a")], &[(70, false)], Some(70)),
             (
                 &[(0, "a"), (10, "b"), (20, "b")],
-                &[(69, Verdict::Alive), (70, Verdict::Silent)],
+                &[(69, false), (70, true)],
                 Some(10),
             ),
         ];
@@ -258,7 +231,7 @@ mod tests {
             for (second, verdict) in verdicts {
                 let now = at(start, *second).instant;
                 assert_eq!(
-                    last_heartbeat.verdict(now, THRESHOLD),
+                    last_heartbeat.is_silent(now, THRESHOLD),
                     *verdict,
                     "{seen:?} at {second}"
                 );
@@ -288,8 +261,8 @@ mod tests {
     #[test]
     fn deleted_or_empty_report_is_not_a_heartbeat() {
         let start = clock::monotonic();
-        let verdict = |last_heartbeat: &Heartbeat<Option<u8>>, second| {
-            last_heartbeat.verdict(at(start, second).instant, THRESHOLD)
+        let is_silent = |last_heartbeat: &Heartbeat<Option<u8>>, second| {
+            last_heartbeat.is_silent(at(start, second).instant, THRESHOLD)
         };
         // The report was deleted, and the hub has created an empty one.
         let mut last_heartbeat = Heartbeat::default();
@@ -297,22 +270,22 @@ mod tests {
         last_heartbeat.observe_report(Some(2), at(start, 10));
         assert!(!last_heartbeat.observe_report(None, at(start, 60)));
         last_heartbeat.expect(None, at(start, 60));
-        assert_eq!(verdict(&last_heartbeat, 69), Verdict::Alive);
-        assert_eq!(verdict(&last_heartbeat, 70), Verdict::Silent);
+        assert!(!is_silent(&last_heartbeat, 69));
+        assert!(is_silent(&last_heartbeat, 70));
         assert!(last_heartbeat.observe_report(Some(3), at(start, 80)));
-        assert_eq!(verdict(&last_heartbeat, 80), Verdict::Alive);
+        assert!(!is_silent(&last_heartbeat, 80));
         // The report was deleted before the hub started.
         let mut last_heartbeat = Heartbeat::default();
         last_heartbeat.expect(None, at(start, 5));
-        assert_eq!(verdict(&last_heartbeat, 64), Verdict::Unknown);
-        assert_eq!(verdict(&last_heartbeat, 65), Verdict::Silent);
+        assert!(!is_silent(&last_heartbeat, 64));
+        assert!(is_silent(&last_heartbeat, 65));
         assert!(last_heartbeat.observe_report(Some(3), at(start, 70)));
-        assert_eq!(verdict(&last_heartbeat, 70), Verdict::Alive);
+        assert!(!is_silent(&last_heartbeat, 70));
         // For a new, empty report, silence counts from its creation.
         let mut last_heartbeat = Heartbeat::default();
         last_heartbeat.observe_report(None, at(start, 5));
-        assert_eq!(verdict(&last_heartbeat, 64), Verdict::Unknown);
-        assert_eq!(verdict(&last_heartbeat, 65), Verdict::Silent);
+        assert!(!is_silent(&last_heartbeat, 64));
+        assert!(is_silent(&last_heartbeat, 65));
     }
 
     #[test]
@@ -405,9 +378,9 @@ mod tests {
             for pause in beats {
                 let (before, silent) = (at(start, second + pause - 1).instant, pause > 60);
                 if right.at().is_some() {
-                    prop_assert_eq!(right.verdict(before, THRESHOLD) == Verdict::Silent, silent);
+                    prop_assert_eq!(right.is_silent(before, THRESHOLD), silent);
                 }
-                prop_assert_eq!(right.verdict(before, THRESHOLD), wrong.verdict(before, THRESHOLD));
+                prop_assert_eq!(right.is_silent(before, THRESHOLD), wrong.is_silent(before, THRESHOLD));
                 second += pause;
                 let written = i64::try_from(second).unwrap();
                 right.observe(written, at(start, second));

@@ -11,11 +11,13 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_api::conditions::Status;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_plan::binding_status::report;
-use windlass_plan::report_back::{COPIED, FAILED, ReportBackStatus, Reported};
+use windlass_plan::report_back::{ReportBackStatus, Reported};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
@@ -39,11 +41,20 @@ pub(crate) fn copy_result(round: Option<&Round>) -> report::Copied<'_> {
     }
 }
 
+/// When a round asks for the next one.
+pub(crate) fn next_round(round: Option<&Round>) -> Next {
+    match round {
+        Some(Ok((_, again))) => Next::Event.sooner(*again),
+        Some(Err(error)) => Next::Backoff(error.retry_after()),
+        None => Next::Event,
+    }
+}
+
 /// Copies statuses. Clones share the record of copied statuses.
 #[derive(Clone)]
 pub(crate) struct ReportBack {
     writer: Writer,
-    discovery: Discovery,
+    pub(crate) discovery: Discovery,
     resources: Resources,
     copied: Arc<Mutex<HashMap<ObjectKey, MirroredStatuses>>>,
 }
@@ -128,7 +139,7 @@ impl ReportBack {
             None => {
                 let stated = ReportBackStatus {
                     status: Status::True,
-                    reason: COPIED,
+                    reason: condition_types::STATUS_REPORTED_BACK,
                     message: copied_statuses_message(count),
                 };
                 (Some(stated), None)
@@ -143,7 +154,10 @@ impl ReportBack {
                      deploy/report-back: {first}{more}"
                 );
                 self.delay_next_copy(binding, REFUSED);
-                (Some(ReportBackStatus::no(FAILED, message)), Some(REFUSED))
+                (
+                    Some(ReportBackStatus::no(reasons::STATUS_REPORT_FAILED, message)),
+                    Some(REFUSED),
+                )
             }
         })
     }

@@ -106,6 +106,7 @@ impl Notifier {
     fn latest_version(&self, placement: &Placement) -> Option<NoticeVersion> {
         let key = ObjectKey::of(placement);
         let index = self.world.groups_of(&key).latest()?.0;
+        // The caller's placement predates the status that it has just written, which lists the images.
         let listed = self.world.placements.get(&key);
         let version = listed
             .as_ref()

@@ -11,13 +11,14 @@ use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::registry::keys;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::lease::unused;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::providers::Providers;
-use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
-use windlass_plan::selection::rules::{ApiFilter, FilterError};
+use windlass_cluster::{ConnectOptions, Discovery, Rate, Writer, testing};
+use windlass_plan::selection::rules::ApiFilter;
 
 use crate::addons::addon::AddonActor;
 use crate::addons::repository::RepositoryActor;
@@ -29,7 +30,7 @@ use crate::installed::{self, InstalledError, StartCheck};
 use crate::log::LogActor;
 use crate::members::{MemberPolicy, Members};
 use crate::mirror::ReportBack;
-use crate::observe::{Observer, REPORTER};
+use crate::observe::Observer;
 use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
@@ -105,39 +106,15 @@ pub struct HubOptions {
 /// Why the hub could not run.
 #[derive(Debug, thiserror::Error)]
 pub enum HubError {
-    /// The kubeconfig can't be read.
-    #[error("the kubeconfig can't be read: {0}")]
-    Kubeconfig(String),
-    /// No connection to the API server is possible.
+    /// The process can't start or continue.
     #[error(transparent)]
-    Connect(#[from] ConnectError),
-    /// The flags that list kinds are not valid.
-    #[error(transparent)]
-    Filter(#[from] FilterError),
+    Process(#[from] ProcessError),
     /// The hub's cluster lacks a field of a CRD, or a right.
     #[error(transparent)]
     Installed(#[from] InstalledError),
     /// A metric is registered twice: a bug.
     #[error(transparent)]
     Metrics(#[from] prometheus::Error),
-    /// Metrics can't be served.
-    #[error("metrics can't be served on {0}: {1}")]
-    Serve(SocketAddr, std::io::Error),
-    /// Another process is the leader, or may be. This one ends, and must be restarted.
-    #[error("this process can't continue: {0}; it exits and must be restarted")]
-    LeadershipLost(String),
-}
-
-impl From<ProcessError> for HubError {
-    fn from(error: ProcessError) -> Self {
-        match error {
-            ProcessError::Kubeconfig(why) => Self::Kubeconfig(why),
-            ProcessError::Connect(error) => Self::Connect(error),
-            ProcessError::Metrics(error) => Self::Metrics(error),
-            ProcessError::Serve(address, error) => Self::Serve(address, error),
-            ProcessError::LeadershipLost(why) => Self::LeadershipLost(why),
-        }
-    }
 }
 
 /// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
@@ -171,7 +148,7 @@ async fn run_until_shutdown(
     let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let identity = Identity {
         field_manager: FIELD_MANAGER,
-        reporter: REPORTER,
+        reporter: keys::HUB_REPORTER,
     };
     let connection = ConnectOptions {
         rate: options.hub_rate,
@@ -186,7 +163,10 @@ async fn run_until_shutdown(
     let queues = Queues::default();
     let observer = Observer::new(&setup.registry, &queues, setup.events.clone())?;
     let world = World::start(&setup.client, &setup.caches, queues, observer);
-    register_version_metric(&setup.registry, &world)?;
+    let placements = world.placements.clone();
+    world
+        .observer
+        .register_versions(&setup.registry, move || placements.list())?;
     let addresses = [
         options.metrics_bind_address,
         options.health_probe_bind_address,
@@ -222,7 +202,7 @@ async fn run_until_shutdown(
     };
     hub.actor.notifier.shut_down().await;
     match is_restored {
-        true => Err(HubError::LeadershipLost(RESTORED.to_owned())),
+        true => Err(ProcessError::LeadershipLost(RESTORED.to_owned()).into()),
         false => result,
     }
 }
@@ -260,9 +240,9 @@ impl HubControllers {
             writer.clone().with_concurrency(PARALLEL_WRITES),
             setup.requests.clone(),
             policy,
+            options.providers.clone(),
             &setup.registry,
-        )?
-        .with_providers(options.providers.clone());
+        )?;
         options.providers.register_metrics(&setup.registry)?;
         let confinement = options.filter.confinement().clone();
         let filter = options.filter.with_renders(world.addons.renders());
@@ -297,7 +277,7 @@ impl HubControllers {
             writer.clone(),
             resources.clone(),
             contents.clone(),
-            discovery.clone(),
+            discovery,
             Arc::clone(&filter),
             Arc::new(renderer),
         );
@@ -322,17 +302,15 @@ impl HubControllers {
                 options.providers.clone(),
                 &setup.registry,
             )?,
-            delivery: Arc::new(
-                Delivery::new(
-                    world.clone(),
-                    contents,
-                    members.clone(),
-                    writer.with_concurrency(PARALLEL_WRITES),
-                    report_back,
-                    confinement,
-                )
-                .with_retention(options.data_retention, discovery),
-            ),
+            delivery: Arc::new(Delivery::new(
+                world.clone(),
+                contents,
+                members.clone(),
+                writer.with_concurrency(PARALLEL_WRITES),
+                report_back,
+                confinement,
+                options.data_retention,
+            )),
             world,
             members,
             actor,
@@ -417,17 +395,4 @@ fn render_limits() -> render::Limits {
         limits.time = std::time::Duration::from_secs(seconds);
     }
     limits
-}
-
-fn register_version_metric(
-    registry: &prometheus::Registry,
-    world: &World,
-) -> prometheus::Result<()> {
-    let placements = world.placements.clone();
-    let read = move || {
-        let all = placements.list().into_iter();
-        all.map(|it| (ObjectKey::of(&*it), it.versions().to_vec()))
-            .collect()
-    };
-    world.observer.register_versions(registry, Box::new(read))
 }

@@ -3,10 +3,7 @@
 use std::collections::HashMap;
 
 use kube::{Resource, ResourceExt};
-use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
-use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
+use prometheus::{IntGauge, IntGaugeVec, Registry};
 use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Scope, Snapshot};
@@ -16,6 +13,7 @@ use windlass_plan::works::names::name_of;
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 use crate::contents::Contents;
 use crate::members::{DeliveryKind, Members};
+use crate::observe::gauges::{ScrapedGauges, gauge_value, set_gauge};
 use crate::pull::packs::COMPRESSION;
 use crate::world::World;
 
@@ -37,14 +35,30 @@ impl StorageMetricSource {
         limit.set(quota.try_into().unwrap_or(i64::MAX));
         registry.register(Box::new(limit))?;
         let about = "Estimated size of the hub's current objects in etcd.";
-        registry.register(Box::new(StorageGauges {
-            stored: IntGaugeVec::new(Opts::new("windlass_stored_bytes", about), &["resource"])?,
-            expected: IntGauge::new(
-                "windlass_expected_bytes",
-                "Estimated size of the hub's objects in etcd once large apps have all their Works.",
-            )?,
-            storage: Mutex::new(self),
-        }))
+        let mut gauges = ScrapedGauges::default();
+        let stored = gauges.add("windlass_stored_bytes", about, &["resource"])?;
+        let expected = gauges.add_single(
+            "windlass_expected_bytes",
+            "Estimated size of the hub's objects in etcd once large apps have all their Works.",
+        )?;
+        gauges.register(registry, move || self.fill(&stored, &expected))
+    }
+
+    fn fill(&self, stored: &IntGaugeVec, expected: &IntGauge) {
+        let mut all = self.caches.bytes_by_resource();
+        let sizes = self.contents.version_bytes();
+        // The hub watches only the metadata of snapshots. It assumes that those of one placement have the same size.
+        for (placement, bytes) in &sizes {
+            let scope = Scope::of_namespace(Some(&placement.namespace));
+            let versions = self.world.groups_of(placement).iter().count();
+            *all.entry(Snapshot::plural(&scope).into_owned())
+                .or_default() += bytes * versions;
+        }
+        let total = all.values().sum::<usize>() + self.unwritten_work_bytes(sizes);
+        expected.set(gauge_value(total));
+        for (resource, bytes) in all.into_iter().filter(|(_, bytes)| *bytes > 0) {
+            set_gauge(stored, &[&resource], bytes);
+        }
     }
 
     /// The bytes of the Works that large apps still lack on their clusters.
@@ -80,41 +94,5 @@ impl StorageMetricSource {
             Some((name, divisor))
         });
         divisors.collect()
-    }
-}
-
-struct StorageGauges {
-    stored: IntGaugeVec,
-    expected: IntGauge,
-    /// The lock keeps two scrapes from mixing their values.
-    storage: Mutex<StorageMetricSource>,
-}
-
-impl Collector for StorageGauges {
-    fn desc(&self) -> Vec<&Desc> {
-        [self.stored.desc(), self.expected.desc()].concat()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        let storage = self.storage.lock();
-        let (mut all, sizes) = (
-            storage.caches.bytes_by_resource(),
-            storage.contents.version_bytes(),
-        );
-        // The hub watches only the metadata of snapshots. It assumes that those of one placement have the same size.
-        for (placement, bytes) in &sizes {
-            let scope = Scope::of_namespace(Some(&placement.namespace));
-            let versions = storage.world.groups_of(placement).iter().count();
-            *all.entry(Snapshot::plural(&scope).into_owned())
-                .or_default() += bytes * versions;
-        }
-        let expected = all.values().sum::<usize>() + storage.unwritten_work_bytes(sizes);
-        self.expected.set(expected.try_into().unwrap_or(i64::MAX));
-        self.stored.reset();
-        for (resource, bytes) in all.into_iter().filter(|(_, bytes)| *bytes > 0) {
-            let gauge = self.stored.with_label_values(&[resource]);
-            gauge.set(bytes.try_into().unwrap_or(i64::MAX));
-        }
-        [self.stored.collect(), self.expected.collect()].concat()
     }
 }

@@ -30,7 +30,7 @@ mod log;
 mod moves;
 mod overrides;
 mod pull;
-pub(crate) mod recovery;
+mod recovery;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -39,18 +39,18 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
 use windlass_aggregator::reachable::unreachable_since;
-use windlass_api::class::{AUTO_RUN_RECORD, CLASS, DEPENDS_ON, class_of};
+use windlass_api::class::class_of;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::REBALANCE;
 use windlass_api::profile::ClusterProfile;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{AUTO_RUN_RECORD, CLASS, DELETE_HELD, DEPENDS_ON, REBALANCE};
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::version::SIGNATURE_KEYS;
-use windlass_api::{ObjectKey, decisions, labels};
+use windlass_api::{ObjectKey, decisions};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::queue::Depth;
 use windlass_cluster::{Cache, Change, Queue};
@@ -61,7 +61,6 @@ use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
 use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
-use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::tool_objects::ToolMarks;
 use windlass_plan::shares;
 use windlass_plan::works::names::placements_of;
@@ -148,7 +147,7 @@ impl Triggers {
             && old.metadata.finalizers == new.metadata.finalizers
             && old.metadata.uid == new.metadata.uid
             && [
-                labels::DELETION_PROTECTION,
+                keys::DELETION_PROTECTION,
                 DELETE_HELD,
                 CLASS,
                 DEPENDS_ON,
@@ -164,12 +163,6 @@ impl Triggers {
             .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
             && is_confirmed(old) == is_confirmed(new)
             && ToolMarks::of(&old.metadata) == ToolMarks::of(&new.metadata)
-    }
-
-    /// Handles changes of objects that a placement owns, by enqueuing that placement.
-    pub fn owned<K: Resource + 'static>(&self) -> OnChange<K> {
-        let queue = self.queues.placements.clone();
-        Arc::new(move |change| enqueue_parents(&queue, change))
     }
 
     /// Handles changes of policy snapshots.
@@ -200,13 +193,13 @@ impl Triggers {
     }
 
     /// Handles changes of bindings.
-    pub fn binding(&self) -> OnChange<Binding> {
+    pub fn binding(&self, addons: AddonCaches) -> OnChange<Binding> {
         let this = self.clone();
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.binding_changed(change);
             match placement_if_status_only(change) {
-                Some(parent) => this.on_binding_status_change(parent),
+                Some(parent) => queues.enqueue_for_binding_status(parent),
                 None => enqueue_parents(&queues.placements, change),
             }
             this.enqueue_dependents(change);
@@ -224,12 +217,8 @@ impl Triggers {
                 queues.clusters.add(old.spec.target_cluster.clone());
             }
             this.on_pending_pods_change(change);
+            this.on_pending_status_change(change, &addons);
         })
-    }
-
-    /// Enqueues a placement, with a rate limit, after only the status of one of its bindings has changed.
-    pub(crate) fn on_binding_status_change(&self, placement: ObjectKey) {
-        self.queues.enqueue_for_binding_status(placement);
     }
 
     fn is_delivery_due(&self, change: &Change<Binding>) -> bool {
@@ -459,7 +448,7 @@ impl Triggers {
         let queue = self.queues.clusters.clone();
         Arc::new(move |change| {
             for secret in [&change.old, &change.new].into_iter().flatten() {
-                if let Some(cluster) = secret.labels().get(labels::CREDENTIALS_CLUSTER) {
+                if let Some(cluster) = secret.labels().get(keys::CLUSTER) {
                     enqueue(&queue, cluster.clone(), change.initial);
                 }
             }
@@ -468,10 +457,10 @@ impl Triggers {
 }
 
 impl caches::runs::Triggers for Triggers {
-    fn run(&self) -> OnChange<UpdateRun> {
-        let this = self.clone();
+    fn run(&self, bindings: &ScopedCache<Binding>) -> OnChange<UpdateRun> {
+        let (this, bindings) = (self.clone(), bindings.clone());
         Arc::new(move |change| {
-            this.observer.run_changed(change);
+            this.observer.runs.on_run_change(change);
             log::run_changed(&this.queues.log, change);
             // A run's placement is immutable, but a recreated run of the same name may have another one.
             let of = [&change.old, &change.new].into_iter().flatten();
@@ -500,6 +489,7 @@ impl caches::runs::Triggers for Triggers {
                     this.queues.overrides.add(parent);
                 }
             }
+            this.enqueue_recoveries(change, &bindings);
         })
     }
 

@@ -3,6 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingSpec;
+use windlass_api::labels;
 
 use super::*;
 use crate::own_statuses::StatusWriteGuard;
@@ -200,7 +201,8 @@ async fn own_status_writes_of_other_kinds_trigger_no_reconcile() {
     let policy = json!({"spec": {"policyHash": ""}, "status": {"observedCRPGeneration": 1}});
     only_others_trigger(Triggers::policy, |new| new.status.as_ref(), &policy);
     let run = of(json!({"placementName": "a", "stagedRolloutStrategyName": "s"}));
-    only_others_trigger(Triggers::run, |new| new.status.as_ref(), &run);
+    let bindings = ScopedCache::detached(Default::default);
+    only_others_trigger(|all| all.run(&bindings), |new| new.status.as_ref(), &run);
     let eviction = of(json!({"placementName": "a", "clusterName": "east"}));
     only_others_trigger(Triggers::eviction, |new| new.status.as_ref(), &eviction);
     let addon =

@@ -12,6 +12,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::class::class_of;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
@@ -42,7 +43,6 @@ use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::restores::RestoreDetector;
 use crate::triggers::Triggers;
-use crate::triggers::recovery::RecoveryTriggers;
 
 /// All caches and queues of the hub, and the state that its actors share. Clones share their state.
 #[derive(Clone)]
@@ -93,16 +93,13 @@ pub struct World {
     pub observer: Observer,
 }
 
-/// Looks up the dependencies of placements in the caches.
-pub(crate) struct CachedPlacements<'a>(pub &'a World);
-
-impl Placements for CachedPlacements<'_> {
+impl Placements for World {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        self.0.placements.get(key)
+        self.placements.get(key)
     }
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
+        let addon = self.addons.addons.get(&ObjectKey::cluster(addon))?;
         Some(crate::caches::addons::addon_placement_name(&addon))
     }
 }
@@ -118,7 +115,7 @@ impl World {
             let options = CacheOptions {
                 indexes: binding_indexes(),
                 trim: Some(shrink_binding),
-                on_change: triggers.binding_with_addons(addons.clone()),
+                on_change: triggers.binding(addons.clone()),
             };
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
             Cache::start_packed("bindings", api, all(), options, similar)
@@ -142,11 +139,7 @@ impl World {
         let clusters = triggers.cluster(placements.clone(), bindings.clone());
         let clusters = unindexed_options(addons.with_variant_trigger(&queues, clusters));
         let overrides = Overrides::start(client, caches, triggers, &bindings);
-        let of_runs = RecoveryTriggers {
-            triggers,
-            bindings: &bindings,
-        };
-        let runs = Runs::start(client, caches, &of_runs);
+        let runs = Runs::start(client, caches, triggers, &bindings);
         Self {
             overrides,
             classes: ClassCaches::new(
@@ -169,7 +162,7 @@ impl World {
             secrets: caches.start(
                 "credentials",
                 Api::namespaced(client.clone(), names::HUB_NAMESPACE),
-                all().labels(labels::CREDENTIALS_CLUSTER),
+                all().labels(keys::CLUSTER),
                 unindexed_options(triggers.credentials()),
             ),
             copies: caches.add(
@@ -281,7 +274,7 @@ fn shrink_binding(binding: &mut Binding) {
 /// Removes the source UIDs from a cached snapshot. Delivery reads them together with the snapshot's content.
 fn shrink_snapshot(snapshot: &mut SnapshotMeta) {
     if let Some(annotations) = &mut snapshot.metadata.annotations {
-        annotations.remove(labels::SOURCE_UIDS);
+        annotations.remove(keys::SOURCE_UIDS);
     }
 }
 

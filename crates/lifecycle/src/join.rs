@@ -23,14 +23,14 @@ use kube::api::DynamicObject;
 use serde_json::Value;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_client::kubernetes::{ApiErrorContext, connect, resource_of, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_member::install;
-use windlass_plan::cluster::is_push;
+use windlass_member::{claim, install};
 
 pub use self::address::AddressOptions;
 use self::grant::AccessGrant;
@@ -139,7 +139,7 @@ async fn join_push(
     let rules = load_rbac_rules(&options.rights)?;
     let candidate = JoinCandidate::check(hub, name, known, member, options.replace).await?;
     // A cluster that changes its mode has both an agent and the hub's account.
-    let migrates = known.is_some_and(|it| it.annotations().contains_key(labels::MIGRATE_TO));
+    let migrates = known.is_some_and(|it| it.annotations().contains_key(keys::MIGRATE_TO));
     let has_agent = !migrates
         && installed::has_leftover_agent(hub, &candidate.member, name, options.take_over).await?;
     let former = register::read_former_labels(hub, options, known, Some(&candidate.uid)).await?;
@@ -177,9 +177,9 @@ async fn join_push(
 fn refuse_pull_mode_cluster(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
     let (name, flags) = (cluster.name_any(), suggest::flags());
     let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
-    let state = if !is_push(cluster) {
+    let state = if !cluster.is_push() {
         "is already in the fleet and has an agent; to install or renew the Windlass agent, add --pull"
-    } else if replace && annotation(labels::MIGRATE_TO) == Some(labels::DELIVERY_PULL) {
+    } else if replace && annotation(keys::MIGRATE_TO) == Some(labels::DELIVERY_PULL) {
         "is about to get an agent"
     } else {
         return Ok(());
@@ -271,7 +271,8 @@ async fn install_on_member(
         let served =
             retry_on_any_error(|| connect::check_can_list::<AppliedWork>(member.client())).await;
         served.context("waiting for the member to serve AppliedWork")?;
-        match joining.acquire_ownership_lock(hub, member, &role).await {
+        let owner = claim::account(&role);
+        match joining.acquire_ownership_lock(hub, member, owner).await {
             Ok(()) => return Ok(role),
             Err(error) if clock::monotonic() > until || !is_conflict_or_outage(&error) => {
                 return Err(api_failure("claiming the cluster", &error));

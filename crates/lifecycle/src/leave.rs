@@ -6,17 +6,18 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
+use windlass_api::ObjectKey;
 use windlass_api::decisions::Pause;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
-use windlass_api::registry::condition_types;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::condition_types::{CLAIMED, RELEASED};
+use windlass_api::registry::{condition_types, keys};
 use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, lease, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
-use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
+use windlass_hub::members::claims::is_the_hub;
 use windlass_hub::members::pull::account;
 use windlass_plan::works::agent::DeliveryKind;
 
@@ -50,8 +51,8 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         if obstacle(cluster).is_some() {
             return false;
         }
-        let purge = options.purge && update::annotate(cluster, labels::PURGE, "true");
-        let force = options.force && update::annotate(cluster, labels::FORCE_LEAVE, "true");
+        let purge = options.purge && update::annotate(cluster, keys::PURGE, "true");
+        let force = options.force && update::annotate(cluster, keys::FORCE_LEAVE, "true");
         purge || force
     };
     let Some(cluster) = fleet::edit_cluster(&hub, &options.name, marks).await? else {
@@ -63,7 +64,7 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         return remove_agent(&hub, &options.name, member.as_ref(), false).await;
     };
     if let Some(protocol) = obstacle(&cluster) {
-        let why = Pause::for_protocol(protocol).explain(&options.name);
+        let why = Pause::for_protocol(&cluster, protocol).explain(&options.name);
         return Err(format!("{why}; to leave its objects behind as they are, add --force").into());
     }
     let has_agent = has_windlass_agent(&hub, &cluster).await;

@@ -6,19 +6,18 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
-use windlass_api::registry::condition_types;
+use windlass_api::registry::{condition_types, keys};
 use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
 use windlass_hub::members::pull::account;
-use windlass_plan::cluster::is_push;
 
 use crate::fleet;
 use crate::join::address::AddressOptions;
 use crate::join::grant::AccessGrant;
-use crate::join::identity::JoinCandidate;
+use crate::join::identity::{JoinCandidate, MemberConnector};
 use crate::join::method::AuthMethodOptions;
 use crate::join::ownership_lock::{JoinContext, Verbosity};
 use crate::join::pull::{
@@ -65,7 +64,7 @@ impl MigrationMode {
     }
 
     fn of(cluster: &MemberCluster) -> Self {
-        if is_push(cluster) {
+        if cluster.is_push() {
             Self::Push
         } else {
             Self::Pull
@@ -164,7 +163,7 @@ async fn install_agent(
         hub_files,
         name,
         known: Some(cluster),
-        member: member.map(Into::into),
+        member: member.map(MemberConnector::Files),
         agent: &options.install,
         short_lived_token: options.method.short_lived_token,
         rights: &options.rights,
@@ -208,7 +207,7 @@ async fn request_migration(
     agent: Option<&Identity>,
 ) -> Result<(), Failure> {
     let mark = |cluster: &mut MemberCluster| {
-        let marked = update::annotate(cluster, labels::MIGRATE_TO, options.to.as_str());
+        let marked = update::annotate(cluster, keys::MIGRATE_TO, options.to.as_str());
         let is_match = agent.is_none_or(|agent| *agent == cluster.spec.identity);
         if let Some(agent) = agent {
             cluster.spec.identity = agent.clone();
@@ -229,6 +228,7 @@ async fn start_push(
 ) -> Result<Writer, Failure> {
     let name = &options.name;
     let rules = join::load_rbac_rules(&options.rights)?;
+    let member = MemberConnector::Files(member);
     let mut candidate =
         JoinCandidate::check(hub, name, Some(cluster), member, options.replace).await?;
     installed::check_for_push(
@@ -319,7 +319,7 @@ async fn wait_until_migrated(
 }
 
 fn is_migrating(cluster: &MemberCluster) -> bool {
-    cluster.annotations().contains_key(labels::MIGRATE_TO)
+    cluster.annotations().contains_key(keys::MIGRATE_TO)
 }
 
 fn summary(name: &str, to: MigrationMode, cluster: &MemberCluster, is_uninstalled: bool) -> String {
@@ -372,14 +372,10 @@ mod tests {
     fn annotations_determine_delivery_mode_and_migration() {
         let mut cluster = MemberCluster::default();
         assert_eq!(MigrationMode::of(&cluster), MigrationMode::Pull);
-        update::annotate(&mut cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
+        update::annotate(&mut cluster, keys::DELIVERY, labels::DELIVERY_PUSH);
         assert_eq!(MigrationMode::of(&cluster), MigrationMode::Push);
         assert!(!is_migrating(&cluster));
-        update::annotate(
-            &mut cluster,
-            labels::MIGRATE_TO,
-            MigrationMode::Pull.as_str(),
-        );
+        update::annotate(&mut cluster, keys::MIGRATE_TO, MigrationMode::Pull.as_str());
         assert!(is_migrating(&cluster));
     }
 }

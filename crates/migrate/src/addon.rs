@@ -4,6 +4,8 @@ use serde_json::Value;
 use windlass_api::addon::Addon;
 use windlass_api::registry::{keys, reasons};
 
+use crate::addon_status::TIMED_OUT;
+
 /// A stored refusal that this hub would not make.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StandingRefusal {
@@ -18,7 +20,7 @@ pub struct StandingRefusal {
 pub fn standing_refusal(addon: &Addon) -> Option<StandingRefusal> {
     let conditions = addon.status.as_ref()?.conditions.as_ref()?;
     // After the Addon's timeout, only the message has the reason.
-    let timed_out = format!("(spec.timeout): {}:", reasons::OTHER_NAMESPACES);
+    let timed_out = format!("{TIMED_OUT}{}:", reasons::OTHER_NAMESPACES);
     let is_refused = conditions.iter().any(|it| {
         (it.reason == reasons::OTHER_NAMESPACES || it.message.contains(&timed_out))
             && it.observed_generation == addon.metadata.generation

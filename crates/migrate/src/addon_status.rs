@@ -5,7 +5,7 @@ use windlass_api::registry::condition_types;
 use windlass_status::conditions::find;
 
 /// Precedes the earlier reason and message in the message of a timeout.
-const TIMED_OUT: &str = "(spec.timeout): ";
+pub(crate) const TIMED_OUT: &str = "(spec.timeout): ";
 
 pub(crate) fn upgrade(addon: &mut Addon) {
     if let Some(summary) = missing_summary(addon) {
@@ -37,9 +37,7 @@ fn without_placement(addon: &Addon, placement: &str, why: &str) -> String {
     if addon.spec.placement.reference.is_some() {
         return why.to_owned();
     }
-    let hint = |name: &str| format!("windlass status {name}");
-    let name = addon.metadata.name.as_deref().unwrap_or_default();
-    let why = why.replace(&hint(placement), &hint(name));
+    let why = why.replace(&format!("; see windlass status {placement}"), "");
     match why.strip_prefix(&subject) {
         Some(rest) => format!("Its placement{rest}"),
         None => why,
@@ -60,7 +58,7 @@ mod tests {
                 "False",
                 "Not ready within 3s (spec.timeout): PlacementProgressing: ClusterResourcePlacement addon-web: Slow; \
                  see windlass status addon-web",
-                Some("Not ready within 3s (spec.timeout): Slow; see windlass status web"),
+                Some("Not ready within 3s (spec.timeout): Slow"),
             ),
             (
                 "False",

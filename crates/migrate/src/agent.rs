@@ -18,8 +18,8 @@ use windlass_status::conditions::{find, is_true};
 const FIRST_NUMBERED: i32 = 1;
 
 /// Gives the report of our agent its protocol.
-pub(crate) fn upgrade_reports(agents: Option<&mut Vec<AgentStatus>>) {
-    for agent in agents.into_iter().flatten() {
+pub(crate) fn upgrade_reports(agents: &mut Option<Vec<AgentStatus>>) {
+    for agent in agents.iter_mut().flatten() {
         if agent.type_ == "MemberAgent" && agent.protocol.is_none() {
             agent.protocol = implied_protocol(agent);
         }

@@ -53,18 +53,12 @@ pub fn upgrade(object: &mut dyn Any) {
         addon_status::upgrade(addon);
     } else if let Some(cluster) = object.downcast_mut::<MemberCluster>() {
         member_cluster::upgrade(cluster);
-        agent::upgrade_reports(
-            cluster
-                .status
-                .as_mut()
-                .and_then(|it| it.agent_status.as_mut()),
-        );
-    } else if let Some(cluster) = object.downcast_mut::<InternalMemberCluster>() {
-        agent::upgrade_reports(
-            cluster
-                .status
-                .as_mut()
-                .and_then(|it| it.agent_status.as_mut()),
-        );
+        if let Some(status) = &mut cluster.status {
+            agent::upgrade_reports(&mut status.agent_status);
+        }
+    } else if let Some(cluster) = object.downcast_mut::<InternalMemberCluster>()
+        && let Some(status) = &mut cluster.status
+    {
+        agent::upgrade_reports(&mut status.agent_status);
     }
 }

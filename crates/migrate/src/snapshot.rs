@@ -10,14 +10,15 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
+use windlass_api::PLACEMENT_GROUP;
+use windlass_api::registry::keys;
 use windlass_api::scoped::SnapshotMeta;
-use windlass_api::{PLACEMENT_GROUP, labels};
 use windlass_status::kubefleet::is_namespace;
 
 pub use self::former::{Former, SelectionSteps};
 pub use self::hashes::{ResourceHashes, is_former_hash};
 
-/// The annotation [`labels::SELECTION_RULES`] of a new snapshot.
+/// The annotation [`keys::SELECTION_RULES`] of a new snapshot.
 pub const RULES: &str = "6";
 
 /// The rules of a snapshot, oldest first.
@@ -48,7 +49,7 @@ impl Edition {
         let named = metadata
             .annotations
             .as_ref()
-            .and_then(|all| all.get(labels::SELECTION_RULES));
+            .and_then(|all| all.get(keys::SELECTION_RULES));
         match named.map(String::as_str) {
             None => Self::First,
             // No release wrote 2, and the third rules are closest to it.

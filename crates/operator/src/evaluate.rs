@@ -55,12 +55,9 @@ pub(crate) mod deployment;
 
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::Deployment;
-use windlass_api::conditions::Status;
 use windlass_api::runtime::{Runtime, RuntimeStatus};
-use windlass_status::NewCondition;
 
 use self::deployment::ObservedDeployment;
-use crate::reasons::{Reason, Type};
 
 /// The outcome of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -178,16 +175,9 @@ pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     let previous = runtime.status.as_ref();
     let old = previous.and_then(|status| status.conditions.as_deref());
     let drafts = conditions::conditions_for_row(row, view, observed.unwrap_or_default());
-    let conditions = drafts.into_iter().map(|draft| {
-        let new = NewCondition {
-            type_: draft.type_.as_str(),
-            status: draft.status,
-            reason: draft.reason.as_str(),
-            message: draft.message,
-            observed_generation: generation,
-        };
-        new.build(old.unwrap_or_default(), now)
-    });
+    let conditions = drafts
+        .into_iter()
+        .map(|new| new.build(old.unwrap_or_default(), now));
     Some(RuntimeStatus {
         conditions: Some(conditions.collect()),
         observed_generation: generation,
@@ -208,12 +198,4 @@ pub(crate) fn endpoint(runtime: &Runtime) -> Option<String> {
     Some(format!(
         "http://{name}.{namespace}.svc.cluster.local:{port}"
     ))
-}
-
-/// A condition without its time.
-struct ConditionDraft {
-    type_: Type,
-    status: Status,
-    reason: Reason,
-    message: String,
 }

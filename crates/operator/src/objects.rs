@@ -32,10 +32,6 @@ pub(crate) const OPERATOR: &str = "windlass-operator";
 pub(crate) const NAME: &str = "windlass-runtime";
 /// Name of the pods' container.
 pub(crate) const CONTAINER: &str = "runtime";
-/// Annotation on each object: the SHA-256 of its manifest. It reveals when a field was removed from the manifest.
-pub const APPLIED: &str = keys::RUNTIME_APPLIED;
-/// Annotation on the Pods: the SHA-256 of the ConfigMap's data.
-pub const CONFIG_CHECKSUM: &str = keys::RUNTIME_CONFIG_CHECKSUM;
 
 /// The kinds of a Runtime's objects, in apply order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -82,16 +78,6 @@ impl Kind {
             Self::Service => ApiResource::erase::<Service>(&()),
             Self::Deployment => ApiResource::erase::<Deployment>(&()),
             Self::PodDisruptionBudget => ApiResource::erase::<PodDisruptionBudget>(&()),
-        }
-    }
-
-    /// The kind's apiVersion.
-    #[must_use]
-    pub const fn api_version(self) -> &'static str {
-        match self {
-            Self::ConfigMap | Self::ServiceAccount | Self::Service => "v1",
-            Self::Deployment => "apps/v1",
-            Self::PodDisruptionBudget => "policy/v1",
         }
     }
 }
@@ -260,7 +246,7 @@ impl<'a> OwningRuntime<'a> {
             block_owner_deletion: Some(true),
         };
         let mut manifest = json!({
-            "apiVersion": kind.api_version(),
+            "apiVersion": kind.resource().api_version,
             "kind": kind.as_str(),
             "metadata": {
                 "name": self.name,
@@ -271,7 +257,7 @@ impl<'a> OwningRuntime<'a> {
         });
         manifest[field] = content;
         let digest = Digest::of_json(&manifest).to_string();
-        manifest["metadata"]["annotations"] = json!({ APPLIED: digest });
+        manifest["metadata"]["annotations"] = json!({ keys::RUNTIME_APPLIED: digest });
         Owned { kind, manifest }
     }
 }

@@ -19,6 +19,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
 use windlass_api::runtime::{self, Runtime};
 use windlass_component::decision::Need;
 use windlass_component::owned::OwnedObject;
@@ -31,7 +32,7 @@ use windlass_member::object::{annotation, as_json};
 use windlass_migrate::runtime::is_in_all_pods;
 
 use crate::extras;
-use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Owned, objects, objects_with};
+use crate::objects::{Deadline, Kind, MANAGED_BY, OPERATOR, Owned, objects, objects_with};
 
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,9 +131,9 @@ fn has_current_manifest(wanted: &Manifest, live: &DynamicObject) -> bool {
     let digest = wanted
         .object
         .pointer("/metadata/annotations")
-        .and_then(|all| all.get(APPLIED))
+        .and_then(|all| all.get(keys::RUNTIME_APPLIED))
         .and_then(Value::as_str);
-    digest.is_some() && annotation(live, APPLIED) == digest
+    digest.is_some() && annotation(live, keys::RUNTIME_APPLIED) == digest
 }
 
 /// Objects of others are never taken over, and reported at once.
@@ -223,7 +224,7 @@ fn is_runtime(owner: &OwnerReference) -> bool {
 }
 
 fn is_created_by_us(live: &DynamicObject) -> bool {
-    has_watch_label(live) && live.annotations().contains_key(APPLIED)
+    has_watch_label(live) && live.annotations().contains_key(keys::RUNTIME_APPLIED)
 }
 
 /// Whether an object has the label that the operator's watches select on.

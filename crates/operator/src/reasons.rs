@@ -1,7 +1,5 @@
 //! Types and reasons of a Runtime's conditions.
 
-use std::fmt;
-
 use windlass_api::registry::{condition_types, reasons};
 
 /// Type of a condition of a Runtime, in the order in which the status lists them.
@@ -101,11 +99,5 @@ impl Reason {
             Self::ProgressDeadlineExceeded => reasons::PROGRESS_DEADLINE_EXCEEDED,
             Self::ReplicaFailure => reasons::REPLICA_FAILURE,
         }
-    }
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
     }
 }

@@ -8,7 +8,7 @@ use windlass_api::registry::keys;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
-use windlass_cluster::{ConnectError, ConnectOptions, testing};
+use windlass_cluster::{ConnectOptions, testing};
 
 use crate::controller::{Controller, FIELD_MANAGER};
 use crate::metrics::Metrics;
@@ -42,18 +42,8 @@ pub struct OperatorOptions {
 /// Why the operator could not run.
 #[derive(Debug, thiserror::Error)]
 pub enum OperatorError {
-    /// The kubeconfig can't be read.
-    #[error("the kubeconfig can't be read: {0}")]
-    Kubeconfig(String),
-    /// The connection to the API server failed.
     #[error(transparent)]
-    Connect(#[from] ConnectError),
-    /// A metric is registered twice: a bug.
-    #[error(transparent)]
-    Metrics(#[from] prometheus::Error),
-    /// Metrics can't be served.
-    #[error("metrics can't be served on {0}: {1}")]
-    Serve(SocketAddr, std::io::Error),
+    Process(ProcessError),
     /// Another process is or may be the leader. This one exits and must be restarted.
     #[error("this process is no longer the leader: {0}; it exits so that it can be restarted")]
     LeadershipLost(String),
@@ -62,11 +52,8 @@ pub enum OperatorError {
 impl From<ProcessError> for OperatorError {
     fn from(error: ProcessError) -> Self {
         match error {
-            ProcessError::Kubeconfig(why) => Self::Kubeconfig(why),
-            ProcessError::Connect(error) => Self::Connect(error),
-            ProcessError::Metrics(error) => Self::Metrics(error),
-            ProcessError::Serve(address, error) => Self::Serve(address, error),
             ProcessError::LeadershipLost(why) => Self::LeadershipLost(why),
+            error => Self::Process(error),
         }
     }
 }
@@ -82,7 +69,7 @@ pub async fn run(
     let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let connection = ConnectOptions::new("cluster");
     let setup = Setup::connect_to(IDENTITY, &files, connection).await?;
-    let metrics = Metrics::new(&setup.registry)?;
+    let metrics = Metrics::new(&setup.registry).map_err(ProcessError::from)?;
     let namespace = options.namespace.as_deref();
     let world = OperatorCaches::start(&setup.client, &setup.caches, namespace, &metrics);
     let addresses = options.metrics_bind_address.as_slice();

@@ -5,12 +5,6 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementPolicy;
 use windlass_scheduler::tolerates;
 
-/// Whether the hub delivers to a cluster itself.
-#[must_use]
-pub fn is_push(cluster: &MemberCluster) -> bool {
-    cluster.is_push()
-}
-
 /// Type of the agent that delivers placements.
 pub const MEMBER_AGENT: &str = "MemberAgent";
 

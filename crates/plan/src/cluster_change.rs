@@ -22,12 +22,12 @@ use windlass_api::decisions::Pause;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
+use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED;
 use windlass_api::values;
-use windlass_scheduler::{ClusterView, Membership, NAMESPACES_COLLECTED};
+use windlass_scheduler::{ClusterView, Membership};
 use windlass_status::conditions::find;
 
-use crate::cluster::is_push;
 use crate::works::agent::AgentKind;
 
 /// The changes of a cluster that can affect where resources are placed.
@@ -112,8 +112,11 @@ fn reported_namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&Str
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();
     let names = status.namespaces.as_ref().map(|all| all.keys().collect());
-    Some((find(conditions, NAMESPACES_COLLECTED).is_some(), names))
-        .filter(|reported| *reported != (false, None))
+    Some((
+        find(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED).is_some(),
+        names,
+    ))
+    .filter(|reported| *reported != (false, None))
 }
 
 /// Whether the first report of a cluster's properties is still to come. Windlass reports them, or why it can't.
@@ -123,7 +126,7 @@ pub(crate) fn awaits_properties(cluster: &MemberCluster) -> bool {
         let conditions = status.conditions.as_deref().unwrap_or_default();
         status.resource_usage.is_none()
             && find(conditions, CLUSTER_PROPERTY_COLLECTION_SUCCEEDED).is_none()
-            && (is_push(cluster)
+            && (cluster.is_push()
                 || AgentKind::of(status.agent_status.as_deref()) == Some(AgentKind::Windlass))
     })
 }

@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
-use kube_core::ResourceExt;
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Snapshot;
-use windlass_api::{ObjectKey, labels};
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::manifest::{Manifest, Source};
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::order;
+use crate::snapshots::per_object;
 
 /// A complete snapshot group with its manifests.
 #[derive(Debug)]
@@ -35,14 +36,6 @@ pub struct Content {
     pub problems: Vec<String>,
 }
 
-impl Content {
-    /// The objects that the snapshot holds.
-    #[must_use]
-    pub fn identifiers(&self) -> Vec<ResourceIdentifier> {
-        self.selected.clone()
-    }
-}
-
 /// Hashes of objects in any order.
 #[must_use]
 pub fn hashes_of(objects: &[Value]) -> ResourceHashes {
@@ -55,16 +48,5 @@ pub fn hashes_of(objects: &[Value]) -> ResourceHashes {
 /// not match the part is ignored.
 #[must_use]
 pub fn sources_of(part: &Snapshot) -> Vec<Option<Source>> {
-    let count = part.spec.selected_resources.len();
-    let uids = part.annotations().get(labels::SOURCE_UIDS);
-    let sources: Vec<_> = uids
-        .into_iter()
-        .flat_map(|uids| uids.split(' '))
-        .map(|uid| (!uid.is_empty()).then(|| Source::new(uid, None)))
-        .collect();
-    if sources.len() == count {
-        sources
-    } else {
-        vec![None; count]
-    }
+    per_object(part, keys::SOURCE_UIDS, |uid| Source::new(uid, None))
 }

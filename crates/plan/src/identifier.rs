@@ -1,7 +1,7 @@
 //! Converts object identifiers between `ResourceIdentifier` (in statuses) and `ManifestId` (in plans).
 
 use serde_json::Value;
-use windlass_api::placement::ResourceIdentifier;
+use windlass_api::placement::{EnvelopeIdentifier, ResourceIdentifier};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 /// The identifier of a manifest's object, as statuses show it.
@@ -48,5 +48,16 @@ pub fn identifier_in(object: &Value) -> ResourceIdentifier {
         name: id.name.to_owned(),
         namespace: id.namespace.map(str::to_owned),
         envelope: None,
+    }
+}
+
+/// The identifier of a delivered object, with the envelope that it came in.
+pub(crate) fn placed_identifier(
+    id: &ManifestId,
+    envelope: Option<&EnvelopeIdentifier>,
+) -> ResourceIdentifier {
+    ResourceIdentifier {
+        envelope: envelope.cloned(),
+        ..identifier_of(id)
     }
 }

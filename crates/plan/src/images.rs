@@ -57,8 +57,7 @@ pub fn images_that_stay(manifest: &Manifest) -> Images {
 }
 
 pub(crate) fn image_set(images: Images) -> ImageSet {
-    let mut id = Digest::of_json(&json!(images)).to_string();
-    id.truncate(ID_LENGTH);
+    let id = Digest::of_json(&json!(images)).short(ID_LENGTH);
     ImageSet {
         id,
         images: Vec::from_iter(images),

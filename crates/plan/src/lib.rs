@@ -80,6 +80,7 @@ pub mod brake;
 pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
+mod conditions;
 pub mod content;
 pub mod demand;
 mod effect;

@@ -3,13 +3,13 @@
 
 use serde::Serialize;
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::STATUS_REPORTED_BACK;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
 use windlass_api::registry::condition_types;
+use windlass_api::registry::condition_types::STATUS_REPORTED_BACK;
 use windlass_api::text::{count, cut, cut_counted, fit_middle, shortened};
 use windlass_render::manifest::ManifestId;
 

@@ -9,11 +9,11 @@ use windlass_api::moves::MoveReason;
 pub struct MovePlan {
     /// The steps that the plan's writes of bindings take.
     pub steps: Vec<Step>,
-    /// The unhealthy clusters that need the condition [`windlass_api::moves::FAILOVER_ALLOWED`].
+    /// The unhealthy clusters that need the condition `condition_types::FAILOVER_ALLOWED`.
     pub unhealthy: BTreeSet<String>,
     /// The clusters whose next heartbeat must trigger a plan.
     pub awaits_contact: BTreeSet<String>,
-    /// Whether the annotation [`windlass_api::moves::REBALANCE`] must be removed from the placement.
+    /// Whether the annotation `keys::REBALANCE` must be removed from the placement.
     pub ends_rebalance: bool,
 }
 

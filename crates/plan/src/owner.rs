@@ -73,3 +73,15 @@ pub fn placement_of_run(run: &UpdateRun) -> ObjectKey {
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
     ObjectKey::namespaced(namespace, &run.spec.placement_name)
 }
+
+/// The reference to an update run, for the objects that belong to it.
+pub(crate) fn run_reference(run: &UpdateRun) -> OwnerReference {
+    let scope = Scope::of(run);
+    OwnerReference {
+        api_version: UpdateRun::api_version(&scope).into_owned(),
+        kind: UpdateRun::kind(&scope).into_owned(),
+        name: run.name_any(),
+        uid: run.uid().unwrap_or_default(),
+        ..OwnerReference::default()
+    }
+}

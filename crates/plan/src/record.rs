@@ -18,7 +18,7 @@ use windlass_api::moves::{MoveReason, Replacement};
 use windlass_api::registry::keys;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
-use windlass_api::{division, labels, moves};
+use windlass_api::{division, labels};
 
 pub use self::values::Choice;
 pub use self::values::{AbandonMarker, ParsedShares};
@@ -67,13 +67,13 @@ macro_rules! schema {
 
 schema! {
     /// In a rolling update: the effect that its overrides may have. Other labels on its cluster wait for their turn.
-    OVERRIDES_MAY, overrides_may: Effect = labels::OVERRIDES_MAY;
+    OVERRIDES_MAY, overrides_may: Effect = keys::OVERRIDES_MAY;
     /// Under strategy External: the labels that its overrides see until the next run.
     CLUSTER_LABELS, cluster_labels: PinnedLabels = keys::CLUSTER_LABELS;
     /// Under protection: its ResourceOverride snapshots, which are deleted with their Namespace.
     OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = keys::OVERRIDE_COPIES;
     /// UID of the last update run that has changed it.
-    UPDATE_RUN, update_run: String = labels::MOVED_BY_RUN;
+    UPDATE_RUN, update_run: String = keys::UPDATE_RUN;
     /// Under strategy External: since when runs may have passed over its cluster, because that was paused.
     PAUSED_SINCE, paused_since: Timestamp = keys::PAUSED_SINCE;
     /// The version that its cluster ran before its last run.
@@ -95,7 +95,7 @@ schema! {
     /// The content of its resource snapshot; see [`snapshot_hash_of`].
     SNAPSHOT_HASH, snapshot_hash: SnapshotHash = keys::SNAPSHOT_HASH;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
-    REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
+    REPLACE_VERSION, replace_version: String = keys::REPLACE_VERSION;
 
     /// With windows: the resource snapshot of the evicted or deleted binding that it follows.
     LOST_SNAPSHOT, lost_snapshot: String = keys::REPLACES_SNAPSHOT;
@@ -105,35 +105,35 @@ schema! {
     LOST_VERSION, lost_version: ClusterVersion = keys::REPLACES_VERSION;
 
     /// The original cluster of its scheduled copy, if a move has added it.
-    REPLACES, replaces: String = moves::REPLACES;
+    REPLACES, replaces: String = keys::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
-    REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
+    REPLACEMENT, replacement: Replacement = keys::REPLACEMENT;
     /// Since when the move has waited for it. Only with this record does the move try another cluster.
     TRIED_SINCE, tried_since: Timestamp = keys::TRIED_SINCE;
     /// The cluster in whose stage it is, because it has replaced that one for good.
     STAGE_OF, stage_of: InheritedStage = keys::STAGE_OF;
     /// Since when other clusters do its work.
-    FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
+    FAILED_OVER, failed_over: Timestamp = keys::FAILED_OVER;
     /// A move removes it, and the copy on this cluster stays.
-    MOVES_TO, moves_to: String = moves::MOVES_TO;
+    MOVES_TO, moves_to: String = keys::MOVES_TO;
     /// Why its divided replicas are moving to the other clusters, or back.
-    MOVING_REPLICAS, moving_replicas: MoveReason = moves::MOVING_REPLICAS;
+    MOVING_REPLICAS, moving_replicas: MoveReason = keys::MOVING_REPLICAS;
 
     /// Its share of each divided workload.
-    REPLICAS, replicas: ParsedShares = division::REPLICAS;
+    REPLICAS, replicas: ParsedShares = keys::REPLICAS;
     /// The eviction that waits until other clusters have its replicas, or its replacement is available.
-    EVICTING, evicting: String = division::EVICTING;
+    EVICTING, evicting: String = keys::EVICTING;
 
     /// Why its cluster was chosen. KubeFleet's scheduler writes none.
     CHOSEN_BY, chosen_by: Choice = keys::CHOSEN_BY;
     /// An eviction deletes it.
-    EVICTED, evicted: EvictionTaintState = labels::EVICTED;
+    EVICTED, evicted: EvictionTaintState = keys::EVICTED;
     /// With update runs: the name of the binding whose removal it has stopped.
     STOPPED_REMOVAL, stopped_removal: String = keys::STOPPED_REMOVAL;
     /// Its state before it was deselected. KubeFleet reads this.
     PREVIOUS_STATE, previous_state: BindingState = labels::PREVIOUS_BINDING_STATE;
     /// Its objects stay if it is deleted after its placement.
-    DELETE_STRATEGY, delete_strategy: AbandonMarker = labels::DELETE_STRATEGY;
+    DELETE_STRATEGY, delete_strategy: AbandonMarker = keys::DELETE_STRATEGY;
 }
 
 /// One field of the record, for code that doesn't need the others.

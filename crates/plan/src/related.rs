@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::conditions::Status;
-use windlass_api::registry::{condition_types, keys, reasons};
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
-use windlass_api::{Condition, labels, text};
+use windlass_api::{labels, text};
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pods::items;
 use windlass_render::{ObjectId, manifests_or_self};
-use windlass_status::conditions::{NewCondition, find, remove, set};
+use windlass_status::conditions::find;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 /// Each of them costs a request per cluster.
@@ -139,10 +139,6 @@ pub fn cluster_role_of(binding: &Value) -> Option<&str> {
     (!is_built_in && !name.is_empty() && name.len() <= 253).then_some(name)
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
 /// Records the related objects on the master among new snapshots.
 pub fn record_related_objects(parts: &mut [Snapshot], related: &[ManifestId]) {
     let master = parts
@@ -167,25 +163,14 @@ pub(crate) fn missing_objects_message(missing: &[ManifestId]) -> String {
     text::some_of(missing, NAMED)
 }
 
-/// Sets a placement's condition from those of its bindings.
-pub(crate) fn set_missing_resources_condition<'a>(
-    bindings: impl Iterator<Item = &'a Arc<Binding>>,
-    list: &mut Vec<Condition>,
-    generation: Option<i64>,
-    now: jiff::Timestamp,
-) {
-    let mut lacking = Vec::from_iter(bindings.filter_map(|binding| {
-        let found = find(
-            binding.status.as_ref()?.conditions.as_deref()?,
-            condition_types::RESOURCES_MISSING,
-        )?;
+/// The message of a placement's condition, from those of its bindings.
+pub(crate) fn placement_message(bindings: &[&Arc<Binding>]) -> Option<String> {
+    let mut lacking = Vec::from_iter(bindings.iter().filter_map(|binding| {
+        let found = find(binding.conditions(), condition_types::RESOURCES_MISSING)?;
         Some((&binding.spec.target_cluster, &found.message))
     }));
     lacking.sort_unstable();
-    let Some((first, objects)) = lacking.first() else {
-        remove(list, condition_types::RESOURCES_MISSING);
-        return;
-    };
+    let (first, objects) = lacking.first()?;
     let others = match lacking.len() - 1 {
         0 => String::new(),
         more => format!(
@@ -197,15 +182,8 @@ pub(crate) fn set_missing_resources_condition<'a>(
             )
         ),
     };
-    let condition = NewCondition {
-        type_: condition_types::RESOURCES_MISSING,
-        status: Status::True,
-        reason: reasons::NOT_SELECTED,
-        message: format!(
-            "the app needs objects that the placement does not select: cluster {first} lacks {objects}{others}. Add \
-             resource selectors for them, or place all files of the app with: windlass place NAME -f FILES"
-        ),
-        observed_generation: generation,
-    };
-    set(list, condition, now);
+    Some(format!(
+        "the app needs objects that the placement does not select: cluster {first} lacks {objects}{others}. Add \
+         resource selectors for them, or place all files of the app with: windlass place NAME -f FILES"
+    ))
 }

@@ -62,7 +62,7 @@ pub const ORPHAN: &str = "orphan";
 /// Whether the objects of a deleted placement stay: its strategy says so, or it was deleted with `--cascade=orphan`.
 #[must_use]
 pub fn abandons(placement: &Placement) -> bool {
-    let noted = placement.annotations().get(labels::DELETE_STRATEGY);
+    let noted = placement.annotations().get(keys::DELETE_STRATEGY);
     wants_abandon(placement.spec.strategy.as_ref())
         || finalizers::has(placement, ORPHAN)
         || noted.is_some_and(|value| value == labels::ABANDON)
@@ -70,10 +70,7 @@ pub fn abandons(placement: &Placement) -> bool {
 
 /// Records on a placement that it was deleted with `--cascade=orphan`.
 pub fn note_orphaning(placement: &mut Placement) {
-    let note = (
-        labels::DELETE_STRATEGY.to_owned(),
-        labels::ABANDON.to_owned(),
-    );
+    let note = (keys::DELETE_STRATEGY.to_owned(), labels::ABANDON.to_owned());
     placement.annotations_mut().extend([note]);
 }
 
@@ -234,7 +231,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
     if cluster.metadata.deletion_timestamp.is_some() {
         let purge = cluster
             .annotations()
-            .get(labels::PURGE)
+            .get(keys::PURGE)
             .is_some_and(|value| value == "true");
         return Fate::Removed(if purge {
             RemovalMode::Purge
@@ -286,7 +283,7 @@ pub(crate) fn removes_objects(placement: &Placement, deleted: &Binding) -> bool 
 /// Whether the hub has confirmed that a user requested the placement's deletion.
 #[must_use]
 pub fn is_confirmed(placement: &Placement) -> bool {
-    let confirmed = placement.annotations().get(labels::DELETION_CONFIRMED);
+    let confirmed = placement.annotations().get(keys::DELETION_CONFIRMED);
     confirmed.is_some() && confirmed == placement.metadata.uid.as_ref()
 }
 
@@ -294,7 +291,7 @@ pub fn is_confirmed(placement: &Placement) -> bool {
 /// placement that is restored from a backup.
 pub fn confirm(placement: &mut Placement) {
     let uid = placement.uid().unwrap_or_default();
-    let note = (labels::DELETION_CONFIRMED.to_owned(), uid);
+    let note = (keys::DELETION_CONFIRMED.to_owned(), uid);
     placement.annotations_mut().extend([note]);
 }
 
@@ -376,7 +373,7 @@ mod tests {
         let mut deselected = Binding::default();
         give_up(&mut deselected);
         let mut moved = deselected.clone();
-        let mark = (windlass_api::moves::MOVES_TO.to_owned(), "east".to_owned());
+        let mark = (keys::MOVES_TO.to_owned(), "east".to_owned());
         moved.annotations_mut().extend([mark]);
         let limited = DataRetention::Limited {
             seconds: 60,
@@ -419,7 +416,7 @@ mod tests {
         let mut purged = leaves.clone();
         purged
             .annotations_mut()
-            .insert(labels::PURGE.to_owned(), "true".to_owned());
+            .insert(keys::PURGE.to_owned(), "true".to_owned());
         let placement = |policy, deleted| {
             let mut placement = Placement::new(
                 "p",
@@ -545,7 +542,7 @@ mod tests {
             let mut placement = Placement::default();
             placement.metadata.uid = Some("own".to_owned());
             placement.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
-            let note = (labels::DELETION_CONFIRMED.to_owned(), noted.to_owned());
+            let note = (keys::DELETION_CONFIRMED.to_owned(), noted.to_owned());
             placement.annotations_mut().extend([note]);
             let found = fate(
                 &MemberCluster::default(),

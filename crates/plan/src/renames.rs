@@ -23,11 +23,7 @@ const LONGEST_CONFLICT: SignedDuration = SignedDuration::from_mins(10);
 /// Whether a binding is bringing a placement of Argo CD to its cluster for the first time.
 #[must_use]
 pub fn may_have_predecessors(placement: &ObjectMeta, binding: &Binding, now: Timestamp) -> bool {
-    let conditions = binding
-        .status
-        .as_ref()
-        .and_then(|it| it.conditions.as_deref());
-    let applied = find(conditions.unwrap_or_default(), Stage::Applied.as_str());
+    let applied = find(binding.conditions(), Stage::Applied.as_str());
     let is_settled = applied.is_some_and(|it| {
         let is_old = now.duration_since(it.last_transition_time.0) > LONGEST_CONFLICT;
         status(it) == Status::True || status(it) == Status::False && is_old

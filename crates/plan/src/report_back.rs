@@ -152,14 +152,14 @@ fn status_from_bindings(bindings: &[Arc<Binding>]) -> ReportBackStatus {
         .iter()
         .filter(|binding| binding.metadata.deletion_timestamp.is_none())
         .filter_map(|binding| binding.status.as_ref()?.conditions.as_deref())
-        .find_map(|list| find(list, conditions::STATUS_REPORTED_BACK));
+        .find_map(|list| find(list, condition_types::STATUS_REPORTED_BACK));
     match stated {
         Some(stated) => ReportBackStatus {
             status: Status::parse(&stated.status),
             reason: if stated.status == "True" {
-                COPIED
+                condition_types::STATUS_REPORTED_BACK
             } else {
-                FAILED
+                reasons::STATUS_REPORT_FAILED
             },
             message: stated.message.clone(),
         },
@@ -176,11 +176,6 @@ fn status_from_bindings(bindings: &[Arc<Binding>]) -> ReportBackStatus {
 pub(crate) fn condition_type(placement: &Placement) -> &'static str {
     conditions::placement_reported_back(Scope::of(placement))
 }
-
-/// Reason: every status has been copied.
-pub const COPIED: &str = condition_types::STATUS_REPORTED_BACK;
-/// Reason: some status has not been copied.
-pub const FAILED: &str = reasons::STATUS_REPORT_FAILED;
 
 /// The status of an object on a member.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_api::conditions::Status;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::condition_types::RESTART_REQUIRED;
 use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
-use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{Condition, text};
+use windlass_api::text;
 use windlass_render::availability::has_on_delete_strategy;
 use windlass_render::config::{ConfigIndex, Reads, uses, workloads_with_new_values};
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_status::conditions::{NewCondition, find, remove, set};
+use windlass_status::conditions::find;
 
 /// How many workloads a message names for one cluster.
 const NAMED_WORKLOADS: usize = 10;
@@ -35,8 +33,7 @@ pub(crate) fn workloads_text(workloads: &[ManifestId]) -> String {
 }
 
 fn reported_workloads(binding: &Binding) -> Option<&str> {
-    let conditions = binding.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, RESTART_REQUIRED).map(|it| it.message.as_str())
+    find(binding.conditions(), RESTART_REQUIRED).map(|it| it.message.as_str())
 }
 
 /// Whether a change leaves the Pod templates and the values of all workloads that use any as they are.
@@ -117,29 +114,16 @@ impl OldValuesNotice {
     }
 }
 
-/// Sets a placement's condition from those of its bindings.
-pub(crate) fn set_restart_required_condition<'a>(
+/// The message of a placement's condition, from those of its bindings.
+pub(crate) fn placement_message(
     placement: &Placement,
-    bindings: impl Iterator<Item = &'a Arc<Binding>>,
-    list: &mut Vec<Condition>,
-    now: jiff::Timestamp,
-) {
+    bindings: &[&Arc<Binding>],
+) -> Option<String> {
     let mut notice = OldValuesNotice::default();
     for binding in bindings {
         if let Some(workloads) = reported_workloads(binding) {
             notice.add(&binding.spec.target_cluster, workloads.to_owned());
         }
     }
-    let Some(message) = notice.message(placement) else {
-        remove(list, RESTART_REQUIRED);
-        return;
-    };
-    let condition = NewCondition {
-        type_: RESTART_REQUIRED,
-        status: Status::True,
-        reason: reasons::CONFIG_CHANGED,
-        message,
-        observed_generation: placement.metadata.generation,
-    };
-    set(list, condition, now);
+    notice.message(placement)
 }

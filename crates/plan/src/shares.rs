@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_api::division::{
-    DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares, workload_key,
-};
+use windlass_api::division::{DEFAULT_PATH, Share, Shares, workload_key};
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS};
 use windlass_api::scoped::Binding;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::{entry, may_be_divided};

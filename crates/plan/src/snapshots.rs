@@ -105,7 +105,7 @@ impl Groups {
     #[must_use]
     pub fn renders(&self) -> Option<&str> {
         let (_, group) = self.latest()?;
-        annotation(group.master.as_ref()?, labels::ADDON_RENDERS)
+        annotation(group.master.as_ref()?, keys::ADDON_RENDERS)
     }
 
     /// The highest complete group, in the form that rollouts use.
@@ -126,6 +126,20 @@ impl Groups {
             .iter()
             .find(|(_, group)| group.name().as_deref() == Some(master))
             .map(|(index, group)| (*index, group))
+    }
+
+    /// The index of the version whose master has this name.
+    pub(crate) fn index_of(&self, master: &str) -> Option<u64> {
+        Some(self.by_name(master)?.0)
+    }
+
+    /// The hash of the version whose master has this name.
+    pub(crate) fn hash_of(&self, master: &str) -> Option<&str> {
+        self.by_name(master)?.1.hash()
+    }
+
+    pub(crate) fn get(&self, index: u64) -> Option<&Group> {
+        self.by_index.get(&index)
     }
 
     /// Indexes of the complete groups, in order.
@@ -202,4 +216,22 @@ pub fn meta_of(metadata: kube_core::ObjectMeta) -> SnapshotMeta {
 #[must_use]
 pub fn policy_index(snapshot: &PolicySnapshot) -> Option<u64> {
     snapshot.labels().get(labels::POLICY_INDEX)?.parse().ok()
+}
+
+/// Reads an annotation that has one word, which may be empty, for each object of a part. With another number of words,
+/// nothing is known.
+pub(crate) fn per_object<T: Clone>(
+    part: &Snapshot,
+    key: &str,
+    read: fn(&str) -> T,
+) -> Vec<Option<T>> {
+    let (count, text) = (
+        part.spec.selected_resources.len(),
+        part.annotations().get(key),
+    );
+    let words = text.into_iter().flat_map(|text| text.split(' '));
+    match Vec::from_iter(words.map(|it| (!it.is_empty()).then(|| read(it)))) {
+        all if all.len() == count => all,
+        _ => vec![None; count],
+    }
 }

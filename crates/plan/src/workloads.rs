@@ -23,9 +23,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
-use windlass_api::labels::IGNORE_FIELDS;
+use windlass_api::division::DEFAULT_PATH;
 use windlass_api::placement::IgnoredDifferences;
+use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELDS};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -37,7 +37,7 @@ use crate::identifier::{id_of, identifier_in};
 use crate::selection::outcome::{Selection, hash_of};
 use crate::shares::key_of;
 
-/// The workloads of a selection that have the annotation [`windlass_api::division::DIVIDE_REPLICAS`].
+/// The workloads of a selection that have the annotation `keys::DIVIDE_REPLICAS`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Workloads {
     /// Those that can be divided, sorted by key.

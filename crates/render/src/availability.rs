@@ -438,10 +438,6 @@ fn crd_availability(live: &DynamicObject) -> Availability {
     )
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
 /// The message is left out, because it has the addresses of Pods.
 fn api_service_availability(live: &DynamicObject) -> Availability {
     available_if(holds(live, "Available"), || {

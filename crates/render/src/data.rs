@@ -11,7 +11,6 @@ use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
-use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
@@ -111,7 +110,7 @@ pub fn retention_advice(since: Timestamp) -> String {
     format!(
         "to keep it, place it there again, or annotate it on the cluster with {}=true; to delete it now, with its \
          data, annotate the placement with {}={since} {LASTING_HINT}",
-        labels::KEEP,
+        keys::KEEP,
         keys::DELETE_RETAINED
     )
 }

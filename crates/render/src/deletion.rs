@@ -49,8 +49,10 @@ use jiff::{SignedDuration, Timestamp};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, gitops, labels};
+use windlass_status::duration::saturating_add;
 
 use self::facts::{DeletionFacts, SurveyedFact};
 pub use self::hold::Hold;
@@ -139,7 +141,7 @@ impl Protection {
     /// wants it.
     #[must_use]
     pub fn of(placement: &Placement) -> Self {
-        let value = placement.annotations().get(labels::DELETION_PROTECTION);
+        let value = placement.annotations().get(keys::DELETION_PROTECTION);
         match value.map(String::as_str) {
             None | Some("false") => Self::Off,
             Some("all") => Self::All,
@@ -207,7 +209,6 @@ pub struct Permit {
     id: ManifestId,
     uid: Option<String>,
     cause: Cause,
-    holds_data: bool,
     claims: Vec<(ManifestId, String)>,
 }
 
@@ -228,12 +229,6 @@ impl Permit {
     #[must_use]
     pub const fn cause(&self) -> Cause {
         self.cause
-    }
-
-    /// Whether deleting the object may delete data ([`holds_data`]).
-    #[must_use]
-    pub const fn holds_data(&self) -> bool {
-        self.holds_data
     }
 
     /// Returns the claims that are deleted, with their UIDs: the object itself, and those that go with it.
@@ -300,7 +295,7 @@ pub fn decide_deletion(facts: &DeletionFacts<'_>) -> Verdict {
             id: facts.object.id.clone(),
             uid: facts.object.uid.clone(),
             cause,
-            holds_data: facts.has_data(),
+
             claims: facts.survey.claims.clone(),
         })
     })
@@ -471,7 +466,7 @@ fn retention_period_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     let began = facts.object.retained_since.filter(is_current);
     let since = began.unwrap_or(now);
     let length = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
-    let until = since.checked_add(length).unwrap_or(Timestamp::MAX);
+    let until = saturating_add(since, length);
     // A time in the future, such as the deadline, would also confirm the next mistake.
     let confirmed = confirmed.filter(|it| it.duration_since(now) <= MAX_CLOCK_SKEW);
     if now >= until || confirmed.is_some_and(|confirmed| since <= confirmed) {
@@ -538,7 +533,7 @@ pub(crate) fn keeps<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
 
 /// The marks of Argo CD and Flux are about pruning, so they don't keep a hook that has ended.
 pub(crate) fn keeps_hook<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
-    annotation(labels::KEEP).is_some_and(|value| value != "false")
+    annotation(keys::KEEP).is_some_and(|value| value != "false")
         || annotation(labels::HELM_RESOURCE_POLICY)
             .is_some_and(|value| value.trim().eq_ignore_ascii_case("keep"))
 }

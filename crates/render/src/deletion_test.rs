@@ -110,7 +110,10 @@ fn deletion_permit_records_the_object_and_the_cause() {
         (permit.id(), permit.uid(), permit.cause()),
         (&claim.id, Some("u"), Cause::Evicted)
     );
-    assert!(permit.holds_data());
+    assert_eq!(
+        Vec::from_iter(permit.deleted_volume_claims()),
+        [(&claim.id, "u")]
+    );
 }
 
 #[test]

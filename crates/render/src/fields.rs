@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
+use windlass_api::PLACEMENT_GROUP;
 use windlass_api::registry::keys;
-use windlass_api::{PLACEMENT_GROUP, labels};
 
 use crate::object::ObjectId;
 use crate::pointer;
@@ -61,7 +61,7 @@ pub fn unannotate(object: &mut Value, key: &str) {
 #[must_use]
 pub fn is_vouched(object: &Value) -> bool {
     let annotations = object.pointer("/metadata/annotations");
-    annotations.is_some_and(|all| all.get(labels::ADDON_VOUCHED).is_some())
+    annotations.is_some_and(|all| all.get(keys::ADDON_VOUCHED).is_some())
 }
 
 /// The app of an envelope from `windlass place`.

@@ -15,7 +15,7 @@ use crate::object::ObjectId;
 use crate::overrides::{MatchedOverride, Override};
 use crate::spelling::closest;
 use crate::variables::substitute;
-use crate::{Part, Rendered, View, pointer, scope};
+use crate::{Part, Rendered, View, pointer};
 
 /// Applies the overrides that select a manifest.
 pub(crate) fn render_part(
@@ -89,12 +89,14 @@ fn apply(
         }),
         JsonPatchOperator::Remove => PatchOperation::Remove(RemoveOperation { path: path.clone() }),
     };
-    let guard = scope::PatchGuard::capture_before_patch(view, source, object);
+    // A ResourceOverride must change no protected field. An administrator's overrides are not checked.
+    let before = source.is_confined.then(|| object.clone());
     if json_patch::patch_unsafe(object, std::slice::from_ref(&op)).is_err() {
         let why = slash::escaping_advice(&path, patch.op, object);
         return Err(why.unwrap_or_else(|| explain_patch_failure(&path, patch.op, object)));
     }
-    guard.check_after_patch(object)
+    let change = before.map_or(Ok(()), |it| view.confinement.change(&it, object));
+    change.map_err(|refusal| refusal.to_string())
 }
 
 /// Returns an error message if overrides may not change this path. They can't change the object's identity, its status,

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::binding::ReplicaConflict;
-use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{DIVIDE_REPLICAS, DIVIDED_FIELD};
 
 use crate::fields::{annotation, set_label};
 use crate::manifest::{Manifest, ManifestId};

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::DynamicObject;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{BindingReason, ManifestReason, SCALED_TO_ZERO, Stage, Status};
+use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
 use windlass_api::placement::{EnvelopeIdentifier, FailedResourcePlacement, ResourceIdentifier};
+use windlass_api::registry::reasons::SCALED_TO_ZERO;
 use windlass_api::text;
 use windlass_status::conditions::{NewCondition, status};
 

@@ -4,12 +4,9 @@
 //! own rights. The same is true for a ResourceEnvelope or a ResourceOverride in a ClusterResourcePlacement: the
 //! administrator selected the namespace, but does not control what others write there later.
 
-use serde_json::Value;
-
 use crate::confine::Confinement;
 use crate::error::RenderError;
 use crate::object::ObjectId;
-use crate::overrides::Override;
 use crate::{Part, View};
 
 /// The scope of the objects that a placement can contain.
@@ -65,40 +62,9 @@ fn author_namespace<'a>(scope: Scope<'a>, part: &Part<'a>) -> Option<&'a str> {
     }
 }
 
-/// Checks that a ResourceOverride's patch changes no protected field. An administrator's overrides are not checked.
-pub(crate) struct PatchGuard<'a> {
-    before: Option<(&'a Confinement, Value)>,
-}
-
-impl<'a> PatchGuard<'a> {
-    /// Records the object before a patch.
-    pub(crate) fn capture_before_patch(
-        view: &View<'a>,
-        source: &Override<'_>,
-        object: &Value,
-    ) -> Self {
-        Self {
-            before: source
-                .is_confined
-                .then(|| (view.confinement, object.clone())),
-        }
-    }
-
-    /// Checks the object after the patch.
-    ///
-    /// # Errors
-    /// The patch has changed something that it must not change.
-    pub(crate) fn check_after_patch(self, object: &Value) -> Result<(), String> {
-        let Some((confinement, before)) = self.before else {
-            return Ok(());
-        };
-        let change = confinement.change(&before, object);
-        change.map_err(|refusal| refusal.to_string())
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
     use windlass_api::placement::EnvelopeIdentifier;
 
     use super::*;

@@ -11,8 +11,8 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, EvictionReason, Status};
 use windlass_api::eviction::{ClusterResourcePlacementEviction, DisruptionBudgetSpec};
-use windlass_api::labels;
 use windlass_api::placement::{PlacementPolicy, PlacementType};
+use windlass_api::registry::keys;
 use windlass_status::conditions::{NewCondition, find, status};
 use windlass_status::defaults::{Amount, placement_type};
 
@@ -141,7 +141,7 @@ pub fn is_over(eviction: &ClusterResourcePlacementEviction) -> bool {
 
 fn is_restored(eviction: &ClusterResourcePlacementEviction) -> bool {
     let annotations = eviction.metadata.annotations.as_ref();
-    let noted = annotations.and_then(|all| all.get(labels::EVICTION_UID));
+    let noted = annotations.and_then(|all| all.get(keys::EVICTION_UID));
     noted.is_some() && noted != eviction.metadata.uid.as_ref()
 }
 
@@ -262,7 +262,7 @@ impl<'a> EvictionPlanner<'a> {
         if is_restored(eviction) {
             let next = format!(
                 "to evict {placement} from cluster {cluster}, create another eviction without the annotation {}",
-                labels::EVICTION_UID
+                keys::EVICTION_UID
             );
             let why = "The eviction was restored from a backup, so it no longer applies";
             return (Outcome::Invalid, Why::new(why, next));

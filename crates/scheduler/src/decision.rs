@@ -13,7 +13,7 @@ pub const MAX_DECISIONS: usize = 1000;
 pub const MAX_UNSELECTED: usize = 20;
 
 /// The scheduler's result: the selected and unselected clusters of a placement.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// Every cluster that the placement should have, by name. The list is complete, because bindings follow from it.
     pub selected: Vec<ClusterDecision>,

@@ -43,7 +43,4 @@ pub use reason::with_short_reason;
 pub use schedule::schedule;
 pub use taint::tolerates;
 pub use unselected::{Obstacle, Unselected};
-pub use view::{
-    ClusterView, ExistingBinding, Health, Membership, NAMESPACES_COLLECTED, Namespaces,
-    SchedulingView,
-};
+pub use view::{ClusterView, ExistingBinding, Health, Membership, Namespaces, SchedulingView};

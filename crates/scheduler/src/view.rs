@@ -117,9 +117,6 @@ pub struct ExistingBinding<'a> {
 
 const NO_LABELS: &BTreeMap<String, String> = &BTreeMap::new();
 const NO_PROPERTIES: &BTreeMap<String, PropertyValue> = &BTreeMap::new();
-/// Type of the condition of a cluster that reports its namespaces, whatever the condition's status. False means that
-/// there are more namespaces than reported.
-pub const NAMESPACES_COLLECTED: &str = condition_types::NAMESPACE_COLLECTION_SUCCEEDED;
 /// Type of the agent entry that determines eligibility.
 const MEMBER_AGENT: &str = "MemberAgent";
 
@@ -163,7 +160,10 @@ impl<'a> Namespaces<'a> {
     #[must_use]
     pub fn of(status: &'a MemberClusterStatus) -> Self {
         let conditions = status.conditions.as_deref().unwrap_or_default();
-        if !conditions.iter().any(|c| c.type_ == NAMESPACES_COLLECTED) {
+        if !conditions
+            .iter()
+            .any(|c| c.type_ == condition_types::NAMESPACE_COLLECTION_SUCCEEDED)
+        {
             return Self::NotCollected;
         }
         status

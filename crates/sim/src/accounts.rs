@@ -78,11 +78,7 @@ impl ServerState {
 
     /// Writes a non-expiring token into a Secret of type `kubernetes.io/service-account-token`, unless it has one.
     pub(crate) fn reconcile_token(&mut self, place: &StorageKey) {
-        let Some(secret) = self
-            .store
-            .get_by_resource(&place.resource, &place.key)
-            .map(Arc::clone)
-        else {
+        let Some(secret) = self.store.at(place).map(Arc::clone) else {
             return;
         };
         if secret.field("/data/token").is_some() {

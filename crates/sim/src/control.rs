@@ -109,7 +109,7 @@ impl ServerState {
         }
         for uid in owner_uids(old) {
             if let Some(place) = self.store.find_by_uid(uid).cloned() {
-                let owner = self.store.get_by_resource(&place.resource, &place.key);
+                let owner = self.store.at(&place);
                 if owner.is_some_and(|it| crate::pods::has_earlier_template(old, it)) {
                     self.enqueue(ControllerTask::Workload(place.clone()));
                 }
@@ -142,7 +142,7 @@ impl ServerState {
         f: impl FnOnce(&mut Self, &RequestTarget<'_>, &StoredValue) -> T,
     ) -> Option<T> {
         let kind = Arc::clone(self.kinds.find_by_resource(&place.resource)?);
-        let object = Arc::clone(self.store.get_by_resource(&place.resource, &place.key)?);
+        let object = Arc::clone(self.store.at(place)?);
         let version = kind.version(&kind.storage)?;
         let (namespace, name) = namespaced_name(&object);
         let at = RequestTarget {
@@ -184,7 +184,7 @@ impl ServerState {
 
     fn reconcile_namespace(&mut self, name: &str) {
         let place = StorageKey::new("namespaces", name);
-        let Some(namespace) = self.store.get_by_resource(&place.resource, name).cloned() else {
+        let Some(namespace) = self.store.at(&place).cloned() else {
             return;
         };
         if !namespace.is_terminating() {
@@ -227,23 +227,12 @@ impl ServerState {
 
     /// Creates the default ServiceAccount and the root CA ConfigMap in a namespace.
     fn create_default_objects(&mut self, namespace: &str) {
-        self.ensure_core_object("serviceaccounts", namespace, "default", json!({}));
+        self.ensure_object("", "serviceaccounts", namespace, "default", json!({}));
         let authority = json!({ "data": { "ca.crt": "" } });
-        self.ensure_core_object("configmaps", namespace, "kube-root-ca.crt", authority);
+        self.ensure_object("", "configmaps", namespace, "kube-root-ca.crt", authority);
     }
 
-    /// Creates an object of the core group as a controller, unless it exists.
-    pub(crate) fn ensure_core_object(
-        &mut self,
-        plural: &str,
-        namespace: &str,
-        name: &str,
-        object: Value,
-    ) {
-        self.ensure_object("", plural, namespace, name, object);
-    }
-
-    /// Like [`Self::ensure_core_object`], for any API group.
+    /// Creates an object as a controller, unless it exists.
     pub(crate) fn ensure_object(
         &mut self,
         group: &str,
@@ -290,7 +279,7 @@ impl ServerState {
 
     fn reconcile_crd(&mut self, name: &str) {
         let place = StorageKey::new(DEFINITIONS, name);
-        let Some(definition) = self.store.get_by_resource(&place.resource, name).cloned() else {
+        let Some(definition) = self.store.at(&place).cloned() else {
             return;
         };
         if definition.is_terminating() {
@@ -330,11 +319,7 @@ impl ServerState {
     }
 
     fn collect_garbage(&mut self, place: &StorageKey) {
-        let Some(object) = self
-            .store
-            .get_by_resource(&place.resource, &place.key)
-            .cloned()
-        else {
+        let Some(object) = self.store.at(place).cloned() else {
             return;
         };
         let gone: Vec<&str> = owner_uids(&object)
@@ -356,11 +341,7 @@ impl ServerState {
 
     /// Continues an orphan or foreground deletion, and removes its finalizer once the dependents are handled.
     fn propagate_deletion(&mut self, place: &StorageKey) {
-        let Some(object) = self
-            .store
-            .get_by_resource(&place.resource, &place.key)
-            .cloned()
-        else {
+        let Some(object) = self.store.at(place).cloned() else {
             return;
         };
         if !object.is_terminating() {
@@ -377,7 +358,7 @@ impl ServerState {
             self.update_as_controller(place, "", |object| remove_finalizer(object, ORPHAN));
         } else if has_finalizer(&object, FOREGROUND) {
             let blocks = |place: &&StorageKey| {
-                let object = self.store.get_by_resource(&place.resource, &place.key);
+                let object = self.store.at(place);
                 let references =
                     object.and_then(|object| object.field("/metadata/ownerReferences")?.as_array());
                 let mut references = references.into_iter().flatten();

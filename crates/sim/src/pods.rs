@@ -43,7 +43,7 @@ impl ServerState {
         }
         let crashes = matches!(why, Some(PodFailureCause::Crash { .. }));
         for place in self.store.owned_by(text(workload, "/metadata/uid")) {
-            let object = self.store.get_by_resource(&place.resource, &place.key);
+            let object = self.store.at(&place);
             let is_ours =
                 object.is_some_and(|it| it["metadata"]["annotations"][keys::SIMULATED] == "true");
             let is_current = object.is_some_and(|it| {

@@ -1,9 +1,6 @@
 //! Connects clients in the same process to a server, without a socket.
 
-use std::future::Future;
 use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
 use http::{Request, Response};
 use kube::Client;
@@ -12,17 +9,7 @@ use tower::BoxError;
 
 use crate::server::Server;
 
-/// A tower service that passes requests to a [`Server`].
-#[derive(Clone)]
-pub struct Service(Server);
-
 impl Server {
-    /// Returns a tower service for clients in the same process.
-    #[must_use]
-    pub fn service(&self) -> Service {
-        Service(self.clone())
-    }
-
     /// Handles a request. Waits while the server is frozen.
     ///
     /// # Errors
@@ -44,21 +31,11 @@ impl Server {
     /// Returns an in-process client with the administrator's rights.
     #[must_use]
     pub fn client(&self) -> Client {
-        Client::new(self.service(), "default")
-    }
-}
-
-impl tower::Service<Request<Body>> for Service {
-    type Response = Response<Box<DynBody>>;
-    type Error = BoxError;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let server = self.0.clone();
-        Box::pin(async move { server.exchange(request).await })
+        let server = self.clone();
+        let service = tower::service_fn(move |request: Request<Body>| {
+            let server = server.clone();
+            async move { server.exchange(request).await }
+        });
+        Client::new(service, "default")
     }
 }

@@ -114,6 +114,10 @@ impl VersionedStore {
         self.get_by_resource(&kind.storage_name(), key)
     }
 
+    pub(crate) fn at(&self, place: &StorageKey) -> Option<&StoredValue> {
+        self.get_by_resource(&place.resource, &place.key)
+    }
+
     pub(crate) fn get_by_resource(&self, resource: &str, key: &str) -> Option<&StoredValue> {
         self.tables.get(resource)?.objects.get(key)
     }

@@ -104,7 +104,7 @@ impl ServerState {
             return false;
         }
         let owned = self.store.owned_by(text(set, "/metadata/uid")).into_iter();
-        let mut pods = owned.filter_map(|it| self.store.get_by_resource(&it.resource, &it.key));
+        let mut pods = owned.filter_map(|it| self.store.at(&it));
         pods.any(|pod| {
             let mut conditions = pod["status"]["conditions"].items();
             pod["metadata"]["annotations"][keys::SIMULATED] == "true"
@@ -131,18 +131,20 @@ impl ServerState {
             }
             for ordinal in first..first + replicas {
                 let name = format!("{}-{name}-{ordinal}", text(template, "/metadata/name"));
-                self.ensure_core_object("persistentvolumeclaims", namespace, &name, claim.clone());
+                self.ensure_object(
+                    "",
+                    "persistentvolumeclaims",
+                    namespace,
+                    &name,
+                    claim.clone(),
+                );
             }
         }
     }
 
     /// Updates a workload's status, and schedules another update for when its Pods become ready.
     pub(crate) fn reconcile_workload(&mut self, place: &StorageKey) {
-        let Some(object) = self
-            .store
-            .get_by_resource(&place.resource, &place.key)
-            .cloned()
-        else {
+        let Some(object) = self.store.at(place).cloned() else {
             return;
         };
         if object.is_terminating() {

@@ -83,7 +83,7 @@ fn count_one(object: &Value, library: &Value, tally: &mut Tally) {
     set_times(&mut timed);
     let now = Timestamp::from_second(NOW).unwrap_or(Timestamp::UNIX_EPOCH);
     let verdict = compute(&timed, now);
-    let reason = verdict.reason.map(|reason| reason.to_string());
+    let reason = verdict.reason.map(|reason| reason.as_str().to_owned());
     let ours = (verdict.status.as_str(), reason.unwrap_or_default());
     *tally
         .verdicts

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 
 use crate::defaults::EffectiveApply;
-use crate::digest::{BindingInputs, Digest, binding_digest};
+use crate::digest::Digest;
 
 /// What one cluster gets. Two assignments are equal if they mean the same: omitted defaults and empty lists don't count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,13 +103,16 @@ impl<'a> Assignment<'a> {
             overrides: _,
             apply,
         } = self;
-        binding_digest(&BindingInputs {
+        // The first word lets the format change without a new digest ever being equal to an old one. The empty lists
+        // are part of the stored format.
+        Digest::of_json(&json!([
+            "windlass-binding-1",
             snapshot_hash,
-            resource_overrides: &[],
-            cluster_resource_overrides: &[],
-            apply_strategy: Some(&apply.to_strategy()),
-            variables: effect,
-        })
+            [],
+            [],
+            apply.to_strategy(),
+            effect
+        ]))
     }
 }
 
@@ -166,6 +170,7 @@ from_fields_of!(BindingSpec, ClusterStatus, ClusterVersion);
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use windlass_api::placement;
 
     use super::*;
 
@@ -224,5 +229,33 @@ mod tests {
             changes().map(|changed| digest(&changed) == plain),
             [true, true, true, false]
         );
+    }
+
+    fn digest(strategy: Option<&ApplyStrategy>, hash: &str) -> Digest {
+        let assignment = Assignment::new("", OverrideSnapshots::new(None, None), strategy);
+        assignment.digest(hash, &BTreeMap::new())
+    }
+
+    #[test]
+    fn absent_strategy_is_the_default_strategy() {
+        let base = digest(None, "h");
+        let spelled_out = ApplyStrategy {
+            type_: Some(placement::ApplyStrategyType::ClientSideApply),
+            when_to_take_over: Some(placement::WhenToTakeOver::Always),
+            allow_co_ownership: Some(false),
+            ..ApplyStrategy::default()
+        };
+        assert_eq!(base, digest(Some(&ApplyStrategy::default()), "h"));
+        assert_eq!(base, digest(Some(&spelled_out), "h"));
+        let never = ApplyStrategy {
+            when_to_take_over: Some(placement::WhenToTakeOver::Never),
+            ..ApplyStrategy::default()
+        };
+        assert_ne!(base, digest(Some(&never), "h"));
+    }
+
+    #[test]
+    fn snapshot_hash_changes_the_digest() {
+        assert_ne!(digest(None, "h"), digest(None, "i"));
     }
 }

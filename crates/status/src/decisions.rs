@@ -10,14 +10,12 @@ use crate::conditions::{find, status};
 /// The condition Paused, while it is True.
 #[must_use]
 pub fn paused_condition(placement: &Placement) -> Option<&Condition> {
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, condition_types::PAUSED).filter(|it| status(it) == Status::True)
+    find(placement.conditions(), condition_types::PAUSED).filter(|it| status(it) == Status::True)
 }
 
 /// The condition RollbackComplete, during and after a rollback.
 #[must_use]
 pub fn rollback_condition(placement: &Placement) -> Option<&Condition> {
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, condition_types::ROLLBACK_COMPLETE)
+    find(placement.conditions(), condition_types::ROLLBACK_COMPLETE)
         .filter(|it| it.observed_generation >= placement.metadata.generation)
 }

@@ -1,18 +1,14 @@
 //! SHA-256 digests of content. Two versions are the same if their digests are (docs/development/design.md#digests).
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
-use windlass_api::placement::{ApplyStrategy, NamespacedName};
-
-use crate::defaults::EffectiveApply;
 
 /// A SHA-256 digest; written as 64 lower-case hexadecimal digits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest([u8; 32]);
 
 impl Digest {
@@ -34,6 +30,12 @@ impl Digest {
         let mut hasher = Sha256::new();
         hash_value(&mut hasher, value);
         Self(hasher.finalize().into())
+    }
+
+    /// The first hexadecimal digits.
+    #[must_use]
+    pub fn short(&self, digits: usize) -> String {
+        format!("{:.digits$}", self.to_string())
     }
 
     /// Whether `text` is this digest in hexadecimal.
@@ -152,46 +154,10 @@ impl<'de> Deserialize<'de> for Digest {
     }
 }
 
-/// The parts of the desired state of one placement on one cluster.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct BindingInputs<'a> {
-    /// Hash of the content of the whole snapshot group. The name does not matter, because equal content is an equal
-    /// state.
-    pub snapshot_hash: &'a str,
-    /// ResourceOverride snapshots, in the order in which they are applied.
-    pub resource_overrides: &'a [NamespacedName],
-    /// ClusterResourceOverride snapshots, in the order in which they are applied.
-    pub cluster_resource_overrides: &'a [String],
-    /// Apply strategy. Missing fields have their defaults.
-    pub apply_strategy: Option<&'a ApplyStrategy>,
-    /// Variables that manifests or overrides refer to.
-    pub variables: &'a BTreeMap<String, String>,
-}
-
-/// Digest of a binding's desired state. Bindings with equal digests request the same from their members.
-#[must_use]
-pub(crate) fn binding_digest(inputs: &BindingInputs<'_>) -> Digest {
-    let overrides: Vec<_> = inputs
-        .resource_overrides
-        .iter()
-        .map(|name| json!([name.namespace, name.name]))
-        .collect();
-    // The first word makes it possible to change the format later without a new digest ever being equal to an old
-    // one.
-    Digest::of_json(&json!([
-        "windlass-binding-1",
-        inputs.snapshot_hash,
-        overrides,
-        inputs.cluster_resource_overrides,
-        EffectiveApply::of(inputs.apply_strategy).to_strategy(),
-        inputs.variables,
-    ]))
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use windlass_api::placement::{ApplyStrategyType, WhenToTakeOver};
+    use serde_json::json;
 
     use super::*;
 
@@ -216,49 +182,6 @@ mod tests {
             format!("{:?}", Digest::of_bytes(b"")),
             format!("Digest({good})")
         );
-    }
-
-    fn digest(strategy: Option<&ApplyStrategy>, overrides: &[&str], hash: &str) -> Digest {
-        let names: Vec<_> = overrides.iter().map(|name| (*name).to_owned()).collect();
-        binding_digest(&BindingInputs {
-            snapshot_hash: hash,
-            resource_overrides: &[],
-            cluster_resource_overrides: &names,
-            apply_strategy: strategy,
-            variables: &BTreeMap::new(),
-        })
-    }
-
-    #[test]
-    fn absent_strategy_is_the_default_strategy() {
-        let base = digest(None, &[], "h");
-        let spelled_out = ApplyStrategy {
-            type_: Some(ApplyStrategyType::ClientSideApply),
-            when_to_take_over: Some(WhenToTakeOver::Always),
-            allow_co_ownership: Some(false),
-            ..ApplyStrategy::default()
-        };
-        assert_eq!(base, digest(Some(&ApplyStrategy::default()), &[], "h"));
-        assert_eq!(base, digest(Some(&spelled_out), &[], "h"));
-        let never = ApplyStrategy {
-            when_to_take_over: Some(WhenToTakeOver::Never),
-            ..ApplyStrategy::default()
-        };
-        assert_ne!(base, digest(Some(&never), &[], "h"));
-    }
-
-    #[test]
-    fn snapshot_hash_and_overrides_change_the_binding_digest() {
-        let all = [
-            digest(None, &[], "h"),
-            digest(None, &[], "i"),
-            digest(None, &["a", "b"], "h"),
-            digest(None, &["b", "a"], "h"),
-            digest(None, &["ab"], "h"),
-        ];
-        for (at, one) in all.iter().enumerate() {
-            assert!(!all[at + 1..].contains(one), "row {at}");
-        }
     }
 
     proptest! {

@@ -1,6 +1,6 @@
 //! Durations as text: `90s`, `1h30m`, `1.5h` (the fields `stages[].waitTime` and `spec.strategy.timeout`).
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 const NANOS_PER_SECOND: u128 = 1_000_000_000;
 /// Duration units in nanoseconds. `ms` must come before `m`, and only flags accept it.
@@ -120,6 +120,12 @@ fn duration_from_nanos(nanos: u128) -> SignedDuration {
     seconds.map_or(SignedDuration::MAX, |seconds| {
         SignedDuration::new(seconds, rest)
     })
+}
+
+/// `time + duration`, but at most the latest possible time.
+#[must_use]
+pub fn saturating_add(time: Timestamp, duration: SignedDuration) -> Timestamp {
+    time.checked_add(duration).unwrap_or(Timestamp::MAX)
 }
 
 #[cfg(test)]

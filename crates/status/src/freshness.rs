@@ -57,19 +57,15 @@ impl Freshness {
 /// A binding's condition, if it exists and is fresh.
 #[must_use]
 pub fn condition(binding: &Binding, freshness: Freshness, stage: Stage) -> Option<&Condition> {
-    let list = binding.status.as_ref()?.conditions.as_ref()?;
-    conditions::find(list, stage.as_str()).filter(|condition| freshness.covers(condition))
+    conditions::find(binding.conditions(), stage.as_str())
+        .filter(|condition| freshness.covers(condition))
 }
 
 /// How many changes of the spec a binding's status is behind. This also counts changes that don't affect the desired
 /// content. 0 if the status has no conditions, because it is then about nothing.
 #[must_use]
 pub fn lag(binding: &Binding) -> i64 {
-    let conditions = binding
-        .status
-        .as_ref()
-        .and_then(|status| status.conditions.as_ref());
-    let observed = conditions.into_iter().flatten();
+    let observed = binding.conditions().iter();
     let observed = observed
         .filter_map(|condition| condition.observed_generation)
         .max();

@@ -16,13 +16,12 @@
 //! NotTrackable, and so do the built-in kinds, including Jobs, pods and claims, as in the API.
 
 use std::borrow::Cow;
-use std::fmt;
 
 use jiff::Timestamp;
 use serde_json::Value;
-use windlass_api::conditions::SCALED_TO_ZERO;
 
 use crate::kstatus::{self, Conditions, Reason, Status, Verdict, group_kind, integer_at, text_at};
+use windlass_api::registry::reasons::SCALED_TO_ZERO;
 
 /// Corrections of kstatus. The first one that applies counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -74,12 +73,6 @@ impl Override {
             Self::NotAvailable => "NotAvailable",
             Self::NotReported => "NotReported",
         }
-    }
-}
-
-impl fmt::Display for Override {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
     }
 }
 

@@ -67,12 +67,6 @@ pub fn omitted_clusters(status: &PlacementStatus) -> usize {
     omitted_entries(status).clusters
 }
 
-/// How many selected resources are not in the list of a written status.
-#[must_use]
-pub fn omitted_resources(status: &PlacementStatus) -> usize {
-    omitted_entries(status).resources
-}
-
 /// How many of the omitted clusters are available and reachable. `None` if the status does not say so, because the
 /// placement is complete or only reports differences.
 #[must_use]

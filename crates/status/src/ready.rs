@@ -3,7 +3,8 @@
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
-use windlass_api::conditions::{BindingReason, ManifestReason, REMOVAL_IN_PROGRESS, Stage, Status};
+use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
+use windlass_api::registry::reasons::REMOVAL_IN_PROGRESS;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 
@@ -120,15 +121,13 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
 /// The condition of a binding that is available, but still waits for the first status of a custom resource.
 #[must_use]
 pub fn pending_status(binding: &Binding) -> Option<&Condition> {
-    let all = binding.status.as_ref()?.conditions.as_deref()?;
-    conditions::find(all, condition_types::STATUS_PENDING)
+    conditions::find(binding.conditions(), condition_types::STATUS_PENDING)
 }
 
 /// The condition of a binding whose hooks have not succeeded.
 #[must_use]
 pub fn unfinished_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
-    let all = binding.status.as_ref()?.conditions.as_deref()?;
-    conditions::find(all, condition_types::HOOKS_SUCCEEDED)
+    conditions::find(binding.conditions(), condition_types::HOOKS_SUCCEEDED)
         .filter(|it| fresh.covers(it) && !is_true(it))
 }
 

@@ -49,13 +49,6 @@ use crate::processing::is_timeout;
 /// Maximum number of clusters with their own event for one change. The others are only counted.
 pub const NAMED: usize = 10;
 
-/// Reason of [`placement_deleting`] while nothing blocks the deletion.
-pub const DELETION_IN_PROGRESS: &str = reasons::REMOVING;
-/// Reason of [`placement_deleting`] and [`placement_deletion_held`] while the placement is protected.
-pub const DELETION_PROTECTED: &str = reasons::DELETION_PROTECTED;
-/// Reason of [`placement_deletion_held`] if the hub no longer finds objects that nobody has deleted or deselected.
-pub const DELETION_NOT_REQUESTED: &str = reasons::DELETION_NOT_REQUESTED;
-
 /// Extension: condition type of a placement. Objects stay on its clusters although the hub no longer selects
 /// them.
 #[must_use]
@@ -280,13 +273,10 @@ fn rollout_started_event(
         return None;
     }
     let clusters = text::count(selected_clusters(new), "cluster");
+    let note = format!("Rolling out version {is} to {clusters}");
     Some(Transition {
-        is_warning: false,
-        reason: Reason::RolloutStarted.as_str().to_owned(),
-        action: "RollOut",
-        note: format!("Rolling out version {is} to {clusters}"),
-        cluster: None,
         index: is.to_owned(),
+        ..Transition::normal(Reason::RolloutStarted.as_str(), "RollOut", note)
     })
 }
 
@@ -329,7 +319,7 @@ fn deletion_event(
     let condition = find(conditions_of(new), placement_deleting(scope))?;
     let was = find(conditions_of(old), placement_deleting(scope))
         .map(|condition| condition.reason.as_str());
-    let is_new = condition.reason != DELETION_IN_PROGRESS && was != Some(&condition.reason);
+    let is_new = condition.reason != reasons::REMOVING && was != Some(&condition.reason);
     is_new.then(|| to_event(condition, true, "Delete"))
 }
 

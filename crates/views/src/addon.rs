@@ -24,13 +24,14 @@ use crate::timeouts::{Ends, Running};
 /// The Addon can't be serialized.
 pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     let deadline = clock(addon).and_then(|clock| clock.ends.deadline());
-    let summary = Summary::with_deadline(&serde_json::to_value(addon)?, deadline, now);
-    Ok(summary.with_running_version(running_version(addon).map(str::to_owned)))
+    let mut summary = Summary::with_deadline(&serde_json::to_value(addon)?, deadline, now);
+    summary.running_version = running_version(addon).map(str::to_owned);
+    Ok(summary)
 }
 
 /// The chart versions that clusters run.
 #[must_use]
-pub(crate) fn running_version(addon: &Addon) -> Option<&str> {
+pub fn running_version(addon: &Addon) -> Option<&str> {
     addon.status.as_ref()?.running_version.as_deref()
 }
 

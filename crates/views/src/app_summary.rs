@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
-use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::readiness::State;
 use windlass_api::class::GateReason;
 use windlass_api::conditions::placement_scheduled;
 use windlass_api::registry::{condition_types, reasons};
@@ -21,18 +21,18 @@ use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_status::conditions::find;
 
-pub use self::addon::{addon_badge, addon_heading, addon_list, addon_row, of_addon};
-pub(crate) use self::addon::{addon_conditions, addon_fault};
-use self::since::Since;
-use crate::overview::{
-    Badge, ClusterContext, CopyState, Overview, PlacementWithEntries, placement_badge,
+pub(crate) use self::addon::addon_fault;
+pub use self::addon::{
+    addon_badge, addon_conditions, addon_heading, addon_list, addon_row, of_addon,
 };
+use self::since::Since;
+use crate::overview::{ClusterContext, CopyState, Overview, PlacementWithEntries, placement_badge};
 use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
 use crate::placement::{self, entries, rollback};
 use crate::table::line;
 use crate::timeouts::Clocks;
-use crate::tone::Tone;
+use crate::tone::{Badge, Tone};
 
 /// How many different reasons for a lack of clusters are shown.
 const REASONS: usize = 3;
@@ -90,7 +90,7 @@ impl AppState {
             .chain(silence.map(|it| it.message.clone()));
         // A status in KubeFleet's form has no condition Ready. Its last stage tells only since when it is ready.
         let last_stage = || placement::of_placement(placement).filter(|it| it.status == "True");
-        let ready = find(placement::conditions(placement), condition_types::READY);
+        let ready = find(placement.conditions(), condition_types::READY);
         let ready = ready.or(silence).or_else(last_stage);
         Self {
             badge,
@@ -108,13 +108,11 @@ pub fn app_badge(placement: &Placement) -> Badge {
 
 /// Whether the policy lacks clusters, or waiting doesn't help for another reason.
 pub(crate) fn is_dead_end(placement: &Placement) -> bool {
-    let status = placement.status.as_ref();
-    let Some(status) = status.filter(|_| placement.metadata.deletion_timestamp.is_none()) else {
+    if placement.status.is_none() || placement.metadata.deletion_timestamp.is_some() {
         return false;
-    };
-    let readiness =
-        Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
-    let conditions = status.conditions.iter().flatten();
+    }
+    let readiness = placement::readiness(placement);
+    let conditions = placement.conditions().iter();
     let mut current =
         conditions.filter(|it| it.observed_generation >= placement.metadata.generation);
     DEAD_ENDS.contains(&readiness.reason.as_str())
@@ -133,22 +131,30 @@ pub fn of_placement(
 ) -> AppSummary {
     let state = AppState::of(placement);
     let (key, since) = (ObjectKey::of(placement), state.since.words(now));
-    let mut text = format!("{key}: {}{since}", state.badge.1);
-    let (placed, context) = (with_entries(placement, evidence), ClusterContext::default());
+    let heading = format!("{key}: {}{since}", state.badge.1);
+    with_clusters(heading, placement, &[&state.message], evidence, now)
+}
+
+/// Completes the first line of a summary, and adds the notes and the table of clusters.
+fn with_clusters(
+    mut text: String,
+    placement: &Placement,
+    messages: &[&str],
+    evidence: &ClusterEvidence,
+    now: Timestamp,
+) -> AppSummary {
+    let shared = Arc::new(placement.clone());
+    let placed = PlacementWithEntries::new(shared, &evidence.bindings, &evidence.runs);
+    let context = ClusterContext::default();
     let overview = placed.overview(&context);
     text += &format!("{}\n", extent(&overview));
     text += &placement::warning_lines(placement);
-    text += &note_lines(placement, &[&state.message], evidence);
+    text += &note_lines(placement, messages, evidence);
     let table = clusters::table(&overview, evidence, now);
     AppSummary {
         text: text + &table.text,
         ..table
     }
-}
-
-fn with_entries(placement: &Placement, evidence: &ClusterEvidence) -> PlacementWithEntries {
-    let shared = Arc::new(placement.clone());
-    PlacementWithEntries::new(shared, &evidence.bindings, &evidence.runs)
 }
 
 /// Such as `; version 2, available on 3/4 clusters`.

@@ -72,7 +72,7 @@ pub struct FleetReport {
     app_names: AppNames,
     #[serde(flatten)]
     content: ReportContent,
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -113,11 +113,6 @@ impl FleetReport {
             content,
             warnings: objects.warnings.clone(),
         }
-    }
-
-    #[must_use]
-    pub fn warnings(&self) -> &[String] {
-        &self.warnings
     }
 
     /// The names for `--output name`. A healthy cluster has none among what is unhealthy.

@@ -18,10 +18,11 @@ use windlass_render::manifest::Manifest;
 use windlass_status::decisions::paused_condition;
 use windlass_status::runs::{emptied_clusters, has_succeeded, is};
 
+use crate::log::Log;
 use crate::run::state::Phase;
 use crate::run::{has_ended, view};
 use crate::running::groups::{RunningGroup, groups};
-use crate::running::{PodState, RunningByCluster, describe_with_link};
+use crate::running::{PodState, by_cluster, describe_with_link};
 use crate::table::{age_or_dash, cells, line, table};
 
 /// How many clusters, images or objects a line names, unless the output is wide.
@@ -33,9 +34,10 @@ const NAMED: usize = 3;
 pub struct History {
     /// Who has paused the placement, if it is paused.
     #[serde(skip_serializing_if = "Option::is_none")]
-    paused: Option<String>,
+    pub paused: Option<String>,
     /// Oldest first.
     pub versions: Vec<HistoryVersion>,
+    pub log: Log,
 }
 
 /// One resource snapshot. Its changes are those from the snapshot before it that still exists.
@@ -112,20 +114,21 @@ impl History {
         snapshots: Vec<Snapshot>,
         bindings: &[Binding],
         runs: &[UpdateRun],
+        log: Log,
     ) -> Self {
-        let mut groups: BTreeMap<u64, Vec<Snapshot>> = BTreeMap::new();
+        let mut by_index: BTreeMap<u64, Vec<Snapshot>> = BTreeMap::new();
         for snapshot in snapshots {
             if let Some(index) = snapshot
                 .labels()
                 .get(labels::RESOURCE_INDEX)
                 .and_then(|it| it.parse().ok())
             {
-                groups.entry(index).or_default().push(snapshot);
+                by_index.entry(index).or_default().push(snapshot);
             }
         }
         let (mut versions, mut first_with) = (Vec::<HistoryVersion>::new(), BTreeMap::new());
         let mut before = ObjectsByName::new();
-        for (index, parts) in groups {
+        for (index, parts) in by_index {
             let master = parts
                 .iter()
                 .find_map(|it| Some((it, it.annotations().get(labels::RESOURCE_HASH)?)));
@@ -147,19 +150,16 @@ impl History {
             versions.push(version);
             before = now;
         }
-        Self {
-            paused: paused_condition(placement).map(|it| it.message.clone()),
-            versions,
-        }
-    }
-
-    /// Adds what the clusters run.
-    pub fn add_running(&mut self, running: &RunningByCluster) {
-        for group in groups(running) {
-            let mut versions = self.versions.iter_mut();
+        for group in groups(&by_cluster(placement.versions(), bindings)) {
+            let mut versions = versions.iter_mut();
             if let Some(version) = versions.find(|it| it.index == group.version.index) {
                 version.running.push(group);
             }
+        }
+        Self {
+            paused: paused_condition(placement).map(|it| it.message.clone()),
+            versions,
+            log,
         }
     }
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use kube_core::{Resource, ResourceExt};
+use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
-use windlass_api::{ObjectKey, labels};
 
 /// Formats an object's name as `kubectl get -o name` does.
 pub fn name(kind: &str, group: &str, name: &str) -> String {
@@ -19,7 +20,7 @@ pub fn fleet_name(kind: &str, object: &str) -> String {
 
 /// The Addon for which the hub has created a placement. The placement stands for that Addon.
 pub(crate) fn owning_addon(placement: &Placement) -> Option<&String> {
-    let addon = placement.labels().get(labels::ADDON);
+    let addon = placement.labels().get(keys::ADDON);
     addon.filter(|_| placement.namespace().is_none())
 }
 

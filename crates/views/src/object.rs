@@ -30,7 +30,7 @@ pub struct Summary {
     ready: Option<ReadyCondition>,
     clock: Option<Running>,
     /// The chart versions that the clusters of an Addon run.
-    running_version: Option<String>,
+    pub(crate) running_version: Option<String>,
 }
 
 /// The Ready condition. Some controllers omit fields of it.
@@ -105,13 +105,6 @@ impl Summary {
             ready: ReadyCondition::of(object),
             clock,
             running_version: None,
-        }
-    }
-
-    pub(crate) fn with_running_version(self, running_version: Option<String>) -> Self {
-        Self {
-            running_version,
-            ..self
         }
     }
 

@@ -7,14 +7,15 @@ use kube_core::ResourceExt;
 use windlass_aggregator::is_change_pending;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::binding::BindingState;
 use windlass_api::class::GateReason;
-use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{PerClusterPlacementStatus as Entry, VersionStatus};
 use windlass_api::registry::condition_types;
+use windlass_api::registry::condition_types::SCHEDULED;
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::running;
@@ -29,19 +30,15 @@ use windlass_status::ready::is_failure;
 
 use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
-use crate::placement::view::{self, ConditionView};
+use crate::placement::view;
 use crate::placement::{
-    cluster_summary_condition, entries, has_failing_workload, is_external, notes, observed_index,
-    of_placement, policy_and_strategy, retained,
+    cluster_summary_condition, entries, has_failing_workload, is_external, observed_index,
+    of_placement,
 };
 use crate::run;
 use crate::running::ClusterRunning;
-use crate::timeouts::{self, Clocks};
-use crate::tone::Tone;
-
-/// A state, as a word with a tone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Badge(pub Tone, pub &'static str);
+use crate::timeouts::{self, Clocks, Running};
+use crate::tone::{Badge, Tone};
 
 /// The state of a placement on a cluster. States that need attention sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,12 +158,9 @@ pub struct PlacementWithEntries {
     restored: Vec<Entry>,
     leaving: Vec<Entry>,
     replicas: Replicas,
-    retained: Vec<retained::RetainedObjectRow>,
     target: Option<u64>,
+    bindings: Vec<Arc<Binding>>,
     runs: Vec<Arc<UpdateRun>>,
-
-    /// The bindings that say what their cluster runs, by cluster.
-    reporting: HashMap<String, Arc<Binding>>,
 }
 
 /// The placement on one cluster.
@@ -177,7 +171,9 @@ pub struct ClusterCopyView<'a> {
     pub version: Option<u64>,
     /// Why the cluster does not answer.
     pub unreachable: Option<&'a str>,
-    pub view: view::Cluster<'a>,
+    pub entry: &'a Entry,
+    /// The clock of the cluster's timeout, if it runs.
+    pub clock: Option<&'a Running>,
 }
 
 pub struct Overview<'a> {
@@ -185,26 +181,19 @@ pub struct Overview<'a> {
     pub runs: &'a [Arc<UpdateRun>],
     /// The names and images of the versions.
     pub names: &'a [VersionStatus],
-    reporting: &'a HashMap<String, Arc<Binding>>,
+    /// The bindings that were read.
+    pub bindings: &'a [Arc<Binding>],
     /// The clusters that are only counted.
     pub unlisted: UnlistedClusters,
     pub key: ObjectKey,
-    pub kind: &'static str,
     /// What the hub's conditions say. It has no states for a rollback, so pages show `app_summary::app_badge`.
     pub readiness: Badge,
     /// The condition that `windlass status` shows.
-    pub summary: Option<ConditionView<'a>>,
+    pub summary: Option<&'a Condition>,
     /// Why the placement is not ready on this cluster.
     pub waits_for: Option<String>,
-    pub notes: Vec<&'a str>,
     pub gates: Gates<'a>,
     pub replicas: &'a Replicas,
-    /// The hub's message about retained objects, with what to do.
-    pub retention: Option<&'a str>,
-    /// The retained objects on each cluster. Empty without the bindings.
-    pub retained: &'a [retained::RetainedObjectRow],
-    pub policy: String,
-    pub strategy: String,
     /// The target version of all clusters, if it is known.
     pub target: Option<u64>,
     /// The clusters, sorted by state and then by name.
@@ -228,7 +217,13 @@ pub struct UnlistedClusters {
 impl Overview<'_> {
     /// What a cluster runs. None without its binding, or if it has applied no version that the hub knows.
     pub fn running(&self, cluster: &str) -> Option<ClusterRunning> {
-        ClusterRunning::of(self.names, self.reporting.get(cluster)?)
+        let reporting = self.bindings.iter().filter(|it| {
+            let status = it.status.as_ref();
+            it.spec.target_cluster == cluster && status.is_some_and(|it| it.running.is_some())
+        });
+        // A cluster that is selected again has two bindings.
+        let binding = reporting.max_by_key(|it| !is_leaving(self.placement, it))?;
+        ClusterRunning::of(self.names, binding)
     }
 
     /// The most urgent of the clusters that the rollout waits for.
@@ -253,6 +248,12 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
+fn is_leaving(placement: &Placement, binding: &Binding) -> bool {
+    placement.metadata.deletion_timestamp.is_some()
+        || binding.metadata.deletion_timestamp.is_some()
+        || binding.spec.state == BindingState::Unscheduled
+}
+
 fn parse_index(index: Option<&str>) -> Option<u64> {
     index?.parse().ok()
 }
@@ -265,18 +266,8 @@ impl PlacementWithEntries {
         runs: &[Arc<UpdateRun>],
     ) -> Self {
         let (name, is_complete) = (placement.name_any(), view::is_reported_complete(&placement));
-        let is_deleting = placement.metadata.deletion_timestamp.is_some();
-        let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
-            is_deleting
-                || binding.metadata.deletion_timestamp.is_some()
-                || binding.spec.state == BindingState::Unscheduled
-        });
-        // A cluster that is selected again has two bindings, and the later entry wins.
-        let reporting = leaving.iter().chain(&staying).filter_map(|binding| {
-            binding.status.as_ref()?.running.as_ref()?;
-            Some((binding.spec.target_cluster.clone(), Arc::clone(binding)))
-        });
-        let reporting = reporting.collect_map();
+        let (leaving, staying): (Vec<_>, Vec<_>) =
+            bindings.iter().partition(|it| is_leaving(&placement, it));
         let mut known: HashSet<&str> = status_entries(&placement)
             .iter()
             .filter_map(|entry| entry.cluster_name.as_deref())
@@ -306,10 +297,8 @@ impl PlacementWithEntries {
             placement,
             restored,
             leaving,
-            reporting,
+            bindings: bindings.to_vec(),
             runs: runs.to_vec(),
-
-            retained: retained::rows(bindings.iter().map(Arc::as_ref)),
         }
     }
 
@@ -354,38 +343,30 @@ impl PlacementWithEntries {
         let missing = omitted_cluster_count(placement).saturating_sub(self.restored.len());
         let listed = clusters
             .iter()
-            .map(|on| ((on.state, on.version), is_compared(on.view.entry)));
+            .map(|on| ((on.state, on.version), is_compared(on.entry)));
         let omitted = std::iter::repeat_n((unlisted, reports_diff), missing);
         for ((state, version), is_compared) in listed.chain(omitted) {
             *compared.entry(version).or_default() += usize::from(is_compared);
             *states.entry(state).or_default() += 1;
             *versions.entry(version).or_default() += 1;
         }
-        let summary = of_placement(placement);
         let (readiness, waits_for) = placement_badge(placement);
-        let [policy, strategy] = policy_and_strategy(placement);
         Overview {
             placement,
             runs: &self.runs,
             names: placement.versions(),
-            reporting: &self.reporting,
+            bindings: &self.bindings,
             unlisted: UnlistedClusters {
                 count: missing,
                 state: unlisted.0,
                 version: unlisted.1,
             },
             key: ObjectKey::of(placement),
-            kind: placement.kind_text(),
             readiness,
-            summary: summary.map(ConditionView::of),
+            summary: of_placement(placement),
             waits_for,
-            notes: notes(placement, summary),
             gates: Gates::of(placement),
             replicas: &self.replicas,
-            retention: retained::condition(placement).map(|it| &*it.message),
-            retained: &self.retained,
-            policy,
-            strategy,
             target: self.target,
             clusters,
             states,
@@ -413,8 +394,7 @@ pub fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
     let none = Default::default();
     let status = placement.status.as_ref().unwrap_or(&none);
     // Prefer the hub's verdict, which covers undelivered versions. With --status-form=kubefleet, there is none.
-    let found = Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
-    let found = found.with_class_warnings(status);
+    let found = crate::placement::readiness(placement).with_class_warnings(status);
     let badge = match found.state {
         readiness::State::Ready if readiness::class_warnings(status).next().is_some() => {
             Badge(Tone::Waiting, "Ready")
@@ -519,6 +499,7 @@ fn cluster_copy_view<'a>(
         state,
         version,
         unreachable,
-        view: view::Cluster::of(entry, context.clocks.as_ref()),
+        entry,
+        clock: context.clocks.as_ref().and_then(|all| all.get(name)),
     })
 }

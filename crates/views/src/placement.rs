@@ -13,15 +13,13 @@ use std::iter::once;
 use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State, is_summary};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_aggregator::unlisted_objects;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{
-    SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
-};
+use windlass_api::conditions::{Stage, placement_deleting, placement_scheduled};
 use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
 use windlass_api::registry::condition_types;
+use windlass_api::registry::condition_types::{SCHEDULED, WORKLOAD_FAILING};
+use windlass_api::registry::reasons::{READY_WHERE_REACHABLE, SCALED_TO_ZERO};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::planner::status::selected_before;
@@ -38,25 +36,23 @@ use crate::timeouts::{self, Clocks};
 
 const UNREACHABLE: &str = "Unreachable";
 
-/// The heading of the table of placements.
-pub(crate) fn heading(wide: bool) -> Vec<String> {
-    let mut row = cells([
+/// The heading of the wide table of placements.
+pub(crate) fn heading() -> Vec<String> {
+    cells([
         "PLACEMENT",
         "VERSION",
         "AVAILABLE",
         "STATE",
         "REASON",
         "AGE",
-    ]);
-    if wide {
-        row.extend(cells(["POLICY", "STRATEGY"]));
-    }
-    row.push("MESSAGE".to_owned());
-    row
+        "POLICY",
+        "STRATEGY",
+        "MESSAGE",
+    ])
 }
 
-/// A placement's row in the table of placements.
-pub(crate) fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
+/// A placement's row in the wide table of placements.
+pub(crate) fn list_row(placement: &Placement, now: Timestamp) -> Vec<String> {
     let (state, shown) = headline(placement);
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
@@ -66,10 +62,7 @@ pub(crate) fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec
         reason_cell(shown),
         &age_cell(shown, now),
     ]);
-    if wide {
-        row.extend(policy_and_strategy(placement));
-    }
-    let shown = shown.filter(|condition| wide || condition.status != "True");
+    row.extend(policy_and_strategy(placement));
     row.push(list_message(placement, shown.map_or("", |it| &it.message)));
     row
 }
@@ -84,7 +77,7 @@ pub(crate) fn list_message(placement: &Placement, message: &str) -> String {
 }
 
 /// The placement type and the rollout type, as the spec spells them.
-pub(crate) fn policy_and_strategy(placement: &Placement) -> [String; 2] {
+pub fn policy_and_strategy(placement: &Placement) -> [String; 2] {
     let policy = placement_type(placement.spec.policy.as_ref());
     let strategy = rollout_type(placement.spec.strategy.as_ref());
     [format!("{policy:?}"), format!("{strategy:?}")]
@@ -101,10 +94,15 @@ pub fn observed_index(placement: &Placement) -> Option<&str> {
     status.observed_resource_index.as_deref()
 }
 
-pub(crate) fn conditions(placement: &Placement) -> &[Condition] {
-    let status = placement.status.as_ref();
-    let conditions = status.and_then(|status| status.conditions.as_deref());
-    conditions.unwrap_or_default()
+pub fn condition<'a>(placement: &'a Placement, type_: &str) -> Option<&'a Condition> {
+    find(placement.conditions(), type_)
+}
+
+/// The readiness that the hub reports, or else the one that follows from the placement's other conditions.
+pub fn readiness(placement: &Placement) -> Readiness {
+    let none = Default::default();
+    let status = placement.status.as_ref().unwrap_or(&none);
+    Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status))
 }
 
 /// The placement's name for `--output name`.
@@ -179,7 +177,7 @@ pub fn of_clusters(
 
 /// The warnings about data that will be deleted.
 pub(crate) fn warning_lines(placement: &Placement) -> String {
-    let tracked = find(conditions(placement), condition_types::TRACKED_ON_CLUSTER);
+    let tracked = find(placement.conditions(), condition_types::TRACKED_ON_CLUSTER);
     let all = retained::condition(placement).into_iter().chain(tracked);
     all.map(|it| format!("  WARNING: {}\n", line(&it.message)))
         .collect()
@@ -215,9 +213,10 @@ fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
 
 /// Notes that matter even if all clusters are ready: the hub's additions to the Scheduled message, such as why the
 /// current content can't roll out, and the objects that deletion protection keeps.
-pub(crate) fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
+pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
     let scope = Scope::of(placement);
-    conditions(placement)
+    placement
+        .conditions()
         .iter()
         .filter(|condition| shown.is_none_or(|shown| shown.type_ != condition.type_))
         .filter_map(|condition| match &*condition.type_ {
@@ -340,7 +339,7 @@ pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
 /// The Ready condition if it is False, unless it only repeats a scheduling problem.
 fn not_ready_condition(placement: &Placement) -> Option<(Readiness, &Condition)> {
     let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
-    let conditions = conditions(placement);
+    let conditions = placement.conditions();
     let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
     let ready = find(conditions, State::Ready.as_str())?;
     let counts =
@@ -350,7 +349,7 @@ fn not_ready_condition(placement: &Placement) -> Option<(Readiness, &Condition)>
 
 /// The condition that summarizes the state of a placement.
 pub(crate) fn of_placement(placement: &Placement) -> Option<&Condition> {
-    let (conditions, scope) = (conditions(placement), Scope::of(placement));
+    let (conditions, scope) = (placement.conditions(), Scope::of(placement));
     if placement.metadata.deletion_timestamp.is_some() {
         let deleting = find(conditions, placement_deleting(scope));
         return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));

@@ -37,7 +37,7 @@ fn revisions_cell(versions: &[VersionStatus]) -> Option<String> {
 #[must_use]
 pub fn heading(wide: bool) -> Vec<String> {
     match wide {
-        true => placement::heading(true),
+        true => placement::heading(),
         false => cells(["APP", "VERSION", "AVAILABLE", "STATE", "AGE", "MESSAGE"]),
     }
 }
@@ -47,7 +47,7 @@ pub fn heading(wide: bool) -> Vec<String> {
 #[must_use]
 pub fn row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     match wide {
-        true => placement::list_row(placement, true, now),
+        true => placement::list_row(placement, now),
         false => row_in_state(
             placement,
             &ObjectKey::of(placement).to_string(),
@@ -177,6 +177,7 @@ mod tests {
     use super::*;
     use crate::running::example::{self, now};
     use crate::testing::placements::{condition, placement};
+    use windlass_api::registry::keys;
 
     #[test]
     fn the_list_names_the_revisions_that_run_but_not_one_that_waits() {
@@ -202,8 +203,7 @@ mod tests {
         let ready = condition("Ready", "False", "ApplyFailed", &why);
         let status = json!({"observedResourceIndex": "2", "conditions": [ready]});
         let mut memo = placement("addon-memo", &status);
-        memo.metadata.labels =
-            Some([(windlass_api::labels::ADDON.to_owned(), "memo".to_owned())].into());
+        memo.metadata.labels = Some([(keys::ADDON.to_owned(), "memo".to_owned())].into());
         let expected = format!(
             "\
 APP    VERSION   AVAILABLE   STATE     AGE
@@ -242,8 +242,7 @@ a     2         0/0         Ready         5m
     fn ready(name: &str, addon: Option<&str>) -> Placement {
         let status = json!({"observedResourceIndex": "2", "conditions": [condition("Ready", "True", "Available", "")]});
         let mut ready = placement(name, &status);
-        ready.metadata.labels =
-            addon.map(|it| [(windlass_api::labels::ADDON.to_owned(), it.to_owned())].into());
+        ready.metadata.labels = addon.map(|it| [(keys::ADDON.to_owned(), it.to_owned())].into());
         ready
     }
 

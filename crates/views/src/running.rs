@@ -143,14 +143,17 @@ impl ClusterRunning {
 
 /// Joins the bindings of a placement with its status.
 #[must_use]
-pub fn by_cluster(versions: &[VersionStatus], bindings: &[Binding]) -> RunningByCluster {
+pub fn by_cluster<'a>(
+    versions: &[VersionStatus],
+    bindings: impl IntoIterator<Item = &'a Binding>,
+) -> RunningByCluster {
     let entry = |binding: &Binding| {
         let cluster = binding.spec.target_cluster.clone();
         Some((cluster, ClusterRunning::of(versions, binding)?))
     };
     // A cluster that was selected again has two bindings for a moment, and the newer one counts.
     let is_deleted = |it: &&Binding| it.metadata.deletion_timestamp.is_some();
-    let (deleted, others): (Vec<_>, Vec<_>) = bindings.iter().partition(is_deleted);
+    let (deleted, others): (Vec<_>, Vec<_>) = bindings.into_iter().partition(is_deleted);
     deleted
         .into_iter()
         .chain(others)

@@ -15,6 +15,10 @@ pub enum Tone {
     Good,
 }
 
+/// A state, as a word with a tone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Badge(pub Tone, pub &'static str);
+
 impl Tone {
     /// The name in lower case. The dashboard uses it as a CSS class.
     pub const fn as_str(self) -> &'static str {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_client::plan::review::{Plan, pull_request_comment};
+use windlass_client::plan::View;
+use windlass_client::plan::review::pull_request_comment;
+use windlass_client::plan::text::warning_lines;
 use windlass_client::{Failure, stdio};
 use windlass_views::groups::WIDE_HINT;
 use windlass_views::naming::fleet_name;
@@ -64,9 +66,9 @@ pub(crate) struct PlanPrintOptions {
 #[serde(rename_all = "camelCase")]
 struct PlansReport<'a> {
     #[serde(flatten)]
-    first: Option<&'a Plan>,
-    #[serde(skip_serializing_if = "<[Plan]>::is_empty")]
-    other_placements: &'a [Plan],
+    first: Option<&'a View>,
+    #[serde(skip_serializing_if = "<[View]>::is_empty")]
+    other_placements: &'a [View],
     /// The warnings about the files, if there is no plan.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     warnings: &'a [String],
@@ -78,7 +80,7 @@ impl PlanPrintOptions {
     /// Prints the plans, and the warnings about their files. Fails if one has no decision.
     pub(crate) fn print(
         self,
-        mut plans: Vec<Plan>,
+        mut plans: Vec<View>,
         mut warnings: Vec<String>,
         registry: &Registry,
     ) -> Result<(), Failure> {
@@ -87,13 +89,10 @@ impl PlanPrintOptions {
         }
         let summary = self.summary(&plans, &warnings)?;
         if let Some(first) = plans.first_mut() {
-            first
-                .view
-                .warnings
-                .splice(..0, std::mem::take(&mut warnings));
+            first.warnings.splice(..0, std::mem::take(&mut warnings));
         }
         for plan in plans.iter_mut().filter(|_| !self.manifests) {
-            plan.view.leave_out_manifests();
+            plan.leave_out_manifests();
         }
         let nothing = match (plans.is_empty(), warnings.is_empty()) {
             (false, _) => "",
@@ -114,7 +113,7 @@ impl PlanPrintOptions {
                     warnings: &warnings,
                     requests: request_counts(registry),
                 };
-                let previews = plans.iter().map(|it| &it.view.preview);
+                let previews = plans.iter().map(|it| &it.preview);
                 output.print(
                     &text,
                     &report,
@@ -124,31 +123,29 @@ impl PlanPrintOptions {
         }
         match plans
             .iter()
-            .all(|it| it.view.is_decided() || it.view.preview.deleting.is_some())
+            .all(|it| it.is_decided() || it.preview.deleting.is_some())
         {
             true => Ok(()),
             false => Err("no decision is possible; the plan says why".into()),
         }
     }
 
-    fn whole_text(self, plans: &[Plan], warnings: &[String]) -> Result<String, Failure> {
-        let texts = plans
-            .iter()
-            .map(|it| it.view.text(&it.left_out, self.deletes, true));
+    fn whole_text(self, plans: &[View], warnings: &[String]) -> Result<String, Failure> {
+        let texts = plans.iter().map(|it| it.text(self.deletes));
         Ok(warning_lines(warnings) + &texts.collect::<Result<Vec<_>, _>>()?.join("\n"))
     }
 
     /// The warnings of all plans come first.
-    fn summary(self, plans: &[Plan], warnings: &[String]) -> Result<String, Failure> {
+    fn summary(self, plans: &[View], warnings: &[String]) -> Result<String, Failure> {
         let (mut warnings, mut texts) = (warnings.to_vec(), Vec::new());
         for plan in plans {
-            let summary = plan.view.summary(&plan.left_out, self.deletes);
+            let summary = plan.summary(self.deletes);
             warnings.extend(summary.warnings.into_iter().map(|it| match plans.len() {
                 1 => it,
                 _ => format!("{}: {it}", summary.placement),
             }));
             texts.push(match self.manifests && !self.deletes {
-                true => summary.text + &plan.view.manifests_text()?,
+                true => summary.text + &plan.manifests_text()?,
                 false => summary.text,
             });
         }
@@ -157,11 +154,6 @@ impl PlanPrintOptions {
         }
         Ok(warning_lines(&warnings) + &texts.join("\n"))
     }
-}
-
-fn warning_lines(warnings: &[String]) -> String {
-    let lines = warnings.iter().map(|it| format!("warning: {}\n", line(it)));
-    lines.collect()
 }
 
 /// Counts the requests so far, by verb.

@@ -21,25 +21,24 @@ use std::time::Duration;
 use kube::Client;
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State, class_warnings};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
 use windlass_client::runs::refused;
 use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::{ApiError, clock};
-use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Proposal;
 use windlass_hub::preview::gates::read_visible_gates;
 use windlass_hub::preview::tenant::{self, Visible};
+use windlass_plan::planner;
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::planner::tried::is_latest_tried;
-use windlass_plan::planner::{self, readiness};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_status::conditions::find;
 use windlass_views::naming;
+use windlass_views::placement::condition;
 use windlass_views::table::line;
 
 use self::assessment::{Assessment, Assessor};
@@ -201,13 +200,7 @@ async fn wait_until_ready_or_stalled(
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
-    let api = api_in::<Placement>(hub.clone(), &key.namespace);
-    let cache = wait::watch_one(
-        "placement",
-        api,
-        &key.name,
-        wait::notify_on_change(&notifier),
-    );
+    let cache = wait::watch_placement(hub, key, &notifier);
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     let doing = "watching the placement";
     let synced = wait::for_cache_sync(&cache, doing, until, None).await;
@@ -300,10 +293,6 @@ pub(crate) fn warn(key: &ObjectKey, message: &str) {
 }
 
 fn warn_about_what_clusters_lack(placement: &Placement) {
-    let status = placement.status.as_ref();
-    let conditions = status
-        .and_then(|it| it.conditions.as_deref())
-        .unwrap_or_default();
     let types = [
         condition_types::RESOURCES_MISSING,
         condition_types::RESTART_REQUIRED,
@@ -311,7 +300,7 @@ fn warn_about_what_clusters_lack(placement: &Placement) {
         condition_types::TRACKED_ON_CLUSTER,
         condition_types::CRDS_KEPT,
     ];
-    for found in types.into_iter().filter_map(|it| find(conditions, it)) {
+    for found in types.into_iter().filter_map(|it| condition(placement, it)) {
         warn(&ObjectKey::of(placement), &found.message);
     }
 }
@@ -394,7 +383,7 @@ fn assess_with_plan(
     let plan = planner::plan(&state.picture);
     let is_new = plan.creates_snapshot();
     if (is_new || state.selection.is_err())
-        && reported.readiness.reason == readiness::SNAPSHOT_REJECTED
+        && reported.readiness.reason == reasons::SNAPSHOT_REJECTED
     {
         return reported;
     }

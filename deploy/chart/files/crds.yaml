@@ -8268,6 +8268,15 @@ spec:
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
+                      type: string
                   type: object
                 type: array
               rollback:
@@ -9794,6 +9803,15 @@ spec:
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
+                      type: string
                   type: object
                 type: array
               rollback:
@@ -10549,6 +10567,15 @@ spec:
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
+                      type: string
                   type: object
                 type: array
               rollback:
@@ -11278,6 +11305,15 @@ spec:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
+                      type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
                       type: string
                   type: object
                 type: array
@@ -24866,6 +24902,15 @@ spec:
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
                       type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
+                      type: string
                   type: object
                 type: array
               rollback:
@@ -26382,6 +26427,15 @@ spec:
                       description: |-
                         Number of the version that this cluster has applied, in whole or in part. While the next one fails to arrive or
                         waits for a hook, the conditions describe that one.
+                      type: string
+                    omits:
+                      description: 'Extension: what an entry leaves out to limit the
+                        size of the status. The cluster''s binding has the details.'
+                      enum:
+                      - Change
+                      - Diffs
+                      - Drift
+                      - Leftovers
                       type: string
                   type: object
                 type: array

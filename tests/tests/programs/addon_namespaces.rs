@@ -161,7 +161,7 @@ fn value_adds_and_removes_a_namespace_of_somebody_else(bed: &Bed) {
 fn missing_namespace_is_named_and_not_created(bed: &Bed) {
     let addon = bed.addon("early", "spread");
     addon.apply("1.0.0", &json!({"values": {"watched": ["late"]}}));
-    addon.says("PlacementFailing", "namespace late does not exist");
+    addon.says("PlacementFailing", r#"namespaces "late" not found"#);
     create_namespace(bed, "late");
     addon.says("Available", "");
 }

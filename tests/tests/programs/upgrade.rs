@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::failovers_continue_after_an_upgrade_during_the_outage,
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         agent::earlier_agent_places_changes_repairs_and_removes,
+        agent::new_agent_works_under_the_earlier_hub_and_through_its_upgrade,
         way_back::restored_etcd_snapshot_deletes_nothing,
         way_back::restored_objects_delete_nothing,
         addons::addon_of_each_release_keeps_its_password_through_a_change_and_a_rollback,

@@ -21,6 +21,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pauses::changed_settings_pause_repairs_while_an_override_fails,
         pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,
         protocol::agent_with_another_protocol_pauses_its_cluster_until_it_is_replaced,
+        protocol::new_policy_leaves_an_app_available_on_a_cluster_with_another_protocol,
         protocol::order_with_another_protocol_changes_nothing,
         safety::deleted_works_delete_nothing,
         safety::deleted_member_namespace_deletes_nothing,
@@ -33,11 +34,18 @@ pub(crate) fn tests() -> Vec<Group> {
         safety::object_deleted_on_hub_and_member_at_once_stays_deleted,
         safety::restored_hub_does_not_downgrade_or_delete,
     };
-    vec![list.build(), parity::tests()]
+    let alone = scenarios! {
+        protocol::deleted_cluster_with_another_protocol_leaves_once_its_agent_is_replaced,
+    };
+    vec![list.build(), alone.build(), parity::tests()]
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::in_virtual_time::with_crds("own-agent", 1);
+    fleet_with_agent("own-agent")
+}
+
+fn fleet_with_agent(name: &str) -> Fleet {
+    let mut fleet = fleets::in_virtual_time::with_crds(name, 1);
     fleet.start_hub();
     fleet.join_pull(MEMBER, &[]);
     fleet

@@ -2,13 +2,12 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use windlass_api::conditions::Status;
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED, SYNCED};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_status::NewCondition;
 
-use super::{
-    Attempt, Credentials, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED, has_status,
-};
+use super::{Attempt, Credentials, Inputs, Internal, has_status};
 use crate::failure::Failure;
 use crate::schedule::MAX_FAILURES;
 

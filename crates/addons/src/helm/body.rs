@@ -1,11 +1,10 @@
-//! Reads a response body from a channel on the parser thread, and decompresses, counts and hashes it.
+//! Reads a response body from a channel on the parser thread, and decompresses and counts it.
 
 use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
-use sha2::{Digest as _, Sha256};
+
 use tokio::sync::mpsc::Receiver;
-use windlass_status::Digest;
 
 /// The number of chunks buffered between the connection and the parser.
 pub(super) const CHUNKS: usize = 4;
@@ -72,7 +71,6 @@ enum BodyCompression {
 /// A reader that decompresses the body if it starts with the gzip magic bytes, and enforces the size limit.
 pub(super) struct DecompressingReader {
     packing: BodyCompression,
-    hasher: Sha256,
     bytes: u64,
     limit: u64,
 }
@@ -94,7 +92,6 @@ impl DecompressingReader {
         };
         Ok(Self {
             packing,
-            hasher: Sha256::new(),
             bytes: 0,
             limit,
         })
@@ -102,10 +99,6 @@ impl DecompressingReader {
 
     pub(super) fn is_over_limit(&self) -> bool {
         self.bytes > self.limit
-    }
-
-    pub(super) fn finish(self) -> (Digest, u64) {
-        (Digest::of_hash(self.hasher.finalize().into()), self.bytes)
     }
 }
 
@@ -119,7 +112,6 @@ impl Read for DecompressingReader {
         if self.is_over_limit() {
             return Err(io::Error::other("the document is too large"));
         }
-        self.hasher.update(buffer.get(..length).unwrap_or_default());
         Ok(length)
     }
 }

@@ -3,6 +3,7 @@ use windlass_api::addon::ChartVersion;
 use super::feed::parse_index_document;
 use super::index::{IndexError, IndexParser, VersionRetention};
 use super::*;
+use crate::catalogue::Catalogue;
 
 fn parse(document: &[u8], charts: Option<&[String]>) -> Result<Catalogue, IndexError> {
     let in_use = InUse::new();

@@ -1,4 +1,5 @@
 use proptest::prelude::*;
+use windlass_api::registry::keys;
 
 use super::*;
 
@@ -81,11 +82,8 @@ fn packed_objects_are_unchanged_when_envelopes_are_opened() {
     let expected = ["configmap_a", "deployment.apps_a", "deployment.old.io_a"];
     assert_eq!(keys, expected);
     for envelope in &envelopes {
-        assert_eq!(envelope["metadata"]["labels"][labels::ADDON], "web");
-        assert_eq!(
-            envelope["metadata"]["annotations"][labels::ADDON_PARTS],
-            "3"
-        );
+        assert_eq!(envelope["metadata"]["labels"][keys::ADDON], "web");
+        assert_eq!(envelope["metadata"]["annotations"][keys::ADDON_PARTS], "3");
         assert_eq!(envelope["metadata"]["ownerReferences"][0]["name"], "web");
     }
     let opened = open(envelopes, &|_| None);

@@ -10,13 +10,12 @@ use windlass_api::addon::placed::AddonSpec;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::class::GateReason;
 use windlass_api::conditions::{BindingReason, RunCondition, Status};
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED};
+use windlass_api::registry::reasons::CLUSTER_UNREACHABLE;
 use windlass_api::{Condition, Time};
 use windlass_status::clock::{Stored, deadline, is_over};
 use windlass_status::conditions::{find, is_true};
 use windlass_status::{Digest, NewCondition, duration};
-
-use super::CLUSTER_UNREACHABLE;
-use crate::evaluate::{READY, RECONCILING, STALLED};
 
 /// The inputs of an Addon's processing clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

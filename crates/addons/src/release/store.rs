@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_render::ObjectId;
 use windlass_render::fields::{annotate, annotation, unannotate};
 use windlass_render::variants::may_have_placeholder;

@@ -71,7 +71,7 @@ async fn sample_chart_renders_to_the_expected_objects() {
     assert_eq!(content.assumed, ["Gadget.elsewhere.io"]);
     let hooks = ["Job/web-migrate (pre-install, pre-upgrade)"];
     assert_eq!(content.skipped_hooks, hooks);
-    assert_eq!(content.objects.len(), 7, "{:?}", content.counts());
+    assert_eq!(content.objects.len(), 7, "{:?}", content.objects);
     assert_eq!(
         Ok(&rendered.helm_version),
         bed.renderer.version().await.as_ref()
@@ -137,15 +137,15 @@ async fn unknown_kinds_get_their_scope_from_the_caller() {
 }
 
 #[tokio::test]
-async fn random_chart_values_change_the_output_digest() {
+async fn random_chart_values_change_the_output() {
     let bed = Bed::new();
-    let mut digests = Vec::new();
+    let mut outputs = Vec::new();
     for random in [false, false, true, true] {
         let rendered = render(&bed, json!({"random": random})).await.unwrap();
-        digests.push(rendered.digest());
+        outputs.push((rendered.content.objects, rendered.content.namespace));
     }
-    assert_eq!(digests[0], digests[1]);
-    assert_ne!(digests[2], digests[3]);
+    assert_eq!(outputs[0], outputs[1]);
+    assert_ne!(outputs[2], outputs[3]);
 }
 
 #[tokio::test]

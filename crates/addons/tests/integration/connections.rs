@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
-use windlass_addons::catalogue::InUse;
-use windlass_addons::helm::{Limits, Reading, read};
+use windlass_addons::catalogue::{InUse, Reading};
+use windlass_addons::helm::{Limits, read};
 use windlass_addons::source::SecretData;
 use windlass_addons::{Failure, Fault, Source};
 use windlass_api::addon::RepositorySpec;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use axum::response::Response;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use windlass_addons::catalogue::InUse;
-use windlass_addons::helm::{Limits, Reading, Validators, read};
+use windlass_addons::catalogue::{InUse, Reading, Validators};
+use windlass_addons::helm::{Limits, read};
 use windlass_addons::{Failure, Fault, Source};
 use windlass_cluster::clock;
 
@@ -312,16 +312,13 @@ async fn unchanged_index_is_not_downloaded_again() {
     let source = source(&server.url, &[], &[]);
     let first = reading(&source).await.unwrap();
     let Reading::Read {
-        validators,
-        bytes,
-        digest,
+        validators: Some(validators),
         ..
     } = first
     else {
         panic!("the first time it is read");
     };
-    assert_eq!(bytes, INDEX.len() as u64);
-    assert_eq!(digest, windlass_status::Digest::of_bytes(INDEX.as_bytes()));
+
     let second = read(&source, &InUse::new(), Some(&validators), &LIMITS).await;
     assert_eq!(second.unwrap(), Reading::Unchanged);
     let other = Validators {

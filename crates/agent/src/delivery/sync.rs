@@ -79,7 +79,7 @@ pub(super) struct AgentSyncResult {
 
 /// Runs the apply engine for desired states.
 pub(super) struct AgentSyncEngine {
-    member: Arc<Member>,
+    pub member: Arc<Member>,
     /// The cluster's namespace on the hub.
     namespace: String,
     removals: LastRemovalTimes,
@@ -92,10 +92,6 @@ impl AgentSyncEngine {
             namespace,
             removals: LastRemovalTimes::default(),
         }
-    }
-
-    pub(super) fn member(&self) -> &Member {
-        &self.member
     }
 
     /// The name of a placement's AppliedWork. That is the name of its first Work, unless two placements compete for a

@@ -1,15 +1,16 @@
 //! A Work as the agent caches it, and which Works belong to a desired state.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
-use kube::core::{NamespaceResourceScope, ObjectMeta};
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
+use kube::core::ObjectMeta;
+use kube_derive::Resource;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use windlass_api::member::AGENT_PROTOCOL;
 use windlass_api::placement::{ReportBackStrategy, ReportBackStrategyType};
 use windlass_api::pull::{ManifestCondition, Work};
+use windlass_api::registry::keys;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::Index;
 use windlass_plan::works::agent::order::{AgentOrder, Part, Task, UnreadableOrder};
@@ -23,7 +24,8 @@ use windlass_status::digest::Digest;
 pub(super) const BY_PLACEMENT: &str = "placement";
 
 /// A Work on the hub. The agent writes only its status, so the spec is never sent.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, Resource)]
+#[resource(inherit = Work)]
 pub(super) struct HubWork {
     pub metadata: ObjectMeta,
     #[serde(default, skip_serializing)]
@@ -93,13 +95,13 @@ impl HubWork {
     }
 
     pub(crate) fn desired_state_json(&self) -> Option<&str> {
-        self.annotations().get(labels::ORDER).map(String::as_str)
+        self.annotations().get(keys::ORDER).map(String::as_str)
     }
 
     pub(super) fn is_paused(&self) -> bool {
         let both = self
             .desired_state_json()
-            .zip(self.annotations().get(labels::PAUSED));
+            .zip(self.annotations().get(keys::PAUSED));
         both.is_some_and(|(desired_state, paused)| {
             Digest::of_bytes(desired_state.as_bytes()).is(paused)
         })
@@ -114,7 +116,7 @@ impl HubWork {
     }
 
     pub(super) fn answer(&self) -> Option<Answer> {
-        serde_json::from_str(self.annotations().get(labels::ANSWER)?).ok()
+        serde_json::from_str(self.annotations().get(keys::ANSWER)?).ok()
     }
 
     /// Whether the status must contain the statuses of the objects.
@@ -136,7 +138,7 @@ impl HubWork {
     /// Whether the Work has the content that a desired state lists, and nobody has edited it since the hub wrote it.
     pub(crate) fn matches_part(&self, part: &Part) -> bool {
         let generation = self.metadata.generation.unwrap_or_default();
-        self.annotations().get(labels::WRITTEN) == Some(&written(generation, part.digest))
+        self.annotations().get(keys::WRITTEN) == Some(&written(generation, part.digest))
     }
 
     /// Whether two versions of a Work differ only in their status.
@@ -165,11 +167,8 @@ impl HubWork {
 
 /// The names that the first Work of a placement may have.
 pub(super) fn first_work_names(placement: ObjectKey) -> [String; 2] {
-    let conflict = None;
-    let parent = Parent {
-        placement,
-        rival: conflict,
-    };
+    let rival = None;
+    let parent = Parent { placement, rival };
     [parent.usual_name(), parent.hashed_name()]
 }
 
@@ -206,38 +205,10 @@ pub(super) fn assemble_desired_state(
     })
 }
 
-impl Resource for HubWork {
-    type DynamicType = ();
-    type Scope = NamespaceResourceScope;
-
-    fn kind((): &()) -> Cow<'_, str> {
-        Work::kind(&())
-    }
-
-    fn group((): &()) -> Cow<'_, str> {
-        Work::group(&())
-    }
-
-    fn version((): &()) -> Cow<'_, str> {
-        Work::version(&())
-    }
-
-    fn plural((): &()) -> Cow<'_, str> {
-        Work::plural(&())
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use windlass_api::registry::keys::WRITTEN;
     use windlass_plan::works::agent::order::Version;
     use windlass_render::deletion::Protection;
     use windlass_render::revision::Known;
@@ -248,7 +219,7 @@ mod tests {
     fn works() -> Vec<HubWork> {
         let part = |name: &str| Part::new(name.to_owned(), Digest::of_bytes(name.as_bytes()), None);
         let work = |part: &Part| -> HubWork {
-            let annotations = json!({labels::WRITTEN: written(1, part.digest)});
+            let annotations = json!({WRITTEN: written(1, part.digest)});
             let metadata = json!({"name": part.name, "generation": 1, "annotations": annotations});
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
         };
@@ -262,7 +233,7 @@ mod tests {
         let desired_state =
             AgentOrder::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
         let annotations = works[0].annotations_mut();
-        annotations.insert(labels::ORDER.to_owned(), desired_state.text());
+        annotations.insert(keys::ORDER.to_owned(), desired_state.text());
         works
     }
 
@@ -288,7 +259,7 @@ mod tests {
                     let other = written(1, Digest::of_bytes(b"other"));
                     works[1]
                         .annotations_mut()
-                        .insert(labels::WRITTEN.to_owned(), other);
+                        .insert(keys::WRITTEN.to_owned(), other);
                 },
                 false,
             ),

@@ -13,9 +13,10 @@
 
 use jiff::Timestamp;
 use windlass_api::Condition;
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::FailedResourcePlacement;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_status::Digest;
 use windlass_status::conditions::{find, status};
@@ -166,8 +167,7 @@ impl<'a> Report<'a> {
 
     /// The condition that says why a workload is not available.
     pub(crate) fn workload_failing_condition(self) -> Option<&'a Condition> {
-        let conditions = self.binding.status.as_ref()?.conditions.as_deref()?;
-        find(conditions, WORKLOAD_FAILING)
+        find(self.binding.conditions(), WORKLOAD_FAILING)
             .filter(|found| self.fresh.covers(found) && status(found) == Status::True)
     }
 

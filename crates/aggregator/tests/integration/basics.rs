@@ -21,7 +21,6 @@ fn each_cluster_reports_its_own_snapshot_index() {
         ],
     );
     assert!(!result.completed);
-    assert_eq!((result.clusters.failing, result.clusters.changing), (1, 1));
     let conditions = result.status.conditions.unwrap_or_default();
     assert_eq!(
         conditions[1].message,

@@ -103,7 +103,7 @@ fn placement_is_complete_when_all_clusters_are_available() {
             "member-2 idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
         ],
     );
-    assert_eq!((result.clusters.settled, result.completed), (2, true));
+    assert!(result.completed);
 }
 
 #[test]
@@ -535,7 +535,6 @@ fn cluster_with_outdated_overrides_counts_as_not_started() {
         "idx=0 res=r0 | Sch=T RS=F/RolloutNotStartedYet",
         &["a idx=0 | Sch=T RS=T ChangePending=T OV=T WS=T AP=T AV=T"],
     );
-    assert_eq!(result.clusters.changing, 1);
     let entries = result.status.placement_statuses.unwrap();
     let started = &entries[0].conditions.as_ref().unwrap()[1];
     assert!(

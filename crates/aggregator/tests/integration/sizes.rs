@@ -4,7 +4,7 @@ use windlass_aggregator::{Aggregate, Budget, is_change_pending, unlisted_objects
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
-use windlass_status::omissions::{omitted_available, omitted_resources, selected_clusters};
+use windlass_status::omissions::{omitted_available, omitted_entries, selected_clusters};
 use windlass_status::transitions::of_placement;
 
 use crate::common::World;
@@ -149,7 +149,10 @@ fn failing_cluster_keeps_its_details_despite_many_selected_resources() {
     let result = run(world, 4_000, 12, [AVAILABLE, FAILED]);
     assert!(entries(&result)[3_999].failed_placements.is_some());
     assert!(result.omitted_resources > 0);
-    assert_eq!(omitted_resources(&result.status), result.omitted_resources);
+    assert_eq!(
+        omitted_entries(&result.status).resources,
+        result.omitted_resources
+    );
 }
 
 #[test]
@@ -168,7 +171,7 @@ fn omissions_are_counted_without_messages() {
     );
     assert_eq!(selected_clusters(&status), 5_000);
     assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
-    assert_eq!(omitted_resources(&status), result.omitted_resources);
+    assert_eq!(omitted_entries(&status).resources, result.omitted_resources);
 }
 
 #[test]

@@ -79,6 +79,20 @@ pub struct ObservedWorkload {
     pub conflict: Option<ReplicaConflict>,
 }
 
+impl ObservedWorkload {
+    /// Whether some replicas are known not to be available, or only now and then.
+    #[must_use]
+    pub fn has_unavailable_replicas(&self) -> bool {
+        self.steady.is_some() || self.available.is_some_and(|it| it < self.replicas)
+    }
+
+    /// The replicas that are available, and not only now and then.
+    #[must_use]
+    pub fn serving_replicas(&self) -> Option<u32> {
+        self.steady.or(self.available)
+    }
+}
+
 /// What competes with a cluster's share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ReplicaConflict {

@@ -138,19 +138,6 @@ pub struct Measurement {
     pub cluster: Option<String>,
 }
 
-impl Measurement {
-    /// Creates a measurement without a value.
-    #[must_use]
-    pub const fn new(time: Time, outcome: Outcome) -> Self {
-        Self {
-            time,
-            outcome,
-            value: None,
-            cluster: None,
-        }
-    }
-}
-
 /// How a measurement counts.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Outcome {

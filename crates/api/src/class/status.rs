@@ -18,12 +18,8 @@ pub struct ClassStatus {
     /// The last spec without a mistake. While the class is invalid, failover, the division of replicas, health rules
     /// and notifications use it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "any_object_schema")]
+    #[schemars(schema_with = "crate::raw::any_object_schema")]
     pub last_valid_spec: Option<Value>,
-}
-
-fn any_object_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-    schemars::json_schema!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true })
 }
 
 impl PlacementClass {

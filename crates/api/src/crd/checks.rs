@@ -4,6 +4,7 @@
 
 use serde_json::{Value, json};
 
+use super::normalise::QUANTITY;
 use super::rules::add_rule;
 use crate::cel::{is_label_value, is_qualified_name};
 
@@ -24,8 +25,6 @@ const TAINTS: &str = "/properties/spec/properties/taints";
 const TAINT: &str = "/properties/spec/properties/taints/items";
 const LABELS: &str = "/properties/labelSelector/properties/matchExpressions/items";
 const LABEL_OPERATORS: [&str; 4] = ["DoesNotExist", "Exists", "In", "NotIn"];
-/// The pattern of a quantity, as controller-gen generates it.
-const QUANTITY: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
 /// Longest qualified name: a DNS subdomain, a slash and 63 characters more.
 const QUALIFIED: usize = 317;
 

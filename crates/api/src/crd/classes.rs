@@ -3,13 +3,13 @@
 use kube_core::CustomResourceExt;
 use serde_json::{Value, to_value};
 
-use super::finish_with_storage_version;
+use super::finish_with_one_version;
 use super::twin::NamespacedTwin;
 use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
 use crate::log::ClusterPlacementLog;
 
 /// The CRDs of these kinds.
-pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
+pub(crate) fn crds() -> Result<[Value; 5], serde_json::Error> {
     let check = to_value(ClusterMetricCheck::crd())?;
     let twin = NamespacedTwin {
         kind: "MetricCheck",
@@ -28,14 +28,7 @@ pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 decided. Only the hub writes it.",
     };
     let namespaced_log = twin.convert_crd(log.clone());
-    [
-        to_value(PlacementClass::crd())?,
-        check,
-        namespaced,
-        log,
-        namespaced_log,
-    ]
-    .into_iter()
-    .map(|crd| finish_with_storage_version(crd, &[VERSION], VERSION))
-    .collect()
+    let class = to_value(PlacementClass::crd())?;
+    let all = [class, check, namespaced, log, namespaced_log];
+    Ok(all.map(|crd| finish_with_one_version(crd, VERSION)))
 }

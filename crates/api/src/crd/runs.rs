@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::finish_with_served_versions;
 use super::twin::NamespacedTwin;
 use crate::run::{ClusterApprovalRequest, ClusterStagedUpdateRun, ClusterStagedUpdateStrategy};
-use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_RUNS};
+use crate::{SERVED_VERSIONS, SERVED_VERSIONS_WITH_ALPHA};
 
 /// The CRDs of these kinds. Each cluster-scoped one is followed by its namespaced twin.
 pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
@@ -48,8 +48,11 @@ pub(crate) fn crds() -> Result<Vec<Value>, serde_json::Error> {
         if crd["spec"]["names"]["kind"] == "ClusterStagedUpdateStrategy" {
             crd["spec"]["versions"][0]["subresources"] = json!({ "status": {} });
         }
-        crds.push(finish_with_served_versions(crd, &SERVED_VERSIONS_OF_RUNS)?);
-        crds.push(finish_with_served_versions(namespaced, &SERVED_VERSIONS)?);
+        crds.push(finish_with_served_versions(
+            crd,
+            &SERVED_VERSIONS_WITH_ALPHA,
+        ));
+        crds.push(finish_with_served_versions(namespaced, &SERVED_VERSIONS));
     }
     Ok(crds)
 }

@@ -149,10 +149,22 @@ pub struct PerClusterPlacementStatus {
     /// Extension: in an entry without a cluster, why the scheduler has not picked one of the others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_picked: Option<String>,
+    /// Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omits: Option<OmittedDetail>,
     /// The cluster's conditions.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     pub conditions: Option<Vec<Condition>>,
+}
+
+/// Change stands for the condition ChangePending, and the others for a list of objects.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
+pub enum OmittedDetail {
+    Change,
+    Diffs,
+    Drift,
+    Leftovers,
 }
 
 /// Name and namespace of an object.

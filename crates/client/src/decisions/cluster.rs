@@ -7,8 +7,8 @@ use windlass_api::registry::keys;
 use windlass_cluster::Writer;
 
 use super::user_name_or_default;
-use crate::kubernetes::update;
-use crate::{Failure, api_failure};
+use crate::Failure;
+use crate::kubernetes::{ApiErrorContext, update};
 
 /// Pauses a cluster, unless it is paused. So a second pause keeps the first user and reason.
 pub async fn pause(hub: &Writer, name: &str, reason: &str) -> Result<(), Failure> {
@@ -37,8 +37,7 @@ async fn record(hub: &Writer, name: &str, is_paused: bool, reason: &str) -> Resu
     };
     let doing = if is_paused { "pausing" } else { "resuming" };
     let written = update::edit_with_retry(hub, None, name, edit).await;
-    let written =
-        written.map_err(|error| api_failure(&format!("{doing} cluster {name}"), &error))?;
+    let written = written.context(&format!("{doing} cluster {name}"))?;
     written
         .map(drop)
         .ok_or_else(|| format!("{name} has left the fleet").into())

@@ -5,11 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::runtime::watcher;
-use kube::{Api, Resource};
+use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
 use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
+use windlass_cluster::{Cache, CacheOptions, Change};
+use windlass_hub::caches::scoped::api_in;
 
 use crate::{Failure, api_failure};
 
@@ -26,13 +29,36 @@ pub fn watch_one<K>(
     on_change: impl Fn(&Change<K>) + Send + Sync + 'static,
 ) -> Cache<K>
 where
-    K: Resource<DynamicType: KindOf<K>> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+    K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+{
+    let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
+    watch_all(cache, api, only, on_change)
+}
+
+/// Watches a placement, and wakes the receivers of `changes`.
+pub fn watch_placement(
+    hub: &Client,
+    key: &ObjectKey,
+    changes: &watch::Sender<()>,
+) -> Cache<Placement> {
+    let api = api_in(hub.clone(), &key.namespace);
+    watch_one("placement", api, &key.name, notify_on_change(changes))
+}
+
+/// Watches all objects that `only` selects.
+pub fn watch_all<K>(
+    cache: &'static str,
+    api: Api<K>,
+    only: watcher::Config,
+    on_change: impl Fn(&Change<K>) + Send + Sync + 'static,
+) -> Cache<K>
+where
+    K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
 {
     let options = CacheOptions {
         on_change: Arc::new(on_change),
         ..CacheOptions::default()
     };
-    let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
     Cache::start(cache, api, only, options)
 }
 

@@ -17,10 +17,8 @@ use windlass_views::manifest::versions;
 use windlass_views::table::line;
 
 use super::names::names;
-use crate::{Failure, api_failure};
-
-/// How many lines of a diff, and how many objects, are shown without `--all`.
-const SHOWN: usize = 60;
+use crate::Failure;
+use crate::kubernetes::ApiErrorContext;
 
 /// Clusters with the same changes.
 #[derive(Serialize)]
@@ -88,7 +86,7 @@ pub(super) async fn read(
     live: Arc<HubState>,
 ) -> Result<Vec<ClusterChangeGroup>, Failure> {
     let groups = read_changes(client, live).await;
-    let groups = groups.map_err(|error| api_failure("reading the hub", &error))?;
+    let groups = groups.context("reading the hub")?;
     let shown = |group: changes::ObjectChangeGroup| ClusterChangeGroup {
         objects: group
             .objects
@@ -102,8 +100,7 @@ pub(super) async fn read(
 }
 
 /// The plan's section on objects; empty if none changes.
-pub(super) fn text(groups: &[ClusterChangeGroup], all: bool) -> String {
-    let most = if all { usize::MAX } else { SHOWN };
+pub(super) fn text(groups: &[ClusterChangeGroup]) -> String {
     let mut out = String::new();
     for group in groups {
         let _ = writeln!(out, "on {}:", names(&group.clusters));
@@ -111,12 +108,14 @@ pub(super) fn text(groups: &[ClusterChangeGroup], all: bool) -> String {
             let _ = writeln!(out, "  add {}", text::count(group.objects.len(), "object"));
             continue;
         }
-        for object in group.objects.iter().take(most) {
+        for object in &group.objects {
             let _ = writeln!(out, "  {} {}", object.action, object.name());
-            out.extend(object.diff(most).lines().flat_map(|it| ["    ", it, "\n"]));
-        }
-        if let more @ 1.. = group.objects.len().saturating_sub(most) {
-            let _ = writeln!(out, "  and {more} more; --all shows them");
+            out.extend(
+                object
+                    .diff(usize::MAX)
+                    .lines()
+                    .flat_map(|it| ["    ", it, "\n"]),
+            );
         }
     }
     match out.is_empty() {

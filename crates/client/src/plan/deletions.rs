@@ -5,32 +5,31 @@ use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_plan::identifier::id_of;
 use windlass_views::table::{cells, line, table};
 
-use super::text::names;
-
 /// The label for an object whose data is deleted with it.
 pub const DATA: &str = "holds data";
 
-/// Formats the plan's section on deletions; empty if no object is affected. `all` names every cluster.
-pub(crate) fn text(deletions: &[Deletion], all: bool) -> String {
+/// Formats the plan's section on deletions; empty if no object is affected.
+pub(crate) fn text(deletions: &[Deletion]) -> String {
     if deletions.is_empty() {
         return String::new();
     }
     let mut rows = vec![cells(["ACTION", "OBJECT", "DATA", "CLUSTERS", "WHY"])];
     rows.extend(deletions.iter().map(|deletion| {
         let effect = &deletion.effect;
-        let clusters = match all {
-            true => list(&deletion.clusters),
-            false => names(&deletion.clusters),
-        };
         cells([
             effect.action.as_str(),
             &line(&id_of(&deletion.id).to_string()),
             if effect.holds_data { DATA } else { "-" },
-            &clusters,
+            &list(&deletion.clusters),
             &line(&effect.message),
         ])
     }));
     format!("\nDELETIONS\n{}{}\n", table(&rows), summary(deletions))
+}
+
+/// Whether the hub deletes data, now or when its retention ends.
+pub fn loses_data(deletion: &Deletion) -> bool {
+    deletion.effect.loses_data() || deletion.effect.action == Action::Retain
 }
 
 /// Says whether data is lost.

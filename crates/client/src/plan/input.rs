@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kube::Client;
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::labels::ADDON;
+use windlass_api::registry::keys::ADDON;
 
 use super::files::Others;
 use super::proposal::{RequestedPlacement, identify_placement};
@@ -61,12 +61,8 @@ impl Input {
             ));
         }
         if manifests.len() < 2 {
-            return Ok(Self {
-                subject: identify_placement(manifests.pop(), name, namespace, default_namespace)?,
-                others: Vec::new(),
-                deletes: false,
-                for_gates: Others::default(),
-            });
+            let subject = identify_placement(manifests.pop(), name, namespace, default_namespace)?;
+            return Ok(Self::of(subject, Vec::new()));
         }
         let mut others = parse_placements(manifests, namespace.unwrap_or(default_namespace))?;
         let at = match name {
@@ -77,25 +73,22 @@ impl Input {
             }
             None => index_of_only_existing(client, &others).await?,
         };
-        Ok(Self {
-            subject: others.remove(at),
-            others,
-            deletes: false,
-            for_gates: Others::default(),
-        })
+        Ok(Self::of(others.remove(at), others))
     }
 
     /// The input for one of several placements that are applied together, or for an existing one beside them.
     pub(super) fn select_from(key: ObjectKey, mut others: Vec<RequestedPlacement>) -> Self {
         let at = others.iter().position(|it| it.key == key);
+        let unchanged = RequestedPlacement {
+            key,
+            manifest: None,
+        };
+        Self::of(at.map_or(unchanged, |at| others.remove(at)), others)
+    }
+
+    fn of(subject: RequestedPlacement, others: Vec<RequestedPlacement>) -> Self {
         Self {
-            subject: at.map_or(
-                RequestedPlacement {
-                    key,
-                    manifest: None,
-                },
-                |at| others.remove(at),
-            ),
+            subject,
             others,
             deletes: false,
             for_gates: Others::default(),
@@ -109,16 +102,11 @@ impl Input {
         namespace: Option<&str>,
         default_namespace: &str,
     ) -> Result<Self, Failure> {
-        let mut subject = identify_placement(None, name, namespace, default_namespace)?;
-        let mut others = parse_placements(manifests, namespace.unwrap_or(default_namespace))?;
-        if let Some(at) = others.iter().position(|other| other.key == subject.key) {
-            subject = others.remove(at);
-        }
+        let key = identify_placement(None, name, namespace, default_namespace)?.key;
+        let others = parse_placements(manifests, namespace.unwrap_or(default_namespace))?;
         Ok(Self {
-            subject,
-            others,
             deletes: true,
-            for_gates: Others::default(),
+            ..Self::select_from(key, others)
         })
     }
 }

@@ -79,7 +79,7 @@ fn format_deletion(one: &Deletion) -> String {
 
 impl View {
     /// The plan in about `room` bytes at most.
-    pub(super) fn markdown(&self, left_out: &[left_out::Row], room: usize) -> String {
+    pub(super) fn markdown(&self, room: usize) -> String {
         let preview = &self.preview;
         let name = preview.namespace.iter().chain([&preview.name]).cloned();
         let mut parts = vec![
@@ -95,7 +95,7 @@ impl View {
         if !self.deletions.is_empty() {
             parts[1] += &format!("{}\n\n", deletions::summary(&self.deletions));
         }
-        let forecast = self.rollout_forecast_text() + &left_out::text(left_out, false);
+        let forecast = self.rollout_forecast_text() + &left_out::text(&self.left_out, false);
         parts.extend(
             (!forecast.trim().is_empty())
                 .then(|| format!("**Rollout**\n\n{}", code_block("text", &forecast))),

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
-use serde::Serialize;
 use serde_json::{Value, json};
 use windlass_api::addon::{self, Addon, AddonRepository};
 use windlass_api::collections::StableSort;
@@ -26,7 +25,8 @@ use super::files::{Files, Others, is_gate_input, simulate_admission};
 use super::input::{self, Input};
 use super::objects::{DryRunApplier, MANAGER};
 use super::proposal::{MAX_PLACEMENTS, is_placement};
-use super::{View, left_out, markdown};
+use super::{View, markdown};
+use crate::kubernetes::ApiErrorContext;
 use crate::member_credentials::Credentials;
 use crate::{Failure, api_failure};
 
@@ -56,10 +56,6 @@ pub struct ProposedApplyOptions<'a> {
     /// Compare the objects even if the files have none.
     pub compares: bool,
     pub helm: Option<PathBuf>,
-}
-
-fn hub_read_error(error: &ApiError) -> Failure {
-    api_failure("reading the hub", error)
 }
 
 impl ProposedFiles {
@@ -150,7 +146,7 @@ impl ProposedFiles {
         let stored = storing
             .predict_all(std::mem::take(&mut self.objects))
             .await
-            .map_err(|it| hub_read_error(&it))?;
+            .context("reading the hub")?;
         self.warnings.extend(stored.warnings);
         self.ignored.extend(stored.ignored);
         proposed.objects = stored.objects;
@@ -187,7 +183,7 @@ impl ProposedFiles {
         namespace: &str,
         first: Option<&ObjectKey>,
         own: &Credentials,
-    ) -> Result<Vec<Plan>, Failure> {
+    ) -> Result<Vec<View>, Failure> {
         let requested = input::parse_placements(self.files.placements.clone(), namespace)?;
         let mut keys = Vec::from_iter(requested.iter().map(|it| it.key.clone()));
         let mut concerned = affected_placements(client, filter.proposed(), namespace).await?;
@@ -206,8 +202,8 @@ impl ProposedFiles {
         for key in keys {
             let is_beside = concerned.contains(&key);
             let input = Input::select_from(key, requested.clone()).with(self.files.others.clone());
-            let plan = Plan::read(client, input, &[], filter, own).await?;
-            plans.extend((!is_beside || plan.changes_anything()).then_some(plan));
+            let plan = View::read_with_left_out(client, input, &[], filter, own).await?;
+            plans.extend((!is_beside || changes_anything(&plan)).then_some(plan));
         }
         Ok(plans)
     }
@@ -218,9 +214,9 @@ impl ProposedFiles {
         client: &Client,
         filter: &ApiFilter,
         own: &Credentials,
-    ) -> Result<Plan, Failure> {
+    ) -> Result<View, Failure> {
         let input = Input::change(client, self.files.placements.clone(), None, None, "").await?;
-        Plan::read(client, input, &[], filter, own).await
+        View::read_with_left_out(client, input, &[], filter, own).await
     }
 
     /// The warnings about the files.
@@ -281,7 +277,7 @@ async fn list_placements(
                     .iter()
                     .map(|it| api_in(client.clone(), it)),
             ),
-            Err(error) => return Err(hub_read_error(&error)),
+            Err(error) => return Err(api_failure("reading the hub", &error)),
         }
     }
     Ok(all)
@@ -334,43 +330,18 @@ fn may_be_affected_by(placement: &Placement, object: &DynamicObject) -> bool {
     })
 }
 
-/// All that is shown of one placement.
-#[derive(Serialize)]
-pub struct Plan {
-    #[serde(flatten)]
-    pub view: View,
-    /// Objects that match the selectors, but are not placed.
-    #[serde(rename = "leftOut")]
-    pub left_out: Vec<left_out::Row>,
-}
-
-impl Plan {
-    pub async fn read(
-        client: &Client,
-        input: Input,
-        set: &[String],
-        filter: &ApiFilter,
-        own: &Credentials,
-    ) -> Result<Self, Failure> {
-        let mut view = View::read(client, input, set, filter.clone(), own.clone()).await?;
-        let left_out = view.read_left_out(client, filter.clone()).await;
-        Ok(Self { view, left_out })
-    }
-
-    fn changes_anything(&self) -> bool {
-        let view = &self.view;
-        let decided = view.preview.decided.as_ref();
-        let has_faults = decided.is_some_and(|it| it.variants.iter().any(|it| it.fault.is_some()));
-        view.version().is_none_or(|it| it.new) || !view.changes.is_empty() || has_faults
-    }
+fn changes_anything(plan: &View) -> bool {
+    let decided = plan.preview.decided.as_ref();
+    let has_faults = decided.is_some_and(|it| it.variants.iter().any(|it| it.fault.is_some()));
+    plan.version().is_none_or(|it| it.new) || !plan.changes.is_empty() || has_faults
 }
 
 /// Some plans as one comment on a pull request. `warnings` are those that no plan has.
-pub fn pull_request_comment(plans: &[Plan], warnings: &[String]) -> String {
+pub fn pull_request_comment(plans: &[View], warnings: &[String]) -> String {
     let mut out = markdown::format_warnings(warnings);
     for (at, plan) in plans.iter().enumerate() {
         let room = markdown::LARGEST.saturating_sub(out.len()) / (plans.len() - at);
-        out += &plan.view.markdown(&plan.left_out, room);
+        out += &plan.markdown(room);
     }
     out
 }

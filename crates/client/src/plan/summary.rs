@@ -9,11 +9,11 @@ mod rollout;
 mod tests;
 
 use windlass_api::ObjectKey;
-use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::text::{count, some_of};
-use windlass_hub::preview::{Blame, Decided, End};
+use windlass_hub::preview::{Decided, End};
 use windlass_plan::identifier::id_of;
 use windlass_views::groups::{self, SharedText, counted};
 use windlass_views::table::line;
@@ -33,20 +33,20 @@ pub struct PlanSummary {
 impl View {
     /// `deletes` is set if the plan previews a deletion.
     #[must_use]
-    pub fn summary(&self, left_out: &[left_out::Row], deletes: bool) -> PlanSummary {
+    pub fn summary(&self, deletes: bool) -> PlanSummary {
         let preview = &self.preview;
         let namespace = preview.namespace.as_deref().unwrap_or_default();
         let placement = ObjectKey::namespaced(namespace, &preview.name);
         let mut text = format!(
             "{} {placement}: {}\n",
             preview.kind,
-            self.headline_of(deletes)
+            super::text::fate(preview, deletes)
         );
         text += &self.version_line();
         text += &removals::section(&self.deletions);
         text += &switch::summary(&self.switch_to_apply);
         text += &objects::section(self);
-        text += &left_out::summary(left_out);
+        text += &left_out::summary(&self.left_out);
         text += &objects::hooks(&self.hooks);
         text += &self.clusters_section(deletes);
         text += &moves::summary(&self.moves);
@@ -58,15 +58,6 @@ impl View {
             placement,
             warnings: self.all_warnings(),
             text,
-        }
-    }
-
-    fn headline_of(&self, deletes: bool) -> &'static str {
-        match self.preview.deleting {
-            _ if deletes => "would be deleted",
-            Some(_) => "is being deleted",
-            None if self.preview.exists => "exists",
-            None => "would be new",
         }
     }
 
@@ -115,7 +106,7 @@ impl View {
 
     /// All that the user may not expect, with the loss of data first.
     fn all_warnings(&self) -> Vec<String> {
-        let loses_data = self.deletions.iter().any(removals::loses_data);
+        let loses_data = self.deletions.iter().any(deletions::loses_data);
         let mut all =
             Vec::from_iter(loses_data.then(|| deletions::summary(&self.deletions).to_owned()));
         all.extend(self.scheduling_problems());
@@ -159,11 +150,7 @@ fn fault_warnings(decided: &Decided) -> Vec<String> {
     let faults = decided.variants.iter().flat_map(|variant| {
         let fault = variant.fault.iter();
         fault.flat_map(|fault| {
-            let what = match fault.error_in {
-                Blame::Overrides => "the overrides can't be applied",
-                Blame::Resources => "the resources can't be placed",
-            };
-            let why = line(&format!("{what}: {}", fault.error));
+            let why = line(&format!("{}: {}", super::text::blame(fault), fault.error));
             let clusters = variant.clusters.iter();
             clusters.map(move |it| (it, SharedText::of(&without_cluster(&why, it), it)))
         })

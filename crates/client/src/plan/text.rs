@@ -17,32 +17,21 @@ use super::ending;
 use super::gates::Gates;
 pub use super::names::names;
 
-/// How many unpicked clusters are shown without `--all`.
-const UNPICKED: usize = 20;
-
-/// The preview of a new or changed placement. `all` shows long lists in full.
+/// The preview of a new or changed placement.
 pub(crate) fn format_preview(
     preview: &Preview,
     gates: Option<&Gates>,
     moves: &Moves,
     warnings: &[String],
-    all: bool,
 ) -> String {
-    let exists = if preview.deleting.is_some() {
-        "is being deleted"
-    } else if preview.exists {
-        "exists"
-    } else {
-        "would be new"
-    };
-    let mut text = heading(preview, exists, warnings);
+    let mut text = heading(preview, fate(preview, false), warnings);
     text.extend(preview.scheduled.as_ref().map(ending::condition_line));
     text.extend(preview.deleting.as_ref().map(ending::of));
     text.extend(
         preview
             .decided
             .as_ref()
-            .map(|found| format_decision(found, gates, moves, all)),
+            .map(|found| format_decision(found, gates, moves)),
     );
     text
 }
@@ -53,10 +42,20 @@ pub(crate) fn format_deletion_preview(
     warnings: &[String],
     deletions: &[Deletion],
 ) -> String {
-    let text = heading(preview, "would be deleted", warnings);
+    let text = heading(preview, fate(preview, true), warnings);
     match deletions.is_empty() && warnings.is_empty() {
         true => text + "no object would be deleted on any cluster\n",
         false => text,
+    }
+}
+
+/// What becomes of the placement itself.
+pub(super) const fn fate(preview: &Preview, deletes: bool) -> &'static str {
+    match preview.deleting {
+        _ if deletes => "would be deleted",
+        Some(_) => "is being deleted",
+        None if preview.exists => "exists",
+        None => "would be new",
     }
 }
 
@@ -68,7 +67,7 @@ fn heading(preview: &Preview, state: &str, warnings: &[String]) -> String {
     format!("{} {name}: {state}\n", preview.kind) + &warning_lines(warnings)
 }
 
-pub(super) fn warning_lines(warnings: &[String]) -> String {
+pub fn warning_lines(warnings: &[String]) -> String {
     let one = |warning: &String| format!("warning: {}\n", line(warning));
     warnings.iter().map(one).collect()
 }
@@ -78,10 +77,10 @@ pub(super) fn resources_line(count: usize, version: &Version) -> String {
     format!("Resources: {count}, {state} (version {})\n", version.index)
 }
 
-fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool) -> String {
+fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves) -> String {
     let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
-    text.push_str(&format_clusters(&decided.clusters, all));
+    text.push_str(&format_clusters(&decided.clusters));
     text.push_str(&manifests_section(decided));
     text.push_str("\nCHANGES\n");
     text.push_str(&warning_lines(&decided.idle_overrides));
@@ -93,8 +92,8 @@ fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all:
         );
     }
     text.push_str(&format_rollout(&decided.rollout, gates));
-    text.push_str(&super::moves::text(moves, all));
-    text.extend(gates.map(|gates| gates.text(all)));
+    text.push_str(&super::moves::text(moves, true));
+    text.extend(gates.map(|gates| gates.text(true)));
     if !decided.update_runs.is_empty() {
         text.push_str("\nUPDATE RUNS\n");
     }
@@ -125,16 +124,14 @@ pub(crate) fn format_hooks(groups: &[HookGroup]) -> String {
     }
 }
 
-fn format_clusters(clusters: &[Cluster], all: bool) -> String {
+fn format_clusters(clusters: &[Cluster]) -> String {
     if clusters.is_empty() {
         return "there are no clusters\n".to_owned();
     }
     let (unpicked, others): (Vec<_>, Vec<_>) =
         clusters.iter().partition(|one| one.fate == Fate::Unpicked);
-    let total = unpicked.len();
-    let shown = if all { total } else { total.min(UNPICKED) };
     let mut rows = vec![cells(["CLUSTER", "FATE", "AFFINITY", "SPREAD", "WHY NOT"])];
-    for cluster in others.iter().chain(&unpicked[..shown]) {
+    for cluster in others.iter().chain(&unpicked) {
         let score = |score: Option<i32>| score.map_or("-".to_owned(), |score| score.to_string());
         let (fate, why) = match cluster.fate {
             Fate::Picked => ("picked", String::new()),
@@ -150,16 +147,7 @@ fn format_clusters(clusters: &[Cluster], all: bool) -> String {
             &why,
         ]));
     }
-    let mut text = table(&rows);
-    if total > shown {
-        let _ = writeln!(
-            text,
-            "and {} more that {} not picked; --all shows them",
-            total - shown,
-            text::agree(total - shown, "is", "are")
-        );
-    }
-    text
+    table(&rows)
 }
 
 pub(super) fn manifests_section(decided: &Decided) -> String {
@@ -203,12 +191,16 @@ pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     text
 }
 
-/// The text for clusters whose manifests can't be rendered. They keep their current version.
-fn format_render_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
-    let what = match fault.error_in {
+pub(super) const fn blame(fault: &Fault) -> &'static str {
+    match fault.error_in {
         Blame::Overrides => "the overrides can't be applied",
         Blame::Resources => "the resources can't be placed",
-    };
+    }
+}
+
+/// The text for clusters whose manifests can't be rendered. They keep their current version.
+fn format_render_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
+    let what = blame(fault);
     let kept: BTreeSet<&str> = clusters
         .iter()
         .filter(|cluster| cluster.fate == Fate::Kept)
@@ -235,7 +227,7 @@ fn format_render_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> St
 pub(super) fn format_rollout(rollout: &Rollout, gates: Option<&Gates>) -> String {
     let mut text = String::new();
     for (number, step) in rollout.steps.iter().enumerate() {
-        let _ = writeln!(text, "{}. {}", number + 1, of_step(step));
+        let _ = writeln!(text, "{}. {}", number + 1, describe_step(step, names));
     }
     text + &end(rollout, gates)
 }
@@ -334,11 +326,7 @@ pub(super) fn describe_gated_end(
 }
 
 /// The changes in one step of a rollout.
-pub fn of_step(step: &[Change]) -> String {
-    describe_step(step, names)
-}
-
-pub(super) fn describe_step(step: &[Change], names: fn(&[String]) -> String) -> String {
+pub fn describe_step(step: &[Change], names: fn(&[String]) -> String) -> String {
     let kinds = [
         (Kind::Add, "add"),
         (Kind::Update, "update"),
@@ -500,25 +488,18 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
                 &preview(),
                 None,
                 &Moves::default(),
-                &["spec.x is dropped".to_owned()],
-                false
+                &["spec.x is dropped".to_owned()]
             ),
             expected
         );
     }
 
     #[test]
-    fn long_cluster_lists_are_truncated() {
+    fn the_table_has_all_clusters_and_a_list_only_the_first() {
         let many: Vec<Cluster> = (0..30)
             .map(|n| cluster(&format!("c{n:02}"), Fate::Unpicked, None, "no"))
             .collect();
-        let text = format_clusters(&many, false);
-        assert!(text.contains("c19") && !text.contains("c20"), "{text}");
-        assert!(
-            text.ends_with("and 10 more that are not picked; --all shows them\n"),
-            "{text}"
-        );
-        assert!(format_clusters(&many, true).contains("c29"));
+        assert!(format_clusters(&many).contains("c29"));
         let all: Vec<String> = many.iter().map(|cluster| cluster.name.clone()).collect();
         assert_eq!(
             names(&all),

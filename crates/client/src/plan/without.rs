@@ -17,8 +17,8 @@ use windlass_api::moves::MoveState;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::text::{count, list, part_are};
 use windlass_cluster::cache::once;
+use windlass_cluster::clock;
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
-use windlass_cluster::{ApiError, clock};
 use windlass_hub::preview::dependents::may_place_namespace;
 use windlass_hub::preview::gates::GateState;
 use windlass_hub::preview::without::{Effect, Outage, OutageEndState, dependencies};
@@ -30,16 +30,17 @@ use windlass_views::table::{by_key, cells, line, table};
 
 use super::files::{Files, Others};
 use super::input::{self, Input};
-use super::names::names;
 use super::proposal::RequestedPlacement;
 use super::text::warning_lines;
 use super::{build_proposal, moves};
+use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure};
 
 /// Placements that are read and simulated at the same time.
 const AT_ONCE: usize = 8;
 /// The longest chain of placements that need each other. One may depend on a placement in its own namespace.
 const DEEPEST: usize = 16;
+const READING: &str = "reading the fleet";
 
 /// The placements to ask about, and the changes that count as applied.
 pub enum Subject {
@@ -166,11 +167,10 @@ impl WhatIf {
         format!("Without {without}, {unhealthy} unhealthy: {brake}\n")
     }
 
-    /// Formats the answer. `all` shows long lists in full.
+    /// Formats the whole answer.
     #[must_use]
-    pub fn text(&self, all: bool) -> String {
-        let named = |some: &[String]| if all { list(some) } else { names(some) };
-        let mut text = self.brake_line(&named(&self.without));
+    pub fn text(&self) -> String {
+        let mut text = self.brake_line(&list(&self.without));
         text += &warning_lines(&self.warnings);
         if self.placements.is_empty() {
             return text + "no placement is affected\n";
@@ -180,7 +180,7 @@ impl WhatIf {
         let mut reasons: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for effect in &self.placements {
             let name = effect_placement_key(effect).to_string();
-            let copies = Some(named(&effect.copies)).filter(|it| !it.is_empty());
+            let copies = Some(list(&effect.copies)).filter(|it| !it.is_empty());
             let copies = copies.as_deref().unwrap_or("none");
             rows.push(cells([
                 &name,
@@ -192,7 +192,7 @@ impl WhatIf {
                 .moves
                 .replicas
                 .iter()
-                .flat_map(|it| moves::replica_rows(it, all));
+                .flat_map(|it| moves::replica_rows(it, true));
             counts.extend(replicas.map(|row| [vec![name.clone()], row].concat()));
             if effect.reason != MoveState::FailedOver.as_str() {
                 reasons.entry(line(&effect.message)).or_default().push(name);
@@ -210,14 +210,14 @@ impl WhatIf {
         text.extend(
             reasons
                 .iter()
-                .map(|(why, of)| format!("{}: {why}\n", named(of))),
+                .map(|(why, of)| format!("{}: {why}\n", list(of))),
         );
         text + &match &self.without_copy[..] {
             [] => "\nEvery placement keeps a copy.\n".to_owned(),
             lost => format!(
                 "\n{} without any copy: {}\n",
                 count(lost.len(), "placement"),
-                named(lost)
+                list(lost)
             ),
         }
     }
@@ -313,7 +313,7 @@ impl OutageSimulator<'_> {
     /// If the user may not list classes, each placement's own read reports that.
     async fn classes_without_failover(&self) -> Result<BTreeSet<String>, Failure> {
         let found = once::list::<PlacementClass>(&Api::all(self.client.clone()), None).await;
-        let found = none_if_refused_or_missing(found).map_err(|error| fleet_read_error(&error))?;
+        let found = none_if_refused_or_missing(found).context(READING)?;
         let classes = found.unwrap_or_default().objects;
         let plain = classes.iter().filter(|class| class.spec.failover.is_none());
         let names = plain.map(ResourceExt::name_any);
@@ -335,7 +335,7 @@ impl OutageSimulator<'_> {
         let mut all = Vec::new();
         for scope in [Scope::Cluster, Scope::Namespaced] {
             let found = once::list(&Api::all_with(self.client.clone(), &scope), None).await;
-            let found = found.map_err(|error| fleet_read_error(&error))?;
+            let found = found.context(READING)?;
             let unreadable = found.unreadable.iter();
             self.warnings
                 .extend(unreadable.map(|it| format!("this answer leaves out an object: {it}")));
@@ -361,7 +361,7 @@ impl OutageSimulator<'_> {
                 let listed = none_if_refused(once::list(&api, None).await);
                 listed
                     .map(|it| it.unwrap_or_default().objects)
-                    .map_err(|error| fleet_read_error(&error))
+                    .context(READING)
             };
             let all = self.cluster_scoped.get_or_try_init(list).await?;
             needed.extend(
@@ -440,7 +440,7 @@ impl OutageSimulator<'_> {
 
 async fn build_outage(client: &Client, without: &BTreeSet<String>) -> Result<Outage, Failure> {
     let found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await;
-    let found = found.map_err(|error| fleet_read_error(&error))?;
+    let found = found.context(READING)?;
     if let Some(cluster) = found
         .unreadable
         .iter()
@@ -458,10 +458,6 @@ async fn build_outage(client: &Client, without: &BTreeSet<String>) -> Result<Out
         .into());
     }
     Ok(Outage::of(&fleet, without.clone(), clock::now()))
-}
-
-fn fleet_read_error(error: &ApiError) -> Failure {
-    api_failure("reading the fleet", error)
 }
 
 fn effect_placement_key(effect: &Effect) -> ObjectKey {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use kube::Client;
 use windlass_api::class::{PlacementClass, class_of};
-use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_plan::planner::gates::is_rollback;
@@ -19,13 +18,9 @@ pub(crate) fn never_succeeded_indexes(placement: &Placement, all: &[UpdateRun]) 
     if class_of(placement).is_none() {
         return BTreeSet::new();
     }
-    let has_succeeded = |run: &&UpdateRun| {
-        let status = run.status.as_ref();
-        status.is_some_and(|status| runs::is(&status.conditions, RunCondition::Succeeded))
-    };
     let proven = |run: &UpdateRun| {
         all.iter()
-            .filter(has_succeeded)
+            .filter(|it| runs::has_succeeded(it))
             .any(|it| index_used(it) == index_used(run))
     };
     let tried = all
@@ -40,14 +35,19 @@ pub(crate) fn rolled_back_indexes(all: &[UpdateRun]) -> BTreeSet<u64> {
     let mut rejected = BTreeSet::new();
     for run in all.iter().filter(|run| runs::has_succeeded(run)) {
         if is_rollback(run, &[]) {
-            let had = clusters(run)
-                .filter_map(|it| it.previous.as_ref()?.resource_snapshot_name.as_deref());
-            rejected
-                .extend(had.filter_map(|had| master_snapshot_index(&run.spec.placement_name, had)));
+            rejected.extend(previous_indexes(run));
         }
         rejected.retain(|index| Some(*index) != index_used(run));
     }
     rejected
+}
+
+/// The versions that the run's clusters had before it.
+pub(super) fn previous_indexes(run: &UpdateRun) -> impl Iterator<Item = u64> {
+    clusters(run).filter_map(|it| {
+        let snapshot = it.previous.as_ref()?.resource_snapshot_name.as_deref()?;
+        master_snapshot_index(&run.spec.placement_name, snapshot)
+    })
 }
 
 /// Whether a run brought its index to clusters as a new version. The failure of a catch-up run, a rollback or a change
@@ -87,7 +87,7 @@ pub(crate) async fn can_use_cluster_strategy(
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_api::class::{AUTO_RUN, CLASS};
+    use windlass_api::registry::keys::{AUTO_RUN, CLASS};
 
     use super::*;
 

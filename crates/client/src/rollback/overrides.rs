@@ -15,6 +15,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_plan::owner::{named_by, override_kind};
 use windlass_plan::planner::history::History;
 
+use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure};
 
 /// The maximum number of cluster names in a warning.
@@ -73,8 +74,7 @@ pub(crate) async fn require_snapshots(
 pub(super) async fn is_managed_by_tool(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
     let namespace = Some(key.namespace.as_str()).filter(|it| !it.is_empty());
     let live = hub.get_dyn(&override_kind(key), namespace, &key.name).await;
-    let live =
-        none_if_refused_or_missing(live).map_err(|it| api_failure("reading an override", &it))?;
+    let live = none_if_refused_or_missing(live).context("reading an override")?;
     Ok(live
         .flatten()
         .is_some_and(|it| GitOpsTool::of(&it.metadata).is_some()))

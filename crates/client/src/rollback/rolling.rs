@@ -23,11 +23,11 @@ use windlass_status::decisions::rollback_condition;
 use super::departures::Departures;
 use super::overrides::{self, SnapshotCreationTime};
 use super::{
-    NeedsIndex, Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
+    NeedsIndex, Request, choose_target_index, complete_indexes, hashes_by_index,
     list_snapshot_metadata, running_indexes, unused_indexes,
 };
-use crate::Failure;
 use crate::member_clusters::Members;
+use crate::{Failure, objects};
 
 /// Overrides that have changed within this time are one change.
 const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
@@ -274,7 +274,7 @@ pub async fn plan(
     }
     let (snapshots, bindings) = (
         list_snapshot_metadata(hub, key).await?,
-        list_bindings(hub, key).await?,
+        objects::bindings(hub.client(), key).await?,
     );
     let (hashes, running) = (
         hashes_by_index(&snapshots),
@@ -365,11 +365,7 @@ fn unfinished_rollback_target(
     hashes: &BTreeMap<u64, &str>,
 ) -> Option<RollbackTarget> {
     // After a revert on the hub, the clusters have the target's content under the names of later snapshots.
-    let conditions = placement
-        .status
-        .as_ref()
-        .and_then(|it| it.conditions.as_deref());
-    let is_reverted = conditions.is_some_and(|it| is_true(it, condition_types::READY));
+    let is_reverted = is_true(placement.conditions(), condition_types::READY);
     let target = rollback_target_of(placement).filter(|_| !is_reverted)?;
     let must_change = |has: Ordering| has.is_gt() || has.is_lt() && !target.only_back;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {

@@ -43,19 +43,13 @@ impl CacheSet {
 
     /// Adds a cache and returns it. [`Self::unsynced`] reports it as `name`.
     #[must_use]
-    pub fn add<K>(&self, name: &str, cache: Cache<K>) -> Cache<K>
-    where
-        K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-    {
+    pub fn add<K>(&self, name: &str, cache: Cache<K>) -> Cache<K> {
         self.push(name, Arc::clone(&cache.content), true);
         cache
     }
 
     /// Adds a cache that [`Self::wait_synced`] does not wait for, because its readers can ask the server instead.
-    pub fn add_optional<K>(&self, name: &str, cache: Cache<K>)
-    where
-        K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-    {
+    pub fn add_optional<K>(&self, name: &str, cache: Cache<K>) {
         self.push(name, cache.content, false);
     }
 

@@ -1,7 +1,6 @@
 //! Sends the writer's requests, and settles those whose answer was lost. Answers stay text here, and the futures are
 //! boxed, so this code is compiled once and not per kind and crate.
 
-use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::{Method, Request};
 use serde::Deserialize;
@@ -24,34 +23,6 @@ struct ResponseMetadata {
 }
 
 impl Writer {
-    pub(super) fn post<'a>(
-        &'a self,
-        collection: &'a str,
-        body: &'a WriteBody<'a>,
-    ) -> BoxFuture<'a, Result<String, ApiError>> {
-        self.post_and_confirm(collection, body).boxed()
-    }
-
-    pub(super) fn put<'a>(
-        &'a self,
-        url: &'a str,
-        subresource: &'a str,
-        body: &'a WriteBody<'a>,
-    ) -> BoxFuture<'a, Result<String, ApiError>> {
-        self.put_and_confirm(url, subresource, body).boxed()
-    }
-
-    pub(super) fn delete_with_preconditions<'a>(
-        &'a self,
-        url: &'a str,
-        preconditions: &'a Value,
-        uid: Option<&'a str>,
-        propagation: Propagation,
-    ) -> BoxFuture<'a, Result<(), ApiError>> {
-        self.delete_and_confirm(url, preconditions, uid, propagation)
-            .boxed()
-    }
-
     /// Decodes the answer to a typed write.
     pub(super) fn decode_response<K: DeserializeOwned + 'static>(
         &self,
@@ -127,105 +98,113 @@ impl Writer {
         self.read(url).await?.as_deref().map(decode).transpose()
     }
 
-    async fn post_and_confirm(
-        &self,
-        collection: &str,
-        body: &WriteBody<'_>,
-    ) -> Result<String, ApiError> {
-        let path = format!(
-            "{collection}?fieldManager={}&fieldValidation=Ignore",
-            self.field_manager
-        );
-        let lost = match self
-            .send_checked::<ResponseMetadata>(Method::POST, &path, body.text.clone())
-            .await
-        {
-            Err(ExchangeFailure::Lost(error)) => error,
-            other => return other.map_err(ExchangeFailure::into_error),
-        };
-        // If the server was to generate the name, the object can't be read.
-        let Some(name) = &body.metadata.name else {
-            return Err(lost);
-        };
-        let sent: Value = decode(&body.text)?;
-        match self
-            .read_value(&url::path_in_collection(collection, name)?)
-            .await
-        {
-            Ok(Some(live)) if settle::reflects_sent_object(&live, &sent) => Ok(live.to_string()),
-            _ => Err(lost),
-        }
-    }
-
-    async fn put_and_confirm(
-        &self,
-        url: &str,
-        subresource: &str,
-        body: &WriteBody<'_>,
-    ) -> Result<String, ApiError> {
-        // Without a resourceVersion, the server would overwrite any current state.
-        let Some(version) = body.metadata.resource_version.as_deref() else {
-            return Err(ApiError::Rejected(
-                "an object is replaced as it was read, with its resourceVersion".to_owned(),
-            ));
-        };
-        let path = format!(
-            "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
-            self.field_manager
-        );
-        let lost = match self
-            .send_checked::<ResponseMetadata>(Method::PUT, &path, body.text.clone())
-            .await
-        {
-            Err(ExchangeFailure::Lost(error)) => error,
-            other => return other.map_err(ExchangeFailure::into_error),
-        };
-        match self.read_value(url).await {
-            Ok(None) => Err(ApiError::NotFound(format!(
-                "it no longer exists; earlier error: {}",
-                lost.message()
-            ))),
-            Ok(Some(live)) if settle::version(&live) != Some(version) => {
-                Err(ApiError::Conflict(format!(
-                    "it has changed, perhaps because of this write: {}",
-                    lost.message()
-                )))
+    pub(super) fn post<'a>(
+        &'a self,
+        collection: &'a str,
+        body: &'a WriteBody<'a>,
+    ) -> BoxFuture<'a, Result<String, ApiError>> {
+        Box::pin(async move {
+            let path = format!(
+                "{collection}?fieldManager={}&fieldValidation=Ignore",
+                self.field_manager
+            );
+            let lost = match self
+                .send_checked::<ResponseMetadata>(Method::POST, &path, body.text.clone())
+                .await
+            {
+                Err(ExchangeFailure::Lost(error)) => error,
+                other => return other.map_err(ExchangeFailure::into_error),
+            };
+            // If the server was to generate the name, the object can't be read.
+            let Some(name) = &body.metadata.name else {
+                return Err(lost);
+            };
+            let sent: Value = decode(&body.text)?;
+            match self
+                .read_value(&url::path_in_collection(collection, name)?)
+                .await
+            {
+                Ok(Some(live)) if settle::reflects_sent_object(&live, &sent) => {
+                    Ok(live.to_string())
+                }
+                _ => Err(lost),
             }
-            _ => Err(lost),
-        }
+        })
     }
 
-    async fn delete_and_confirm(
-        &self,
-        url: &str,
-        preconditions: &Value,
-        uid: Option<&str>,
+    pub(super) fn put<'a>(
+        &'a self,
+        url: &'a str,
+        subresource: &'a str,
+        body: &'a WriteBody<'a>,
+    ) -> BoxFuture<'a, Result<String, ApiError>> {
+        Box::pin(async move {
+            // Without a resourceVersion, the server would overwrite any current state.
+            let Some(version) = body.metadata.resource_version.as_deref() else {
+                return Err(ApiError::Rejected(
+                    "an object is replaced as it was read, with its resourceVersion".to_owned(),
+                ));
+            };
+            let path = format!(
+                "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
+                self.field_manager
+            );
+            let lost = match self
+                .send_checked::<ResponseMetadata>(Method::PUT, &path, body.text.clone())
+                .await
+            {
+                Err(ExchangeFailure::Lost(error)) => error,
+                other => return other.map_err(ExchangeFailure::into_error),
+            };
+            match self.read_value(url).await {
+                Ok(None) => Err(ApiError::NotFound(format!(
+                    "it no longer exists; earlier error: {}",
+                    lost.message()
+                ))),
+                Ok(Some(live)) if settle::version(&live) != Some(version) => {
+                    Err(ApiError::Conflict(format!(
+                        "it has changed, perhaps because of this write: {}",
+                        lost.message()
+                    )))
+                }
+                _ => Err(lost),
+            }
+        })
+    }
+
+    pub(super) fn delete_with_preconditions<'a>(
+        &'a self,
+        url: &'a str,
+        preconditions: &'a Value,
+        uid: Option<&'a str>,
         propagation: Propagation,
-    ) -> Result<(), ApiError> {
-        let mut body = serde_json::json!({
-            "apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": propagation.as_str(),
-        });
-        if !preconditions.is_null() {
-            body["preconditions"] = preconditions.clone();
-        }
-        let error = match self
-            .send_checked::<IgnoredAny>(Method::DELETE, url, body.to_string())
-            .await
-        {
-            Ok(_) => return Ok(()),
-            Err(ExchangeFailure::Lost(error)) => error,
-            Err(failure) => match failure.into_error() {
-                ApiError::NotFound(_) => return Ok(()),
-                // Most likely another object has taken the name, so the original one no longer exists.
-                conflict @ ApiError::Conflict(_) => conflict,
-                other => return Err(other),
-            },
-        };
-        match self.read_value(url).await {
-            Ok(None) => Ok(()),
-            Ok(Some(live)) if settle::has_different_uid(&live, uid) => Ok(()),
-            Ok(Some(live)) if error.is_outage() && settle::is_terminating(&live) => Ok(()),
-            _ => Err(error),
-        }
+    ) -> BoxFuture<'a, Result<(), ApiError>> {
+        Box::pin(async move {
+            let mut body = serde_json::json!({
+                "apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": propagation.as_str(),
+            });
+            if !preconditions.is_null() {
+                body["preconditions"] = preconditions.clone();
+            }
+            let error = match self
+                .send_checked::<IgnoredAny>(Method::DELETE, url, body.to_string())
+                .await
+            {
+                Ok(_) => return Ok(()),
+                Err(ExchangeFailure::Lost(error)) => error,
+                Err(failure) => match failure.into_error() {
+                    ApiError::NotFound(_) => return Ok(()),
+                    // Most likely another object has taken the name, so the original one no longer exists.
+                    conflict @ ApiError::Conflict(_) => conflict,
+                    other => return Err(other),
+                },
+            };
+            match self.read_value(url).await {
+                Ok(None) => Ok(()),
+                Ok(Some(live)) if settle::has_different_uid(&live, uid) => Ok(()),
+                Ok(Some(live)) if error.is_outage() && settle::is_terminating(&live) => Ok(()),
+                _ => Err(error),
+            }
+        })
     }
 }

@@ -10,6 +10,7 @@ use kube::core::GroupVersionKind;
 use prometheus::Registry;
 use serde_json::{Value, json};
 use tower::limit::ConcurrencyLimitLayer;
+use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, RequestCounter, Writer, clock};
 
 use crate::common::{self, Log, Reply, Seen, drain, refusal};
@@ -88,9 +89,13 @@ fn widget() -> GroupVersionKind {
 #[tokio::test(start_paused = true)]
 async fn all_kinds_are_fetched_once_until_invalidated() {
     let s = Server::new();
-    let (namespace, namespaced) = s
+    let KnownKind {
+        resource: namespace,
+        namespaced,
+        ..
+    } = s
         .discovery
-        .resolve(&GroupVersionKind::gvk("", "v1", "Namespace"))
+        .kind(&GroupVersionKind::gvk("", "v1", "Namespace"))
         .await
         .unwrap()
         .unwrap();
@@ -131,7 +136,7 @@ async fn all_kinds_are_fetched_once_until_invalidated() {
     );
     assert_eq!(drain(&s.log), ["GET /apis", "GET /api"]);
     s.discovery.invalidate();
-    assert!(s.discovery.resolve(&hpa).await.unwrap().is_some());
+    assert!(s.discovery.kind(&hpa).await.unwrap().is_some());
     assert_eq!(drain(&s.log), ["GET /apis", "GET /api"]);
 }
 
@@ -139,20 +144,24 @@ async fn all_kinds_are_fetched_once_until_invalidated() {
 async fn unknown_kind_is_looked_up_at_most_once_per_second() {
     let s = Server::new();
     for _ in 0..5 {
-        assert_eq!(s.discovery.resolve(&widget()).await, Ok(None));
+        assert_eq!(s.discovery.kind(&widget()).await, Ok(None));
     }
     assert_eq!(
         drain(&s.log),
         ["GET /apis", "GET /api", "GET /apis/example.com/v1"]
     );
     s.installed.store(true, Ordering::Relaxed);
-    assert_eq!(s.discovery.resolve(&widget()).await, Ok(None));
+    assert_eq!(s.discovery.kind(&widget()).await, Ok(None));
     clock::sleep(Duration::from_secs(1)).await;
-    let (resource, namespaced) = s.discovery.resolve(&widget()).await.unwrap().unwrap();
+    let KnownKind {
+        resource,
+        namespaced,
+        ..
+    } = s.discovery.kind(&widget()).await.unwrap().unwrap();
     assert_eq!((resource.plural.as_str(), namespaced), ("widgets", true));
     assert_eq!(
         s.discovery
-            .resolve(&GroupVersionKind::gvk("example.com", "v1", "Gadget"))
+            .kind(&GroupVersionKind::gvk("example.com", "v1", "Gadget"))
             .await,
         Ok(None)
     );
@@ -186,7 +195,7 @@ async fn outage_is_reported_as_an_error_not_a_missing_kind() {
     let s = Server::new();
     s.down.store(503, Ordering::Relaxed);
     let widget = widget();
-    let asked = futures::future::join_all((0..5).map(|_| s.discovery.resolve(&widget))).await;
+    let asked = futures::future::join_all((0..5).map(|_| s.discovery.kind(&widget))).await;
     assert!(
         asked
             .iter()
@@ -200,7 +209,7 @@ async fn outage_is_reported_as_an_error_not_a_missing_kind() {
     );
     s.down.store(0, Ordering::Relaxed);
     clock::sleep(Duration::from_secs(1)).await;
-    assert_eq!(s.discovery.resolve(&widget).await, Ok(None));
+    assert_eq!(s.discovery.kind(&widget).await, Ok(None));
 }
 
 #[tokio::test(start_paused = true)]
@@ -212,7 +221,7 @@ async fn server_without_aggregated_discovery_is_an_error() {
         )
     });
     assert!(matches!(
-        Discovery::new(client).resolve(&widget()).await,
+        Discovery::new(client).kind(&widget()).await,
         Err(ApiError::Rejected(_))
     ));
 }

@@ -113,7 +113,10 @@ impl<C: Component> ComponentReconciler<C> {
     ) -> Result<Loaded, Error> {
         let found = references(reconcile.object.spec())?;
         let is_watched = self.references.claim(&reconcile.key, &found);
-        let referrer = Referrer::new(&reconcile.key.namespace, Some(&reconcile.object));
+        let referrer = Referrer {
+            namespace: &reconcile.key.namespace,
+            component: &reconcile.object,
+        };
         let loaded = load_for(&found, &self.loaders, &self.writer, referrer, is_deleting).await;
         // If a watch has not synced yet, keep waiting: only its initial list shows changes since this read.
         if loaded.is_ok() && is_watched {

@@ -323,7 +323,7 @@ impl DesiredObject for MarkedDependent<'_> {
 
     fn was_deleted(&self) -> bool {
         self.item.phase == Phase::Ready
-            && self.item.applied_at().is_some()
+            && self.item.last_applied_at.is_some()
             && self.wanted.treatment.policies.update != UpdatePolicy::Recreate
     }
 
@@ -427,7 +427,7 @@ fn assess_readiness(
 
 fn update_item(item: &mut InventoryItem, done: &ObjectResult, now: jiff::Timestamp) {
     // A write can change nothing because a webhook reverts it. That needs no status update.
-    let is_first = item.phase == Phase::ScheduledForApplication || item.applied_at().is_none();
+    let is_first = item.phase == Phase::ScheduledForApplication || item.last_applied_at.is_none();
     let counts = |written: &WriteEffect| *written != WriteEffect::Same || is_first;
     if let Some(written) = done.written.filter(counts) {
         item.record_applied(written == WriteEffect::Created, now);

@@ -2,10 +2,11 @@
 
 use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher;
-use kube::{Api, Client, ResourceExt};
+use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_cluster::cache::OnChange;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{Cache, CacheOptions, CacheSet};
 
 /// Objects per page of a list. They take much memory until they are packed.
@@ -50,10 +51,7 @@ impl OwnedWatches {
     ) -> Self {
         let selector = format!("{}={}", label.0, label.1);
         let start = |kind: &OwnedKind| {
-            let api = match namespace {
-                Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind.resource),
-                None => Api::all_with(client.clone(), &kind.resource),
-            };
+            let api = dynamic_api(client, &kind.resource, namespace.unwrap_or_default());
             let options = CacheOptions {
                 trim: Some(if kind.has_status {
                     pack

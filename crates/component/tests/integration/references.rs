@@ -11,8 +11,8 @@ use serde_json::json;
 use windlass_component::error::Error;
 use windlass_component::reference::walk::references;
 use windlass_component::reference::{
-    ConfigMapKeyReference, ConfigMapReference, NotOnDeletion, Ref, Reference, SecretKeyReference,
-    SecretReference,
+    ConfigMapKeyReference, ConfigMapReference, NotOnDeletion, Ref, Reference, Referrer,
+    SecretKeyReference, SecretReference,
 };
 use windlass_status::Digest;
 
@@ -24,7 +24,11 @@ struct Url {
 impl Reference for Url {
     const KIND: &'static str = "Url";
     type Content = String;
-    fn load<'a>(&'a self, _: &'a Client, _: &'a str) -> BoxFuture<'a, Result<String, Error>> {
+    fn load_for<'a>(
+        &'a self,
+        _: &'a Client,
+        _: Referrer<'a>,
+    ) -> BoxFuture<'a, Result<String, Error>> {
         Box::pin(async { Ok(self.url.clone()) })
     }
     fn digest(content: &String) -> Digest {

@@ -3,11 +3,12 @@
 use kube::ResourceExt;
 use maud::{Markup, html};
 use windlass_api::ObjectKey;
+use windlass_views::addon::running_version;
 
 use super::PageContent;
 use super::parts::{
-    filter_form, more_link, or_dash, placement_link, relative_time, table, truncate_brief,
-    truncate_long,
+    filter_form, more_link, or_dash, placement_link, relative_time, status_badge, table,
+    truncate_brief, truncate_long,
 };
 use crate::model::addons::{AddonChartRow, AddonRow, Addons, RepositoryRow};
 use crate::route::PageRoute;
@@ -69,11 +70,11 @@ fn addon_row(one: &AddonRow<'_>) -> Markup {
     html! {
         tr id={ "a-" (one.addon.name_any()) } {
             th scope="row" { (one.addon.name_any()) }
-            td { (one.state) }
+            td { (status_badge(one.state)) }
             td { (spec.chart.repository) "/" (spec.chart.name) }
             td {
-                (or_dash(one.running))
-                @if let Some(rendered) = status.and_then(|status| status.version.as_deref()).filter(|it| Some(*it) != one.running) {
+                (or_dash(running_version(one.addon)))
+                @if let Some(rendered) = status.and_then(|status| status.version.as_deref()).filter(|it| Some(*it) != running_version(one.addon)) {
                     small { (rendered) " is rendered" }
                 }
                 @if let Some(newer) = status.and_then(|status| status.available_version.as_ref()) { small { (newer) " is available" } }
@@ -97,7 +98,7 @@ fn repository_row(one: &RepositoryRow<'_>) -> Markup {
     html! {
         tr id={ "r-" (one.repository.name_any()) } {
             th scope="row" { (one.repository.name_any()) }
-            td { (one.state) }
+            td { (status_badge(one.state)) }
             // Omit the URL's query, which can contain a signature that grants access.
             td { (truncate_brief(one.repository.spec.url.split('?').next().unwrap_or_default())) }
             td { (or_dash(status.and_then(|status| status.chart_count))) }
@@ -112,7 +113,7 @@ fn chart_row(one: &AddonChartRow<'_>) -> Markup {
     html! {
         tr id={ "c-" (one.chart.name_any()) } {
             th scope="row" { (truncate_brief(&spec.chart)) }
-            td { (one.state) }
+            td { (status_badge(one.state)) }
             td { (spec.repository) }
             td { (or_dash(spec.latest.as_ref())) }
             td { (one.versions) }

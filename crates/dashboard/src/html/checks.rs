@@ -7,10 +7,9 @@ use windlass_api::text;
 use windlass_views::run::check::{Check, describe};
 use windlass_views::run::view::View;
 
-use super::parts::{or_dash, relative_time, truncate_brief};
+use super::parts::{or_dash, relative_time, status_badge, truncate_brief};
 use crate::model::chart::{self, BOTTOM, HEIGHT, LEFT, Point, PointKind, STRIP, TOP, WIDTH};
 use crate::model::notice::Problem;
-use crate::model::run;
 
 /// How many results the top of a run's page lists.
 const RESULTS: usize = 6;
@@ -37,7 +36,7 @@ fn element_id(stage: &str, check: &Check) -> String {
 pub(crate) fn chip(stage: &str, check: &Check) -> Markup {
     html! {
         p.task {
-            (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) }
+            (status_badge(check.state.badge())) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) }
         }
     }
 }
@@ -45,14 +44,14 @@ pub(crate) fn chip(stage: &str, check: &Check) -> Markup {
 /// A line for each check, the worst first.
 pub(crate) fn results(view: &View) -> Markup {
     let mut all = Vec::from_iter(view.checks());
-    all.stable_sort_by_key(|(_, check)| run::check_badge(check.state).0);
+    all.stable_sort_by_key(|(_, check)| check.state.badge().0);
     html! {
         @if !all.is_empty() {
             div #results {
                 h2 { "Results of checks" }
                 @for (stage, check) in all.iter().take(RESULTS) {
                     p {
-                        (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { (check.name) }
+                        (status_badge(check.state.badge())) " " a href={ "#" (element_id(stage, check)) } { (check.name) }
                         " in " (stage) @if check.dry_run { ", dry run" }
                         small { (truncate_brief(&check.message)) }
                     }
@@ -91,7 +90,7 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
             h3 {
                 span {
                     (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } }
-                } " " (run::check_badge(check.state))
+                } " " (status_badge(check.state.badge()))
             }
             p { (truncate_brief(&check.message)) }
             @if let Some(query) = &check.query { p.muted { code { (truncate_brief(query)) } } }
@@ -110,7 +109,7 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
                     }
                 }
             }
-            @if view.is_stuck_on(stage, check) {
+            @if view.is_stuck_on(check) {
                 p { "To continue without it: " code { (format!("windlass run skip {} {} {stage}", view.key(), check.name)) } }
             }
             @if !all.is_empty() { (measurements_table(all)) }

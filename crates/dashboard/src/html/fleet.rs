@@ -5,10 +5,10 @@ use maud::{Markup, html};
 use super::names::{images_on_cluster, named, started, version_on_cluster};
 use super::parts::{
     cluster_link, filter_form, hidden_namespace_field, or_dash, placement_link, relative_time,
-    status_text, table, table_footer, table_with_heading_markup, truncate_brief, truncate_long,
+    status_badge, status_text, table, table_footer, table_with_heading_markup, truncate_brief,
+    truncate_long,
 };
 use super::{PageContent, news};
-use crate::model::Badge;
 use crate::model::fleet::{Capacity, Cluster, ClusterPlacementSummary, Fleet, PlacementOnCluster};
 use crate::model::news::Headline;
 use crate::route::{DashboardPage, PageRoute, Sort, Tab};
@@ -83,7 +83,7 @@ fn row(cluster: &Cluster) -> Markup {
         tr id={ "c-" (cluster.name) } {
             th scope="row" { (cluster_link(&cluster.name)) }
             td {
-                (cluster.health)
+                (status_badge(cluster.health))
                 @if !cluster.taints.is_empty() { " tainted" }
                 @if cluster.pause.is_some() { " paused" }
                 @if let Some(problem) = &cluster.problem {
@@ -117,7 +117,7 @@ fn capacity(amounts: Option<Capacity>, unit: &str) -> Markup {
 fn placements(all: &ClusterPlacementSummary) -> Markup {
     html! {
         (all.ready) " of " (all.total) " ready"
-        @for here in all.listed.iter().take(MAX_PER_ROW) { div { (Badge::from(here.state.badge())) " " (placement_link(&here.placement)) } }
+        @for here in all.listed.iter().take(MAX_PER_ROW) { div { (status_badge(here.state.badge())) " " (placement_link(&here.placement)) } }
         @if all.listed.len() > MAX_PER_ROW { small { "and " (all.listed.len() - MAX_PER_ROW) " more" } }
     }
 }
@@ -133,7 +133,7 @@ fn labels(all: &[String], most: usize) -> Markup {
 
 pub(crate) fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
     let body = html! {
-        h1 { (cluster.name) " " span role="status" { (cluster.health) } }
+        h1 { (cluster.name) " " span role="status" { (status_badge(cluster.health)) } }
         @if let Some(problem) = &cluster.problem {
             p.notice.warning { (truncate_long(problem)) " (" (relative_time(cluster.since)) ")" }
         }
@@ -169,7 +169,7 @@ fn placement_row(cluster: &str, here: &PlacementOnCluster) -> Markup {
     html! {
         tr id={ "p-" (here.placement) } {
             th scope="row" { (placement_link(&here.placement)) }
-            td { (Badge::from(here.state.badge())) }
+            td { (status_badge(here.state.badge())) }
             td { (version_on_cluster(running, here.version, names)) }
             td { (named(here.target, names)) }
             td.images { (images_on_cluster(running, MAX_IMAGES)) }

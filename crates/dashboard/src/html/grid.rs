@@ -8,7 +8,7 @@ use windlass_views::tone::Tone;
 use super::names::{labelled, named};
 use super::parts::{
     filter_form, hidden_namespace_field, namespace_field, placement_link, state_counts,
-    status_text, table_footer, table_with_heading_markup,
+    status_badge, status_text, table_footer, table_with_heading_markup,
 };
 use super::{PageContent, news};
 use crate::model::app::{App, Approval};
@@ -140,7 +140,7 @@ fn app_state(app: &App<'_>, cells: &Cells<'_>, route: &PageRoute) -> Markup {
     let is_in_cells = route.by.is_empty() && matches!(cells, Cells::Split(_));
     let remaining = overview.names.iter().rev().filter(|it| it.remaining > 0);
     html! {
-        small { (app.state) }
+        small { (status_badge(app.state)) }
         @if app.is_paused() && app.state.1 != "Paused" { small { (status_text(Tone::Waiting, "Paused")) } }
         @if let Some(run) = &app.failed_run { small { a href=(PageRoute::run(run)) { "Its run fails" } } }
         @for run in app.stopped.iter().take(1) { small { a href=(PageRoute::run(run)) { "Its run is stopped" } } }

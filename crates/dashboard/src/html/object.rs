@@ -6,7 +6,7 @@ use windlass_api::{ObjectKey, text};
 use super::PageContent;
 use super::parts::{
     cluster_link, code_block, diff, filter_form, hidden_namespace_field, or_dash, placement_link,
-    table, table_footer, truncate_long, version,
+    status_badge, table, table_footer, truncate_long, version,
 };
 use crate::model::object::{
     DeployedVersion, LEFT_OVER, LiveObjectView, ObjectDetailView, ObjectStatusRow,
@@ -30,7 +30,7 @@ pub(crate) fn list_page(
                         }
                     }
                 }
-                td { (object.state) }
+                td { (status_badge(object.state)) }
                 td { (truncate_long(&object.message)) }
             }
         }
@@ -50,7 +50,7 @@ pub(crate) fn list_page(
 pub(crate) fn object_page(place: &DeployedVersion, object: &ObjectDetailView) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
-        h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
+        h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (status_badge(report.state)) } } }
         p.muted {
             (version(Some(index))) " of " (placement_link(key)) " on cluster " (cluster_link(cluster)) " · "
             a href=(PageRoute::placement(key, Tab::Objects(cluster.to_owned()))) { "All objects" }

@@ -6,9 +6,8 @@ use jiff::Timestamp;
 use maud::{Markup, Render, html};
 use windlass_api::{ObjectKey, text};
 use windlass_views::overview::CopyState;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
-use crate::model::Badge;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// The number of colours for versions in the stylesheet.
@@ -24,10 +23,8 @@ impl Render for PageRoute {
     }
 }
 
-impl Render for Badge {
-    fn render(&self) -> Markup {
-        status_text(self.0, self.1)
-    }
+pub(crate) fn status_badge(badge: Badge) -> Markup {
+    status_text(badge.0, badge.1)
 }
 
 /// Text with the colour and icon of a tone.

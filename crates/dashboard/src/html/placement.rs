@@ -8,19 +8,20 @@ use windlass_plan::identifier::id_of;
 use windlass_render::data::deadline_text;
 use windlass_status::decisions::rollback_condition;
 use windlass_views::overview::{ClusterCopyView, CopyState, Overview};
+use windlass_views::placement::{cluster_summary_condition, notes, policy_and_strategy, retained};
 use windlass_views::run::view::View;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
 use super::names::{self, IMAGES_PER_ROW, version_bar};
 use super::parts::{
-    cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar, table,
-    table_footer, truncate_brief, truncate_long,
+    cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar,
+    status_badge, table, table_footer, truncate_brief, truncate_long,
 };
 use super::{PageContent, grid};
 use crate::model::app::App;
 use crate::model::scheduling::SchedulingTabView;
 use crate::model::versions::VersionRow;
-use crate::model::{Badge, decisions, events, object, run};
+use crate::model::{decisions, events, object, run};
 use crate::route::{DashboardPage, PageRoute, PlacementAction, Tab};
 
 /// How many failed objects are listed. Each cluster's own page has all of its objects.
@@ -35,6 +36,7 @@ const RUNS: usize = 3;
 pub(crate) fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
     let overview = &app.overview;
     let key = &overview.key;
+    let [policy, strategy] = policy_and_strategy(overview.placement);
     let tabs = [
         (Tab::Clusters, "Clusters"),
         (Tab::Scheduling, "Scheduling"),
@@ -44,12 +46,12 @@ pub(crate) fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) ->
     ];
     let body = html! {
         div.heading {
-            h1 { (key) " " span role="status" { (app.state) } }
+            h1 { (key) " " span role="status" { (status_badge(app.state)) } }
             (actions(app))
         }
         @if !app.approvals.is_empty() { p #approvals { @for one in &app.approvals { (grid::approval(one)) " " } } }
         p.muted {
-            (overview.kind) " · " (overview.policy) " · " (overview.strategy) " · "
+            (overview.placement.kind_text()) " · " (policy) " · " (strategy) " · "
             @if let Some(class) = overview.gates.class { "class " (truncate_brief(class)) " · " }
             @if !overview.gates.depends_on.is_empty() {
                 "depends on " (truncate_brief(&overview.gates.depends_on.join(", "))) " · "
@@ -97,7 +99,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
             @if let Some(why) = &overview.waits_for {
                 p #waits {
                     (truncate_long(why)) " " span.muted {
-                        (relative_time(overview.summary.as_ref().map(|of| of.since.0)))
+                        (relative_time(overview.summary.map(|it| it.last_transition_time.0)))
                     }
                 }
             }
@@ -106,7 +108,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
             }
             @if let Some(on) = overview.blocking_cluster() {
                 div #blocker {
-                    (Badge::from(on.state.badge())) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
+                    (status_badge(on.state.badge())) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
                         (on.name)
                     } (wait_details(on))
                 }
@@ -115,10 +117,10 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
             @if !overview.replicas.is_empty() {
                 div #replicas { @for sum in overview.replicas.sums() { p { (truncate_long(&sum)) } } }
             }
-            @for note in &overview.notes { p { (truncate_long(note)) } }
+            @for note in notes(overview.placement, overview.summary) { p { (truncate_long(note)) } }
             @for view in runs.iter().take(RUNS) {
                 p {
-                    "Update run " a href=(PageRoute::run(&view.key())) { (view.run) } " " (run::phase_badge(view.state))
+                    "Update run " a href=(PageRoute::run(&view.key())) { (view.run) } " " (status_badge(run::phase_badge(view.state)))
                     @if !view.ended { " " (truncate_brief(&view.message)) }
                 }
             }
@@ -153,7 +155,8 @@ fn gate_lines(overview: &Overview<'_>) -> Markup {
 
 /// The objects that are deleted with their data unless somebody acts.
 fn retained_objects_section(overview: &Overview<'_>) -> Markup {
-    let all = overview.retained;
+    let all = retained::rows(overview.bindings.iter().map(AsRef::as_ref));
+    let retention = retained::condition(overview.placement).map(|it| &*it.message);
     let rows = html! {
         @for one in all.iter().take(RETAINED) {
             tr {
@@ -164,10 +167,10 @@ fn retained_objects_section(overview: &Overview<'_>) -> Markup {
         }
     };
     html! {
-        @if overview.retention.is_some() || !all.is_empty() {
+        @if retention.is_some() || !all.is_empty() {
             section.card #retained {
                 h2 { "Retained data" }
-                @if let Some(message) = overview.retention { p.notice.warning { (truncate_long(message)) } }
+                @if let Some(message) = retention { p.notice.warning { (truncate_long(message)) } }
                 @if !all.is_empty() { (table("Retained objects", &["Object", "Cluster", "Deleted at"], &rows)) }
                 @if all.len() > RETAINED { p.muted { "and " (all.len() - RETAINED) " more" } }
             }
@@ -205,7 +208,7 @@ fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
     html! {
         tr id={ "c-" (on.name) } {
             th scope="row" { a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
-            td { (Badge::from(on.state.badge())) }
+            td { (status_badge(on.state.badge())) }
             td { (names::version_on_cluster(running, on.version, overview.names)) }
             @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
             td.images { (names::images_on_cluster(running, IMAGES_PER_ROW)) }
@@ -217,15 +220,14 @@ fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
 
 /// What a cluster waits for, since when, and until when.
 fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
-    let entry = on.view.entry;
-    let summary = on.view.summary.as_ref();
+    let (entry, summary) = (on.entry, cluster_summary_condition(on.entry));
     let open = summary
         .filter(|summary| summary.status != "True")
-        .map(|summary| summary.message);
-    let clock = on.view.clock.as_ref();
-    let since = clock
-        .and_then(|clock| clock.processing_since.as_ref())
-        .or(summary.map(|summary| summary.since));
+        .map(|summary| summary.message.as_str());
+    let since = on
+        .clock
+        .map(|clock| clock.since)
+        .or(summary.map(|summary| summary.last_transition_time.0));
     let counts = [
         (entry.drifted_placements.as_ref().map(Vec::len), "drifted"),
         (entry.diffed_placements.as_ref().map(Vec::len), "different"),
@@ -241,8 +243,8 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
             @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Began " }
-            (relative_time(since.map(|since| since.0)))
-            @if let Some(ends) = clock.and_then(|clock| clock.ends) {
+            (relative_time(since))
+            @if let Some(ends) = on.clock.map(|clock| clock.ends) {
                 ", " (ends.label()) (relative_time(ends.deadline()))
             }
         }
@@ -250,12 +252,10 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
 }
 
 fn failures_section(key: &ObjectKey, clusters: &[&ClusterCopyView<'_>]) -> Markup {
-    let of =
-        |on: &&ClusterCopyView<'_>| on.view.entry.failed_placements.as_ref().map_or(0, Vec::len);
+    let of = |on: &&ClusterCopyView<'_>| on.entry.failed_placements.as_ref().map_or(0, Vec::len);
     let total: usize = clusters.iter().map(of).sum();
     let all = clusters.iter().flat_map(|on| {
-        on.view
-            .entry
+        on.entry
             .failed_placements
             .iter()
             .flatten()
@@ -274,7 +274,7 @@ fn failures_section(key: &ObjectKey, clusters: &[&ClusterCopyView<'_>]) -> Marku
                         tr {
                             th scope="row" { (link(cluster, &failed.identifier)) }
                             td { (cluster_link(cluster)) }
-                            td { (object::failure_badge(failed)) }
+                            td { (status_badge(object::failure_badge(failed))) }
                             td { (text::shortened(&failed.condition.message, FAILURE_LENGTH)) }
                         }
                     }
@@ -290,7 +290,7 @@ pub(crate) fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) 
         @for decision in scheduling.decisions.iter().take(route.rows) {
             tr id={ "c-" (decision.cluster_name) } {
                 th scope="row" { (cluster_link(&decision.cluster_name)) }
-                td { @if decision.selected { (Badge(Tone::Good, "Chosen")) } @else { (Badge(Tone::Waiting, "Not chosen")) } }
+                td { @if decision.selected { (status_badge(Badge(Tone::Good, "Chosen"))) } @else { (status_badge(Badge(Tone::Waiting, "Not chosen"))) } }
                 td { (or_dash(decision.cluster_score.and_then(|score| score.affinity_score))) }
                 td { (or_dash(decision.cluster_score.and_then(|score| score.topology_spread_score))) }
                 td { (truncate_long(&decision.reason)) }
@@ -368,7 +368,7 @@ pub(crate) fn events_tab(route: &PageRoute, lines: &[events::EventRow]) -> Marku
         @for line in lines.iter().take(route.rows) {
             tr id={ "e-" (line.name) } {
                 td { (relative_time(line.last_seen)) }
-                td { (line.severity) }
+                td { (status_badge(line.severity)) }
                 td { (truncate_brief(&line.reason)) @if line.count > 1 { " (" (line.count) " times)" } }
                 td { (truncate_long(&line.message)) }
             }

@@ -4,28 +4,29 @@ use maud::html;
 
 use super::names::version_bar;
 use super::parts::{
-    filter_form, namespace_field, placement_link, relative_time, state_bar, table, table_footer,
-    truncate_long,
+    filter_form, namespace_field, placement_link, relative_time, state_bar, status_badge, table,
+    table_footer, truncate_long,
 };
 use super::{PageContent, news};
-use crate::model::fleet::PlacementRow;
+use crate::model::app::App;
 use crate::model::news::Headline;
 use crate::route::PageRoute;
 
 pub(crate) fn list_page(
     route: &PageRoute,
     headlines: &[Headline],
-    lines: &[PlacementRow<'_>],
+    apps: &[&App<'_>],
 ) -> PageContent {
     let rows = html! {
-        @for line in lines.iter().take(route.rows) {
-            tr id={ "p-" (line.key) } {
-                th scope="row" { (placement_link(&line.key)) }
-                td { (line.state) }
-                td { (state_bar(&line.states)) }
-                td { (version_bar(&line.versions, &line.compared, line.names)) }
+        @for app in apps.iter().take(route.rows) {
+            @let overview = &app.overview;
+            tr id={ "p-" (overview.key) } {
+                th scope="row" { (placement_link(&overview.key)) }
+                td { (status_badge(app.state)) }
+                td { (state_bar(&overview.states)) }
+                td { (version_bar(&overview.versions, &overview.compared, overview.names)) }
                 td {
-                    (relative_time(line.since)) @if let Some(why) = &line.waits_for { small { (truncate_long(why)) } }
+                    (relative_time(overview.summary.map(|it| it.last_transition_time.0))) @if let Some(why) = &overview.waits_for { small { (truncate_long(why)) } }
                 }
             }
         }
@@ -42,7 +43,7 @@ pub(crate) fn list_page(
         (news::line(route, headlines))
         (filter_form(route, &namespace_field(route)))
         (table("Placements", &headings, &rows))
-        (table_footer(route, lines.len(), "No placements found."))
+        (table_footer(route, apps.len(), "No placements found."))
     };
     PageContent::new("Placements", body)
 }

@@ -8,11 +8,12 @@ use windlass_client::plan::{View, deletions, ending, gates, moves, text};
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_hub::preview::{Cluster, Decided, Deleting, Fate};
 use windlass_plan::identifier::id_of;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
-use super::parts::{cluster_link, code_block, or_dash, table, truncate_long, version};
+use super::parts::{
+    cluster_link, code_block, or_dash, status_badge, table, truncate_long, version,
+};
 use super::{PageContent, problem};
-use crate::model::Badge;
 use crate::model::notice::Problem;
 use crate::route::PageRoute;
 
@@ -68,9 +69,7 @@ fn plan_section(view: &View) -> Markup {
 }
 
 fn deletions_section(all: &[Deletion]) -> Markup {
-    let loses_data = all
-        .iter()
-        .any(|one| one.effect.loses_data() || one.effect.action == Action::Retain);
+    let loses_data = all.iter().any(deletions::loses_data);
     html! {
         h3 { "Deletions" }
         p.notice.warning[loses_data] { (deletions::summary(all)) }
@@ -90,7 +89,7 @@ fn deletion(deletion: &Deletion) -> Markup {
     html! {
         tr {
             th scope="row" { (truncate_long(&id_of(&deletion.id).to_string())) }
-            td { (Badge(tone, effect.action.as_str())) }
+            td { (status_badge(Badge(tone, effect.action.as_str()))) }
             td { (or_dash(effect.holds_data.then_some(deletions::DATA))) }
             td { (text::names(&deletion.clusters)) }
             td { (truncate_long(&effect.message)) }
@@ -146,7 +145,7 @@ fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
         h3 { "Changes" }
         @for idle in &decided.idle_overrides { p.notice { (truncate_long(idle)) } }
         @for pending in &decided.pending { p.notice { "The hub has not processed " (pending) " yet. This preview includes it." } }
-        @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
+        @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::describe_step(step, text::names)) } } } }
         @for line in text::end(rollout, gates).lines() { p { (line) } }
         @for run in &decided.update_runs {
             p {
@@ -178,7 +177,7 @@ fn cluster_row(cluster: &Cluster) -> Markup {
     html! {
         tr id={ "c-" (cluster.name) } {
             th scope="row" { (cluster_link(&cluster.name)) }
-            td { (badge) }
+            td { (status_badge(badge)) }
             td { (or_dash(cluster.affinity_score)) }
             td { (or_dash(cluster.topology_spread_score)) }
             td { (truncate_long(&cluster.reason)) }

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use windlass_api::placement::VersionStatus;
-use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, Time, text};
 use windlass_views::run::state::Phase;
 use windlass_views::run::text::reported;
@@ -10,8 +9,8 @@ use windlass_views::run::view::{Stage, Task, View};
 use windlass_views::tone::Tone;
 
 use super::parts::{
-    filter_form, more_link, namespace_field, placement_link, relative_time, table, table_footer,
-    truncate_brief, truncate_long,
+    filter_form, more_link, namespace_field, placement_link, relative_time, status_badge, table,
+    table_footer, truncate_brief, truncate_long,
 };
 use super::{PageContent, checks, names};
 use crate::model::notice::Problem;
@@ -37,13 +36,11 @@ fn origin(view: &View) -> Markup {
 /// A version leaves the placement's status when no cluster has it any more, but the run keeps a copy of its name.
 fn version_cell(view: &View, names: &[VersionStatus]) -> Markup {
     let index = index_of(view);
-    let own = index
-        .filter(|it| VersionStatus::find(names, *it).is_none())
-        .zip(view.version_note());
+    let is_gone = index.is_some_and(|it| VersionStatus::find(names, it).is_none());
     html! {
         (names::named(index, names))
-        @if let Some((index, note)) = own {
-            small { (truncate_brief(VersionName::text_of_note(note, index))) }
+        @if let Some(note) = view.version.as_deref().filter(|_| is_gone) {
+            small { (truncate_brief(note)) }
         }
     }
 }
@@ -59,7 +56,7 @@ pub(crate) fn list_page(
             tr id={ "r-" (key) } {
                 th scope="row" { a href=(PageRoute::run(&key)) { (key) } (origin(view)) }
                 td {
-                    (run::phase_badge(view.state))
+                    (status_badge(run::phase_badge(view.state)))
                     @if !run::grantable_approvals(view).is_empty() {
                         @if view.state == Phase::Stuck { ", and waits" } " for approval"
                     }
@@ -91,7 +88,7 @@ pub(crate) fn page(
     let (view, key) = (&shown.view, shown.view.key());
     let placement = placement_key(view);
     let body = html! {
-        h1 { (key) " " span role="status" { (run::phase_badge(view.state)) } }
+        h1 { (key) " " span role="status" { (status_badge(run::phase_badge(view.state))) } }
         p.muted {
             "Brings " (names::named(index_of(view), names)) " of " (placement_link(&placement))
             " · strategy " (view.strategy) " · " (reported(view.counts))
@@ -130,7 +127,7 @@ pub(crate) fn page(
 /// All stages in a line, because their cards are long and don't fit on a phone.
 fn stage_line(stages: &[Stage]) -> Markup {
     html! {
-        p.legend #stage-line { @for one in stages { span { (one.name) " " (run::stage_badge(one.state)) } " " } }
+        p.legend #stage-line { @for one in stages { span { (one.name) " " (status_badge(run::stage_badge(one.state))) } " " } }
     }
 }
 
@@ -139,7 +136,7 @@ fn change(shown: &RunPageView, names: &[VersionStatus]) -> Markup {
     let version = index.and_then(|it| VersionStatus::find(names, it));
     // The run has a copy of the name, for viewers who can read neither the placement nor the snapshot.
     let mut notes = view.notes_for_approvers();
-    notes.retain(|note| version.is_none() || Some(*note) != view.version_note());
+    notes.retain(|note| version.is_none() || Some(*note) != view.version.as_deref());
     html! {
         p { (names::named(index, names)) @if let Some(version) = version { " " (names::authorship(&version.name)) } }
         div #notes { @for note in notes { p { (truncate_long(note)) } } }
@@ -169,7 +166,7 @@ fn stages(title: &str, stages: &[Stage], placement: &ObjectKey) -> Markup {
 fn stage(stage: &Stage, placement: &ObjectKey) -> Markup {
     let tasks = |when: &str| html! { @for one in stage.tasks.iter().filter(|one| one.when == when) { (task(one)) } };
     html! {
-        h3 { (stage.name) " " (run::stage_badge(stage.state)) }
+        h3 { (stage.name) " " (status_badge(run::stage_badge(stage.state))) }
         progress value=(stage.counts.done) max=(stage.counts.total.max(1)) aria-hidden="true" {}
         small { (reported(stage.counts)) }
         @if let Some(why) = stage.failed_check() { small { (truncate_brief(why)) } }
@@ -180,7 +177,7 @@ fn stage(stage: &Stage, placement: &ObjectKey) -> Markup {
                 li {
                     a href=(PageRoute::placement(placement, Tab::Objects(cluster.name.clone()))) {
                         (cluster.name)
-                    } " " (badge)
+                    } " " (status_badge(badge))
                     @if !matches!(badge.0, Tone::Good | Tone::Waiting) { small { (truncate_brief(&cluster.message)) } }
                 }
             }
@@ -194,7 +191,7 @@ fn stage(stage: &Stage, placement: &ObjectKey) -> Markup {
 fn task(task: &Task) -> Markup {
     html! {
         p.task {
-            (run::task_badge(task.type_, task.state))
+            (status_badge(task.state.badge(task.type_)))
             @if let Some(length) = &task.wait_time { " " (length) }
             @if task.until.is_some() { ", ends " (time_since(task.until.as_ref())) }
             @if !task.message.is_empty() { small { (truncate_brief(&task.message)) } }
@@ -220,7 +217,7 @@ mod tests {
             "Version 2: copied by Ann".into();
         for (index, shown, hidden) in [
             (2, "current", "copied"),
-            (3, "<small>copied by Ann<", "current"),
+            (3, "<small>Version 2: copied by Ann<", "current"),
         ] {
             let version =
                 json!({ "index": index, "revision": "current", "clusters": 1, "started": 1 });

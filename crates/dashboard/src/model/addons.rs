@@ -9,11 +9,9 @@ use windlass_api::registry::condition_types;
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{find, is_true};
 use windlass_views::addon::clock;
-use windlass_views::app_summary::addon_badge;
+use windlass_views::app_summary::{addon_badge, addon_conditions};
 use windlass_views::timeouts::Running;
-use windlass_views::tone::Tone;
-
-use super::Badge;
+use windlass_views::tone::{Badge, Tone};
 
 /// The lists on the add-ons page. A list is `None` if the viewer can't read it.
 pub(crate) struct Addons<'a> {
@@ -24,8 +22,6 @@ pub(crate) struct Addons<'a> {
 
 pub(crate) struct AddonRow<'a> {
     pub addon: &'a Addon,
-    /// The chart versions that clusters run.
-    pub running: Option<&'a str>,
     pub state: Badge,
     pub message: &'a str,
     pub clock: Option<Running>,
@@ -57,11 +53,7 @@ pub(crate) fn matching_rows<'a, K: ResourceExt, T>(
 }
 
 /// Derives an object's state from its Ready and Stalled conditions, and returns why it is not ready.
-fn readiness_badge<'a>(
-    object: &impl ResourceExt,
-    conditions: Option<&'a [Condition]>,
-) -> (Badge, &'a str) {
-    let conditions = conditions.unwrap_or_default();
+fn readiness_badge<'a>(object: &impl ResourceExt, conditions: &'a [Condition]) -> (Badge, &'a str) {
     let ready = find(conditions, condition_types::READY)
         .filter(|ready| ready.observed_generation >= object.meta().generation);
     match ready {
@@ -76,13 +68,10 @@ fn readiness_badge<'a>(
 }
 
 pub(crate) fn addon_row(addon: &Addon) -> AddonRow<'_> {
-    let status = addon.status.as_ref();
-    let conditions = status.and_then(|status| status.conditions.as_deref());
-    let (_, message) = readiness_badge(addon, conditions);
+    let (_, message) = readiness_badge(addon, addon_conditions(addon));
     AddonRow {
         addon,
-        running: status.and_then(|it| it.running_version.as_deref()),
-        state: addon_badge(addon).into(),
+        state: addon_badge(addon),
         message,
         clock: clock(addon),
     }
@@ -93,9 +82,9 @@ pub(crate) fn repository_row(repository: &AddonRepository) -> RepositoryRow<'_> 
         .status
         .as_ref()
         .and_then(|status| status.conditions.as_deref());
-    let unsynced = conditions
-        .and_then(|list| find(list, condition_types::SYNCED))
-        .filter(|synced| synced.status == "False");
+    let conditions = conditions.unwrap_or_default();
+    let unsynced =
+        find(conditions, condition_types::SYNCED).filter(|synced| synced.status == "False");
     let (state, message) = match (readiness_badge(repository, conditions), unsynced) {
         _ if repository.spec.suspend == Some(true) => (Badge(Tone::Waiting, "Suspended"), ""),
         // The repository's charts from an earlier sync still work.

@@ -11,9 +11,8 @@ use windlass_views::overview::{ClusterContext, CopyState, Overview, PlacementWit
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, newest_first, view};
 use windlass_views::table::by_key;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
-use super::Badge;
 use super::run::grantable_approvals;
 
 pub(crate) struct App<'a> {
@@ -60,7 +59,7 @@ impl<'a> App<'a> {
             }
         }
         Self {
-            state: app_badge(overview.placement).into(),
+            state: app_badge(overview.placement),
             overview,
             runs,
             approvals,

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
 use windlass_api::collections::StableSort;
-use windlass_views::tone::Tone;
-
-use super::Badge;
+use windlass_views::tone::{Badge, Tone};
 
 pub(crate) struct EventRow {
     pub name: String,

@@ -13,7 +13,6 @@ use windlass_api::placement::VersionStatus;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_member::properties::{NODE_COUNT, VERSION};
-use windlass_plan::cluster::is_push;
 use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
 use windlass_views::overview::{
@@ -21,9 +20,8 @@ use windlass_views::overview::{
 };
 use windlass_views::running::ClusterRunning;
 use windlass_views::table::by_key;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
-use super::Badge;
 use super::app::App;
 use crate::route::{PageRoute, Sort};
 
@@ -215,7 +213,7 @@ fn row(
         nodes: property(NODE_COUNT).and_then(|count| count.parse().ok()),
         cpu: capacity("cpu", 1),
         memory: capacity("memory", 1 << 30),
-        delivery: if is_push(cluster) { "push" } else { "pull" },
+        delivery: if cluster.is_push() { "push" } else { "pull" },
         labels: own.map(|(key, value)| format!("{key}={value}")).collect(),
         pause: Pause::of(cluster),
         taints: taints
@@ -260,43 +258,17 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
     }
 }
 
-/// A line in the list of placements.
-pub(crate) struct PlacementRow<'a> {
-    pub names: &'a [VersionStatus],
-    pub key: ObjectKey,
-    pub state: Badge,
-    pub waits_for: Option<String>,
-    pub since: Option<Timestamp>,
-    pub states: BTreeMap<CopyState, usize>,
-    pub versions: BTreeMap<Option<u64>, usize>,
-    pub compared: BTreeMap<Option<u64>, usize>,
-}
-
 /// Builds the list of placements. Placements with failures come first.
-pub(crate) fn placement_rows<'a>(apps: &[App<'a>], route: &PageRoute) -> Vec<PlacementRow<'a>> {
+pub(crate) fn placement_rows<'a>(apps: &'a [App<'a>], route: &PageRoute) -> Vec<&'a App<'a>> {
     let matching = apps
         .iter()
         .filter(|app| app.overview.key.to_string().contains(&route.search));
-    let mut lines: Vec<PlacementRow<'a>> = matching
-        .map(|app| {
-            let overview = &app.overview;
-            PlacementRow {
-                names: overview.names,
-                key: overview.key.clone(),
-                state: app.state,
-                waits_for: overview.waits_for.clone(),
-                since: overview.summary.as_ref().map(|summary| summary.since.0),
-                states: overview.states.clone(),
-                versions: overview.versions.clone(),
-                compared: overview.compared.clone(),
-            }
-        })
-        .collect();
-    lines.stable_sort_by_key(|line| {
-        let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&CopyState::Failed);
-        (is_fine, by_key(&line.key))
+    let mut rows = Vec::from_iter(matching);
+    rows.stable_sort_by_key(|app| {
+        let is_fine = app.state.0 != Tone::Bad && app.failed_clusters() == 0;
+        (is_fine, by_key(&app.overview.key))
     });
-    lines
+    rows
 }
 
 #[cfg(test)]
@@ -402,10 +374,9 @@ mod tests {
     #[test]
     fn placements_with_failures_come_first() {
         let (placed, context) = (placed(), ClusterContext::of_clusters(&clusters()));
-        let lines = placement_rows(
-            &App::all(&placed, &context),
-            &PageRoute::parse("/placements").unwrap(),
-        );
+        let apps = App::all(&placed, &context);
+        let rows = placement_rows(&apps, &PageRoute::parse("/placements").unwrap());
+        let lines = Vec::from_iter(rows.iter().map(|app| &app.overview));
         assert_eq!([&lines[0].key.name, &lines[1].key.name], ["web", "db"]);
         assert_eq!(
             lines[0].versions,

@@ -11,10 +11,10 @@ use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, text};
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_status::conditions::find;
+use windlass_views::app_summary::{addon_badge, addon_conditions};
 use windlass_views::overview::ClusterContext;
 use windlass_views::tone::Tone;
 
-use super::addons::addon_row;
 use super::app::App;
 use crate::route::{DashboardPage, PageRoute, Tab};
 
@@ -141,7 +141,7 @@ fn failing(from: &Sources<'_>) -> Vec<Subject> {
 fn unfinished(from: &Sources<'_>) -> Vec<Subject> {
     let apps = from.apps.iter().filter(|app| app.state.0 != Tone::Good);
     let apps = Vec::from_iter(apps);
-    let addons = addons_besides(&apps, from.addons, |it| addon_row(it).state.0 != Tone::Good);
+    let addons = addons_besides(&apps, from.addons, |it| addon_badge(it).0 != Tone::Good);
     apps.iter()
         .map(|app| app_subject(app))
         .chain(addons)
@@ -149,12 +149,8 @@ fn unfinished(from: &Sources<'_>) -> Vec<Subject> {
 }
 
 fn has_failed(addon: &Addon) -> bool {
-    let conditions = addon
-        .status
-        .as_ref()
-        .and_then(|it| it.conditions.as_deref());
-    let ready = find(conditions.unwrap_or_default(), condition_types::READY);
-    addon_row(addon).state.0 == Tone::Bad
+    let ready = find(addon_conditions(addon), condition_types::READY);
+    addon_badge(addon).0 == Tone::Bad
         && ready.is_some_and(|it| it.reason != GateReason::Paused.as_str())
 }
 

@@ -20,9 +20,8 @@ use windlass_status::conditions::is_true;
 use windlass_status::freshness::lag;
 use windlass_views::manifest::versions;
 use windlass_views::overview::unhealthy_condition;
-use windlass_views::tone::Tone;
+use windlass_views::tone::{Badge, Tone};
 
-use super::Badge;
 use super::versions::{LONGEST_TEXT, format_unified_diff};
 
 /// A version of a placement on a cluster.

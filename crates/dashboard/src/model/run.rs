@@ -5,7 +5,6 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
-use windlass_api::run::TaskType;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::text::{self, agree, count};
 use windlass_client::decisions::is_paused;
@@ -13,11 +12,11 @@ use windlass_client::rollback::Rollback;
 use windlass_status::decisions::paused_condition;
 use windlass_status::digest::Digest;
 use windlass_views::run::newest_first;
-use windlass_views::run::state::{CheckState, ClusterState, Phase, StageState, TaskState};
+use windlass_views::run::state::{ClusterState, Phase, StageState};
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
+use windlass_views::tone::Badge;
 
-use super::Badge;
 use crate::route::RunControlAction;
 
 /// Lists update runs: unfinished runs first, then the newest.
@@ -123,16 +122,6 @@ pub(crate) const fn cluster_badge(state: ClusterState) -> Badge {
     Badge(state.tone(), state.text())
 }
 
-pub(crate) const fn task_badge(type_: TaskType, state: TaskState) -> Badge {
-    let (tone, text) = state.label(type_);
-    Badge(tone, text)
-}
-
-pub(crate) const fn check_badge(state: CheckState) -> Badge {
-    let (tone, text) = state.label();
-    Badge(tone, text)
-}
-
 /// Says that a placement is paused, with the user and the reason once the hub has reported them.
 pub(super) fn pause_message(placement: &Placement) -> Option<&str> {
     let reported = paused_condition(placement).map(|it| it.message.as_str());
@@ -204,7 +193,7 @@ impl Confirmation {
             format!(
                 "The check \"{}\" in {stage}: {}.",
                 check.name,
-                check_badge(check.state).1
+                check.state.badge().1
             )
         }));
         effects.extend(

@@ -14,6 +14,7 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::class::{CheckPhase, Measurement, MetricCheckStatus, OnNoData, Outcome};
 use windlass_api::text;
 use windlass_status::conditions::time;
+use windlass_status::duration::saturating_add;
 
 use super::{Check, NanSeriesCount, StageCoverage};
 
@@ -68,7 +69,7 @@ impl Check {
             (status.check_digest, status.passes) = (digest, 0);
         }
         status.limits = self.limits();
-        let first = saturating_add_duration(coverage.since(), self.initial_delay);
+        let first = saturating_add(coverage.since(), self.initial_delay);
         // A cluster has finished since, such as the replacement of a lost one.
         if first_pass_time(&status).is_some_and(|at| at < time(first).0) {
             status.passes = 0;
@@ -118,7 +119,7 @@ impl Check {
             }
             (Some(_), _) => second,
         };
-        saturating_add_duration(due, lost)
+        saturating_add(due, lost)
     }
 
     /// Adds a measurement to a status from [`Self::prepared`].
@@ -131,14 +132,17 @@ impl Check {
             Outcome::Pass => status.passes = status.passes.saturating_add(1),
             Outcome::Fail => (status.passes, status.failures) = (0, status.failures + 1),
             Outcome::NoData => status.passes = 0,
-            _ => {}
+            Outcome::Error => {}
         }
         let since = status.inconclusive_since.take().unwrap_or(time(now));
         let is_conclusive = matches!(worst.outcome, Outcome::Pass | Outcome::Fail);
         status.inconclusive_since = (!is_conclusive).then_some(since);
-        let mut measurement = Measurement::new(time(now), worst.outcome);
-        measurement.value = worst.value.map(format_number);
-        measurement.cluster = worst.cluster.map(str::to_owned);
+        let measurement = Measurement {
+            time: time(now),
+            outcome: worst.outcome,
+            value: worst.value.map(format_number),
+            cluster: worst.cluster.map(str::to_owned),
+        };
         status.next_measurement_time = Some(time(self.next_measurement_time(&measurement)));
         status.measurements.push(measurement);
         let surplus = status.measurements.len().saturating_sub(KEPT);
@@ -149,8 +153,8 @@ impl Check {
 
     fn next_measurement_time(&self, last: &Measurement) -> Timestamp {
         match last.outcome {
-            Outcome::Error => saturating_add_duration(last.time.0, self.interval.min(RETRY)),
-            _ => saturating_add_duration(last.time.0, self.interval),
+            Outcome::Error => saturating_add(last.time.0, self.interval.min(RETRY)),
+            _ => saturating_add(last.time.0, self.interval),
         }
     }
 
@@ -213,7 +217,7 @@ impl Check {
         match self.spec.on_no_data.unwrap_or_default() {
             OnNoData::Pass => Outcome::Pass,
             OnNoData::Fail => Outcome::Fail,
-            _ => Outcome::NoData,
+            OnNoData::Wait => Outcome::NoData,
         }
     }
 
@@ -301,10 +305,6 @@ fn phase(status: &MetricCheckStatus) -> CheckPhase {
     } else {
         CheckPhase::Measuring
     }
-}
-
-pub(super) fn saturating_add_duration(start: Timestamp, length: SignedDuration) -> Timestamp {
-    start.checked_add(length).unwrap_or(Timestamp::MAX)
 }
 
 /// Writes a number as Prometheus does.

@@ -3,8 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::class::CheckPhase;
 use windlass_api::scoped::MetricCheck;
+use windlass_status::duration::saturating_add;
 
-use super::measure::saturating_add_duration;
 use super::{Check, StageCoverage};
 
 /// A pass still counts this long after the next measurement is due, because that measurement takes time.
@@ -46,14 +46,13 @@ impl Check {
         match status.phase {
             CheckPhase::Failed => Standing::Failed(status.message),
             _ if is_skipped => Standing::Released,
-            CheckPhase::Passed if now <= saturating_add_duration(due, GRACE) => Standing::Released,
+            CheckPhase::Passed if now <= saturating_add(due, GRACE) => Standing::Released,
             _ => {
                 // A measurement is also overdue after an outage of the hub or a change of the class. It follows at
                 // once, so a newer version must not replace the run.
-                let stuck_at = since.map_or(Timestamp::MAX, |since| {
-                    saturating_add_duration(since, STUCK_AFTER)
-                });
-                let is_overdue = saturating_add_duration(due, STUCK_AFTER) <= now;
+                let stuck_at =
+                    since.map_or(Timestamp::MAX, |since| saturating_add(since, STUCK_AFTER));
+                let is_overdue = saturating_add(due, STUCK_AFTER) <= now;
                 let overdue = is_overdue.then(|| format!("no measurement since {due}"));
                 let why = since.map(|_| status.message).or(overdue);
                 Standing::Waits { why, stuck_at }

@@ -23,7 +23,9 @@ pub(super) fn build_body(notice: &Notice, class: &str, entry: &Notification) -> 
         NotificationFormat::Slack => (JSON, chat::slack_payload(notice, entry.channel.as_deref())),
         NotificationFormat::Teams => (JSON, chat::teams_payload(notice)),
         NotificationFormat::Discord => (JSON, chat::discord_payload(notice)),
-        _ => ("application/cloudevents+json", cloud_event(notice, class)),
+        NotificationFormat::CloudEvents => {
+            ("application/cloudevents+json", cloud_event(notice, class))
+        }
     };
     let json = json.to_string();
     Body {

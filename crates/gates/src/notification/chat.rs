@@ -67,7 +67,10 @@ fn details(notice: &Notice) -> impl Iterator<Item = String> {
     let images = version.map(|it| &it.images).filter(|it| !it.is_empty());
     [
         data.message.clone(),
-        data.summary.clone(),
+        // The message of a stuck run ends with the summary.
+        data.summary
+            .clone()
+            .filter(|_| notice.event != NotificationEvent::RunStuck),
         version.and_then(|it| Some(format!("{noun} {}: {}", it.index, it.name.describe()?))),
         version.and_then(|it| it.name.link.clone()),
         images.map(|it| format!("Images: {}", text::some_of(it, NAMED_IMAGES))),

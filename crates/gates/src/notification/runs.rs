@@ -17,9 +17,10 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use windlass_api::class::{AUTO_RUN, CheckPhase, NotificationEvent as Event};
+use windlass_api::class::{CheckPhase, NotificationEvent as Event};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::registry::condition_types;
+use windlass_api::registry::keys::AUTO_RUN;
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
@@ -185,16 +186,10 @@ fn occurrence_key(run: &UpdateRun, fact: &RunEvent<'_>) -> String {
 fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>) -> CloudEventData {
     let key = ObjectKey::of(run);
     let placement = ObjectKey::namespaced(&key.namespace, &run.spec.placement_name);
-    let blocked = new
-        .blocked
-        .as_ref()
-        .filter(|_| fact.event == Event::RunStuck);
-    // A notice has the summary apart, so its message doesn't repeat that.
-    let message = blocked.and_then(|it| fact.message.strip_suffix(&format!(". {it}")));
-    let message = message.unwrap_or(&fact.message);
     let summary = match fact.event {
         Event::RollbackStarted | Event::RolledBack | Event::RunFailed => failure_cause(run, new),
-        _ => blocked.cloned(),
+        Event::RunStuck => new.blocked.clone(),
+        _ => None,
     };
     let name_if = |event| fact.name.filter(|_| fact.event == event).map(str::to_owned);
     let labels = run.metadata.labels.as_ref();
@@ -209,7 +204,7 @@ fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>)
         },
         changes: noted(condition_types::CHANGES),
         newer_version: noted(condition_types::NEWER_VERSION),
-        message: truncate_message(message),
+        message: truncate_message(&fact.message),
         summary: summary.as_deref().and_then(truncate_message),
         command: suggested_command(&key, fact),
         automatic: Some(labels.is_some_and(|labels| labels.contains_key(AUTO_RUN))),

@@ -260,7 +260,7 @@ fn slack_text_has_the_event_its_cause_and_the_next_step() {
     );
     let approve = "To approve it: `windlass run approve web-3 canary`";
     let updated = "Stage canary is updated, and the run continues only after an approval";
-    let slow = "Updating stage canary takes longer than expected: east";
+    let slow = format!("Updating stage canary takes longer than expected: east. {SUMMARY}");
     let denied = "Failed on east: the apply was denied";
     let rows: [(_, _, &[&str]); 9] = [
         (
@@ -286,7 +286,7 @@ fn slack_text_has_the_event_its_cause_and_the_next_step() {
                 show,
             ],
         ),
-        ("moving", "stuck", &["is stuck", slow, SUMMARY, show]),
+        ("moving", "stuck", &["is stuck", &slow, show]),
         (
             "moving stuck",
             "east-fails failed",

@@ -1,15 +1,28 @@
 //! When windows are open.
 
+use std::collections::BTreeMap;
+
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
 use serde_json::{Value, json};
+use windlass_gates::Class;
+use windlass_gates::windows::{Closed, ClusterStageAndLabels};
 
 use crate::class::class;
+
+fn closed_state(class: &Class, now: Timestamp) -> Option<Closed> {
+    let cluster = ClusterStageAndLabels {
+        stage: None,
+        labels: &BTreeMap::new(),
+    };
+    let windows = class.windows();
+    windows.closed_state_for(&windows.applicable_to(cluster).unwrap(), now)
+}
 
 /// `open`, `never`, or the next opening. Times are in UTC, without seconds.
 fn state(windows: &Value, now: &str) -> String {
     let class = class(&json!({"windows": windows})).unwrap();
-    match class.windows().closed(format!("{now}Z").parse().unwrap()) {
+    match closed_state(&class, format!("{now}Z").parse().unwrap()) {
         None => "open".to_owned(),
         Some(closed) => closed
             .opens_at
@@ -153,7 +166,7 @@ proptest! {
             json!({"kind": if *allows { "Allow" } else { "Deny" }, "days": [days[*day as usize]],
                 "from": format!("{from}:00"), "duration": format!("{length}h")})
         }));
-        let closed = class(&json!({"windows": specs})).unwrap().windows().closed(at(now));
+        let closed = closed_state(&class(&json!({"windows": specs})).unwrap(), at(now));
         let opening = closed.map_or(Some(at(now)), |closed| closed.opens_at);
         prop_assert_eq!(opening, (now..now + 168).find(is_open).map(at));
     }

@@ -8,9 +8,10 @@ use kube::ResourceExt;
 use serde_json::json;
 use windlass_addons::catalogue::{Catalogue, InUse, chart_spec, object_name};
 use windlass_addons::oci::{Known, KnownTags};
+use windlass_api::ObjectKey;
 use windlass_api::addon::{AddonChart, AddonRepository, ChartSpec};
 use windlass_api::collections::CollectMap;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Writer};
 use windlass_status::Digest;
 
@@ -82,13 +83,9 @@ pub(super) async fn sync_charts(
     let results: Vec<_> = writes.buffer_unordered(AT_ONCE).collect().await;
     results.into_iter().collect::<Result<(), _>>()?;
     for (_, chart) in before {
-        caches
-            .read_requests()
-            .expect_chart_deletion(&chart.name_any());
+        caches.wanted.expect_chart_deletion(&chart.name_any());
         if let Err(error) = writer.delete(&*chart).await {
-            caches
-                .read_requests()
-                .cancel_expected_deletion(&chart.name_any());
+            caches.wanted.cancel_expected_deletion(&chart.name_any());
             return Err(error);
         }
         caches.charts.observe_deleted(&chart);
@@ -122,7 +119,7 @@ pub(super) fn charts_digest(caches: &AddonCaches, repository: &str) -> Digest {
     let specs: Vec<_> = all
         .iter()
         .map(|chart| {
-            let label = chart.labels().get(labels::ADDON_REPOSITORY);
+            let label = chart.labels().get(keys::ADDON_REPOSITORY);
             json!([
                 chart.name_any(),
                 chart.spec,
@@ -148,7 +145,7 @@ fn desired_chart(
     if name.len() <= LABEL_LIMIT {
         chart
             .labels_mut()
-            .insert(labels::ADDON_REPOSITORY.to_owned(), name);
+            .insert(keys::ADDON_REPOSITORY.to_owned(), name);
     }
     chart.metadata.owner_references = Some(vec![owner_reference(repository)]);
     chart

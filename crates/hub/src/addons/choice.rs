@@ -178,9 +178,7 @@ fn explain_choice_error(
         let generation = addon.metadata.generation.unwrap_or_default();
         let uid = addon.uid().unwrap_or_default();
         let words = format!("{uid} {generation} {}", exact.text);
-        let asked_at = caches
-            .read_requests()
-            .request_read(name, &addon.name_any(), words);
+        let asked_at = caches.wanted.request_read(name, &addon.name_any(), words);
         let read = status.and_then(|status| status.last_successful_sync_time.as_ref());
         let was_read = read.is_some_and(|read| read.0 > asked_at);
         let is_read = repository.spec.suspend != Some(true)

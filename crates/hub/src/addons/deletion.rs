@@ -16,9 +16,9 @@ use windlass_addons::placed::{Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
 use windlass_api::conditions::placement_deleting;
-use windlass_api::registry::reasons;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{ObjectKey, finalizers, labels, text};
+use windlass_api::{ObjectKey, finalizers, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::pruning::may_have_dropped_objects;
@@ -46,7 +46,7 @@ impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
     /// also deletes the placed resources.
     pub(super) async fn ensure_finalizer(&self, addon: Arc<Addon>) -> Result<Arc<Addon>, ApiError> {
-        let finalizer = labels::ADDON_FINALIZER;
+        let finalizer = keys::ADDON_CLEANUP;
         match self.writer.add_finalizer(&*addon, finalizer).await {
             Ok(None) => Ok(addon),
             Ok(Some(live)) => {
@@ -108,7 +108,7 @@ impl AddonActor {
             );
             return Ok(Next::After(RECHECK));
         }
-        let ours = [labels::ADDON_FINALIZER];
+        let ours = [keys::ADDON_CLEANUP];
         if let Some(live) = self.writer.remove_finalizers(&*addon, &ours).await? {
             self.world.addons.observe(&live);
         }
@@ -165,7 +165,7 @@ impl AddonActor {
         let prefix = format!("{}=", addon.name_any());
         let is_rendered = |group: &Group| {
             let annotations = group.master.as_ref().map(|it| it.annotations());
-            let renders = annotations.and_then(|it| it.get(labels::ADDON_RENDERS));
+            let renders = annotations.and_then(|it| it.get(keys::ADDON_RENDERS));
             renders.is_some_and(|all| all.split(',').any(|it| it.starts_with(&prefix)))
         };
         in_use.chain(groups.latest()).any(|(_, it)| is_rendered(it))
@@ -212,12 +212,7 @@ impl AddonActor {
 fn deletion_wait_reason(placement: &Placement) -> Why {
     let name = placement.name_any();
     let unfinished = Readiness::reported(placement).filter(|it| it.state != State::Ready);
-    let conditions = placement.status.as_ref();
-    let conditions = conditions.and_then(|it| it.conditions.as_deref());
-    let deleting = find(
-        conditions.unwrap_or_default(),
-        placement_deleting(Scope::Cluster),
-    );
+    let deleting = find(placement.conditions(), placement_deleting(Scope::Cluster));
     let detail = deleting
         .map(|it| &it.message)
         .or(unfinished.as_ref().map(|it| &it.message))

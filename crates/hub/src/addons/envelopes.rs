@@ -11,10 +11,10 @@ use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_addons::pack::{Envelope, Mark};
 use windlass_addons::placed::{Outcome, Why};
+use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::collections::CollectMap;
-use windlass_api::registry::reasons;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::{keys, reasons};
 use windlass_cluster::{ApiError, Propagation};
 use windlass_plan::selection::renders::{content, kind_of};
 use windlass_status::digest::Digest;
@@ -110,7 +110,7 @@ async fn is_up_to_date(
 
 /// Whether an envelope has both the Addon's label, for selection, and its owner reference, for garbage collection.
 fn has_label_and_owner(meta: &DynamicObjectMeta, addon: &Addon) -> bool {
-    meta.labels().get(labels::ADDON) == Some(&addon.name_any()) && is_owned_by(meta, addon)
+    meta.labels().get(keys::ADDON) == Some(&addon.name_any()) && is_owned_by(meta, addon)
 }
 
 /// Finds an object of another owner whose name conflicts with one of the envelopes.
@@ -146,8 +146,8 @@ pub(super) async fn find_name_conflict(
 /// Whether an object was created for this Addon or for an earlier one of that name, even if it was orphaned since.
 fn was_created_for_addon<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     let owners = object.owner_references();
-    let is_marked = object.labels().get(labels::ADDON) == Some(&addon.name_any())
-        && object.annotations().contains_key(labels::ADDON_RENDER);
+    let is_marked = object.labels().get(keys::ADDON) == Some(&addon.name_any())
+        && object.annotations().contains_key(keys::ADDON_RENDER);
     owners.iter().any(|owner| has_same_name(owner, addon)) || (owners.is_empty() && is_marked)
 }
 
@@ -284,7 +284,7 @@ async fn write_one(
     let known = actor.world.addons.envelope(namespaced, &key_of(listed));
     // The envelope may already be written, if the hub crashed or a later write failed.
     let is_marked = |meta: &Arc<DynamicObjectMeta>| {
-        let marks = [labels::ADDON_RENDER, labels::ADDON_PARTS];
+        let marks = [keys::ADDON_RENDER, keys::ADDON_PARTS];
         marks
             .iter()
             .all(|mark| meta.annotations().get(*mark) == object.annotations().get(*mark))
@@ -367,7 +367,7 @@ pub(super) async fn prune(
             .await?;
         tracing::info!(
             name,
-            label = labels::ADDON,
+            label = keys::ADDON,
             "an envelope of an earlier render is removed"
         );
     }

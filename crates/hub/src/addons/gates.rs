@@ -7,14 +7,13 @@ use kube::ResourceExt;
 use windlass_addons::placed::{Message, Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
-use windlass_api::class::{
-    CLASS, DEPENDS_ON, GateCondition, GateReason, class_of, dependencies_of,
-};
+use windlass_api::class::{GateCondition, GateReason, class_of, dependencies_of};
 use windlass_api::conditions::Status;
-use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
+use windlass_api::registry::keys::{CLASS, DEPENDS_ON};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Placement;
 
@@ -138,11 +137,7 @@ pub(super) fn available_render_state(
         _ => false,
     });
     blocker.unwrap_or_else(|| {
-        let conditions = placement
-            .status
-            .as_ref()
-            .and_then(|it| it.conditions.as_deref());
-        if let Some(closed) = first_closed_gate(placement, conditions.unwrap_or_default()) {
+        if let Some(closed) = first_closed_gate(placement, placement.conditions()) {
             message.append(&closed.message);
         }
         Placed::Available(message)
@@ -174,10 +169,7 @@ pub(super) fn append_obstacle_messages(placement: &Placement, mut placed: Placed
         Placed::Waits(why) | Placed::Refused(why) => &mut why.message,
         _ => return placed,
     };
-    let conditions = placement
-        .status
-        .iter()
-        .flat_map(|it| it.conditions.iter().flatten());
+    let conditions = placement.conditions().iter();
     for obstacle in conditions.filter(|it| is_relevant_when_available(it)) {
         if !message.full.contains(&obstacle.message) {
             message.append(&obstacle.message);
@@ -203,7 +195,7 @@ fn first_closed_gate(placement: &Placement, all: &[windlass_api::Condition]) -> 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use windlass_api::class::AUTO_RUN_RECORD;
+    use windlass_api::registry::keys::AUTO_RUN_RECORD;
 
     use super::*;
 

@@ -3,7 +3,8 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use windlass_api::addon::Addon;
-use windlass_api::{finalizers, labels};
+use windlass_api::finalizers;
+use windlass_api::registry::keys;
 
 use crate::owner::owner_reference;
 
@@ -31,5 +32,5 @@ pub(super) fn remove_owner_reference<K: ResourceExt>(object: &mut K, addon: &Add
 
 /// Whether the deletion of an Addon waits for the hub.
 pub(super) fn has_hub_finalizer(addon: &Addon) -> bool {
-    finalizers::has(addon, labels::ADDON_FINALIZER)
+    finalizers::has(addon, keys::ADDON_CLEANUP)
 }

@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_addons::placed::{Outcome, Placed, Why};
+use windlass_api::ObjectKey;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::registry::keys::ADDON;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::selection::renders::kind_of;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
+use super::gates;
 use super::owner::{has_hub_finalizer, has_same_name, is_owned_by};
-use super::{gates, rendering};
 use crate::caches::addons::addon_placement_name;
 use crate::owner::owner_reference;
 use crate::world::World;
@@ -93,7 +94,7 @@ pub(super) async fn ensure_placement(
     let added = ["policy", "strategy"]
         .iter()
         .any(|field| should.get(field).is_none() && is.get(field).is_some());
-    let waits = |of: &BTreeMap<String, String>| of.contains_key(labels::DELETION_CONFIRMED);
+    let waits = |of: &BTreeMap<String, String>| of.contains_key(keys::DELETION_CONFIRMED);
     if is_owned
         && live.annotations().get(keys::ADDON_ASKED) == asked
         && waits(live.annotations()) == waits(wanted.annotations())
@@ -105,7 +106,7 @@ pub(super) async fn ensure_placement(
     let mut changed: Placement = (*live).clone();
     changed.spec = wanted.spec;
     changed.metadata.owner_references = wanted.metadata.owner_references;
-    changed.annotations_mut().remove(labels::DELETION_CONFIRMED);
+    changed.annotations_mut().remove(keys::DELETION_CONFIRMED);
     changed
         .annotations_mut()
         .extend(wanted.metadata.annotations.unwrap_or_default());
@@ -131,7 +132,7 @@ fn handle_write_result(
 /// not deleted with that Addon.
 fn is_from_earlier_addon(placement: &Placement, addon: &Addon) -> bool {
     let mut owners = placement.owner_references().iter();
-    placement.labels().get(labels::ADDON) == Some(&addon.name_any())
+    placement.labels().get(keys::ADDON) == Some(&addon.name_any())
         && placement.annotations().contains_key(keys::ADDON_ASKED)
         && owners.all(|owner| has_same_name(owner, addon))
 }
@@ -153,7 +154,7 @@ pub(super) fn desired_placement(
         "selectionScope": "NamespaceWithResourceSelectors",
     })];
     // No placement creates or deletes a reserved namespace. Its objects are in ClusterResourceEnvelopes.
-    selectors.retain(|_| !rendering::is_in_reserved_namespace(addon, filter));
+    selectors.retain(|_| !filter.is_reserved(&addon.spec.namespace));
     let mut kinds: Vec<_> = envelopes
         .iter()
         .map(|envelope| kind_of(envelope).kind)
@@ -163,7 +164,7 @@ pub(super) fn desired_placement(
     for kind in kinds {
         selectors.push(json!({
             "group": windlass_api::PLACEMENT_GROUP, "version": windlass_api::STORAGE_VERSION, "kind": kind,
-            "labelSelector": {"matchLabels": {labels::ADDON: addon.name_any()}},
+            "labelSelector": {"matchLabels": {ADDON: addon.name_any()}},
         }));
     }
     let mut placement = Placement::new(name, Default::default());
@@ -176,14 +177,11 @@ pub(super) fn desired_placement(
     let asked = Digest::of_json(&json!(placement.spec)).to_string();
     let mut annotations = BTreeMap::from([(keys::ADDON_ASKED.to_owned(), asked)]);
     if has_hub_finalizer(addon) {
-        annotations.insert(labels::DELETION_CONFIRMED.to_owned(), "false".to_owned());
+        annotations.insert(keys::DELETION_CONFIRMED.to_owned(), "false".to_owned());
     }
     placement.metadata.annotations = Some(annotations);
     gates::copy_gate_annotations(addon, &mut placement);
-    placement.metadata.labels = Some(BTreeMap::from([(
-        labels::ADDON.to_owned(),
-        addon.name_any(),
-    )]));
+    placement.metadata.labels = Some(BTreeMap::from([(keys::ADDON.to_owned(), addon.name_any())]));
     placement.metadata.owner_references = Some(vec![owner_reference(addon)]);
     placement
 }

@@ -2,8 +2,9 @@
 
 use kube::ResourceExt;
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, RenderedEnvelope};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_plan::selection::renders::content;
 
@@ -47,8 +48,8 @@ impl AddonActor {
             envelopes = self.contents.objects(group).await?;
             envelopes.retain(|it| {
                 let metadata = &it["metadata"];
-                metadata["labels"][labels::ADDON] == addon.name_any()
-                    && metadata["annotations"][labels::ADDON_VOUCHED].is_string()
+                metadata["labels"][keys::ADDON] == addon.name_any()
+                    && metadata["annotations"][keys::ADDON_VOUCHED].is_string()
             });
         }
         let data = envelopes

@@ -3,17 +3,18 @@
 pub(super) mod running;
 
 use kube::ResourceExt;
-use windlass_addons::placed::{CLUSTER_UNREACHABLE, Placed, Why};
+use windlass_addons::placed::{Placed, Why};
 use windlass_aggregator::readiness::{Readiness, is_summary};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::Addon;
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::placement::{PerClusterPlacementStatus, PlacementStatus, RolloutStrategyType};
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::registry::reasons::{CLUSTER_UNREACHABLE, READY_WHERE_REACHABLE};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{Condition, ObjectKey, labels};
+use windlass_api::{Condition, ObjectKey};
 use windlass_plan::removal::selected;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::rollout_type;
@@ -64,7 +65,7 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
 
 /// What an automatic run waits for. The placement's observed index lags until the run has updated every cluster.
 fn auto_run_progress(placement: &Placement) -> Option<Placed> {
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let conditions = placement.conditions();
     let reason = GateReason::RunInProgress.as_str();
     let run = conditions
         .iter()
@@ -88,7 +89,7 @@ fn latest_snapshot_state(
     groups.latest().map(|(index, group)| {
         let master = group.master.as_ref();
         let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
-        let named = annotations.and_then(|all| all.get(labels::ADDON_RENDERS));
+        let named = annotations.and_then(|all| all.get(keys::ADDON_RENDERS));
         let wanted = format!("{}={render}", addon.name_any());
         let holds = named.is_some_and(|named| named.split(',').any(|one| one == wanted));
         (index, holds)
@@ -102,17 +103,16 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
         return Placed::Progressing(subject.sentence("is being deleted."));
     }
     let reported = placement.status.as_ref();
-    let scheduled =
-        reported.and_then(|reported| condition_by_suffix(reported, condition_types::SCHEDULED));
-    if let Some((Status::False, reason, message)) = scheduled
-        && reason == Reason::InvalidResourceSelectors.as_str()
+    let scheduled = find(placement.conditions(), placement_scheduled(Scope::Cluster));
+    if let Some(failed) = scheduled.filter(|it| status(it) == Status::False)
+        && failed.reason == Reason::InvalidResourceSelectors.as_str()
     {
-        return Placed::Failed(subject.quote(message));
+        return Placed::Failed(subject.quote(&failed.message));
     }
     let Some((index, true)) = latest else {
         // Explain why the placement selects nothing new, for example because it omits an envelope.
         let why = match scheduled {
-            Some((Status::Unknown, _, message)) => format!(": {message}"),
+            Some(it) if status(it) == Status::Unknown => format!(": {}", it.message),
             _ => ".".to_owned(),
         };
         return Placed::Progressing(
@@ -120,9 +120,7 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
         );
     };
     let observed = reported.and_then(|reported| reported.observed_resource_index.as_deref());
-    let conditions = reported
-        .and_then(|reported| reported.conditions.as_deref())
-        .unwrap_or_default();
+    let conditions = placement.conditions();
     let is_old = |condition: &Condition| {
         condition.observed_generation != placement.metadata.generation
             && (is_rollout_step(condition) || is_summary(condition))
@@ -281,17 +279,6 @@ fn is_rollout_step(condition: &Condition) -> bool {
     let mut stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
     condition.type_ == placement_scheduled(Scope::Cluster)
         || stages.any(|stage| condition.type_ == stage.placement_type(Scope::Cluster))
-}
-
-/// The condition of a ClusterResourcePlacement whose type has this ending.
-fn condition_by_suffix<'a>(
-    reported: &'a PlacementStatus,
-    ending: &str,
-) -> Option<(Status, &'a str, &'a str)> {
-    let all = reported.conditions.as_deref().unwrap_or_default();
-    let type_ = format!("ClusterResourcePlacement{ending}");
-    let found = find(all, &type_)?;
-    Some((status(found), &found.reason, &found.message))
 }
 
 #[cfg(test)]

@@ -124,7 +124,7 @@ impl AddonActor {
     fn forget(&self, name: &str) {
         self.tried.lock().remove(name);
         self.seen.forget(name);
-        self.world.addons.read_requests().forget_addon(name);
+        self.world.addons.wanted.forget_addon(name);
         // The content of these envelopes no longer belongs to a render, although the envelopes have not changed.
         for (namespaced, meta) in self.world.addons.envelopes_of(name) {
             let envelope = envelopes::status_entry_without_digest(namespaced, &meta);

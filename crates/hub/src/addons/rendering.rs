@@ -180,7 +180,7 @@ impl AddonActor {
             return waits(reasons::REPOSITORY_NOT_FOUND, message);
         };
         let lookup =
-            source::resolve_source_cached(&self.world.addons, &self.writer, &repository).await?;
+            source::resolve_source(Some(&self.world.addons), &self.writer, &repository).await?;
         let source: Source = match lookup {
             Ok(found) => found.source,
             Err(problem) => {
@@ -355,10 +355,6 @@ fn refusal(filter: &ApiFilter, permitted: &[String], object: &Value) -> Option<S
     (!is_named).then(|| format!("{why}; allow it in spec.reservedNamespaces"))
 }
 
-pub(super) fn is_in_reserved_namespace(addon: &Addon, filter: &ApiFilter) -> bool {
-    filter.is_reserved(&addon.spec.namespace)
-}
-
 /// Why an Addon can't be installed into its namespace.
 pub(super) fn check_target_namespace(addon: &Addon, filter: &ApiFilter) -> Option<Why> {
     let namespace = &addon.spec.namespace;
@@ -369,7 +365,7 @@ pub(super) fn check_target_namespace(addon: &Addon, filter: &ApiFilter) -> Optio
         .flatten()
         .any(|it| it == namespace);
     let advice = match (is_hub_namespace(namespace), is_listed) {
-        _ if !is_in_reserved_namespace(addon, filter) => return None,
+        _ if !filter.is_reserved(namespace) => return None,
         (true, _) => {
             "so nothing can be placed in it; create the Addon again with another namespace"
         }

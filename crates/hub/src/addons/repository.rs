@@ -8,15 +8,16 @@ use std::sync::Arc;
 use jiff::SignedDuration;
 use kube::ResourceExt;
 use parking_lot::Mutex;
-use windlass_addons::catalogue::{InUse, Skipped};
+use windlass_addons::catalogue::{InUse, Skipped, Validators};
 use windlass_addons::evaluate::{
     Attempt, Credentials, Decision, Found, Inputs, Internal, evaluate,
 };
-use windlass_addons::helm::Validators;
+
 use windlass_addons::oci::KnownTags;
 use windlass_addons::{Before, Reading, Source, schedule};
+use windlass_api::ObjectKey;
 use windlass_api::addon::{AddonRepository, RepositoryStatus};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::keys;
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Writer, clock, testing};
 use windlass_status::Digest;
@@ -72,11 +73,11 @@ impl RepositoryActor {
         else {
             // The API server deletes the AddonCharts, because the repository owns them.
             self.last.lock().remove(name);
-            caches.read_requests().forget_repository(name);
+            caches.wanted.forget_repository(name);
             return Ok(Next::Event);
         };
         let (source, config, credentials) =
-            match source::resolve_source_cached(caches, &self.writer, &repository).await? {
+            match source::resolve_source(Some(caches), &self.writer, &repository).await? {
                 Ok(found) => (Some(found.source), None, found.credentials),
                 Err(SourceError::Config(fault, message)) => {
                     (None, Some((fault, message)), Credentials::None)
@@ -86,7 +87,7 @@ impl RepositoryActor {
                 }
             };
         let current = repository.status.clone().unwrap_or_default();
-        let request = repository.annotations().get(labels::SYNC_REQUESTED_AT);
+        let request = repository.annotations().get(keys::SYNC_REQUESTED_AT);
         let mut inputs = Inputs {
             generation: repository.metadata.generation.unwrap_or_default(),
             now: clock::now(),
@@ -103,7 +104,7 @@ impl RepositoryActor {
         };
         // After a failure, the next read is a full one, at the regular time.
         let fails = current.consecutive_fetch_failures.unwrap_or_default() > 0;
-        let pending_read = caches.read_requests().pending_read(name);
+        let pending_read = caches.wanted.pending_read(name);
         let wanted = !inputs.suspended && !fails && pending_read.is_some();
         let forced =
             request.is_some_and(|at| current.last_handled_sync_request.as_ref() != Some(at));
@@ -118,7 +119,7 @@ impl RepositoryActor {
         self.write_status(&repository, &status).await?;
         // Complete the request only now. Otherwise a failure that was not recorded would cancel it.
         if let Some(pending_read) = pending_read.filter(|_| inputs.attempt != Attempt::None) {
-            caches.read_requests().complete_read(name, pending_read);
+            caches.wanted.complete_read(name, pending_read);
         }
         Ok(match requeue_after {
             Some(delay) => Next::After(delay.unsigned_abs()),

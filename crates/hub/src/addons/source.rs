@@ -38,15 +38,7 @@ impl SourceError {
 
 /// Builds the source from a repository's spec and Secrets. A temporary failure to read a Secret is returned as an API
 /// error, because it says nothing about the repository.
-pub(super) async fn resolve_source_cached(
-    caches: &AddonCaches,
-    writer: &Writer,
-    repository: &AddonRepository,
-) -> Result<Result<ResolvedChartSource, SourceError>, ApiError> {
-    resolve_source(Some(caches), writer, repository).await
-}
-
-/// As [`resolve_source_cached`]. The caches, if there are any, save the request for a missing Secret.
+/// The caches, if there are any, save the request for a missing Secret.
 pub(super) async fn resolve_source(
     caches: Option<&AddonCaches>,
     writer: &Writer,

@@ -11,34 +11,30 @@ use crate::caches::addons::addon_placement_name;
 /// The placement that a message is about.
 pub(super) struct PlacementSubject {
     name: String,
-    /// The Addon for which the hub has created it.
-    owner: Option<String>,
+    /// The hub has created it for an Addon.
+    is_own: bool,
 }
 
 impl PlacementSubject {
     pub(super) fn of(placement: &Placement) -> Self {
-        let owner = placement
-            .owner_references()
-            .iter()
-            .find(|it| it.kind == "Addon");
+        let owners = placement.owner_references();
         Self {
             name: placement.name_any(),
-            owner: owner.map(|it| it.name.clone()),
+            is_own: owners.iter().any(|it| it.kind == "Addon"),
         }
     }
 
     pub(super) fn of_addon(addon: &Addon) -> Self {
-        let is_own = addon.spec.placement.reference.is_none();
         Self {
             name: addon_placement_name(addon),
-            owner: is_own.then(|| addon.name_any()),
+            is_own: addon.spec.placement.reference.is_none(),
         }
     }
 
     /// A sentence that starts with the placement.
     pub(super) fn sentence(&self, rest: &str) -> Message {
         let mut message = Message::from(format!("ClusterResourcePlacement {} {rest}", self.name));
-        if self.owner.is_some() {
+        if self.is_own {
             message.plain = format!("Its placement {rest}");
         }
         message
@@ -52,12 +48,15 @@ impl PlacementSubject {
         }
     }
 
-    /// Adds the command that shows the details.
+    /// Adds the command that shows the details. For its own placement, the status of an Addon has them already.
     pub(crate) fn with_hint(&self, message: &Message) -> Message {
-        let app = self.owner.as_ref().unwrap_or(&self.name);
+        let hinted = |text| format!("{text}; see windlass status {}", self.name);
         Message {
-            full: format!("{}; see windlass status {}", message.full, self.name),
-            plain: format!("{}; see windlass status {app}", message.plain),
+            full: hinted(&message.full),
+            plain: match self.is_own {
+                true => message.plain.clone(),
+                false => hinted(&message.plain),
+            },
         }
     }
 }
@@ -68,21 +67,17 @@ mod tests {
 
     #[test]
     fn summary_names_only_a_placement_of_the_user() {
-        for (owner, sentence, quote) in [
+        for (is_own, sentence, quote) in [
+            (true, "Its placement waits", "Slow"),
             (
-                Some("web"),
-                "Its placement waits",
-                "Slow; see windlass status web",
-            ),
-            (
-                None,
+                false,
                 "ClusterResourcePlacement p waits",
                 "Slow; see windlass status p",
             ),
         ] {
             let subject = PlacementSubject {
                 name: "p".to_owned(),
-                owner: owner.map(str::to_owned),
+                is_own,
             };
             assert_eq!(subject.sentence("waits").plain, sentence);
             let quoted = subject.with_hint(&subject.quote("Slow"));

@@ -16,16 +16,17 @@ use parking_lot::Mutex;
 use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
-use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names, values};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, names, values};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
 use self::last_renders::LastRenders;
+use super::BY_PLACEMENT;
 use crate::caches::{indexed_options, unindexed_options};
 use crate::queues::{Queues, enqueue};
 
@@ -33,8 +34,6 @@ use crate::queues::{Queues, enqueue};
 pub(crate) const BY_SECRET: &str = "secret";
 /// Index of AddonCharts and Addons: their repository.
 pub(crate) const BY_REPOSITORY: &str = "repository";
-/// Index of Addons: their placement.
-pub(crate) const BY_PLACEMENT: &str = "placement";
 /// Index of envelopes: the Addon in their label.
 pub(crate) const BY_ADDON: &str = "addon";
 
@@ -141,9 +140,9 @@ impl AddonCaches {
             caches.start(
                 name,
                 Api::<DynamicObjectMeta>::all_with(client.clone(), &ApiResource::from_gvk(&kind)),
-                all().labels(labels::ADDON),
+                all().labels(keys::ADDON),
                 indexed_options(triggers.envelope(), BY_ADDON, |meta| {
-                    let addon = meta.labels().get(labels::ADDON);
+                    let addon = meta.labels().get(keys::ADDON);
                     addon.cloned().into_iter().collect()
                 }),
             )
@@ -249,7 +248,7 @@ impl AddonCaches {
         let owner = owners.find(|it| it.kind == "Addon")?;
         let addon = self.of_actors.get(&ObjectKey::cluster(&owner.name))?;
         let is_awaited = addon.metadata.deletion_timestamp.is_some()
-            && windlass_api::finalizers::has(&*addon, labels::ADDON_FINALIZER);
+            && windlass_api::finalizers::has(&*addon, keys::ADDON_CLEANUP);
         (is_awaited && addon.metadata.uid.as_ref() == Some(&owner.uid)).then_some(addon)
     }
 
@@ -303,11 +302,6 @@ impl AddonCaches {
             metadata: live.metadata.clone(),
             _phantom: std::marker::PhantomData,
         });
-    }
-
-    /// Repositories that must be read before their normal time.
-    pub(crate) fn read_requests(&self) -> &Wanted {
-        &self.wanted
     }
 }
 

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, Cache, version};
 use windlass_plan::selection::chosen::Meta;
-use windlass_plan::selection::local::CERTIFICATE;
+use windlass_render::added::CERTIFICATE;
 
 /// Maximum number of objects in one answer.
 const PAGE: u32 = 500;

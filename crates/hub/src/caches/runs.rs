@@ -9,7 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::names::is_name;
 use windlass_api::run::RunState;
-use windlass_api::scoped::{ApprovalRequest, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{ApprovalRequest, Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
@@ -27,7 +27,7 @@ const BY_RUN: &str = "run";
 /// Provides the change handlers for update runs and approval requests.
 pub trait Triggers {
     /// Handles changes of update runs.
-    fn run(&self) -> OnChange<UpdateRun>;
+    fn run(&self, bindings: &ScopedCache<Binding>) -> OnChange<UpdateRun>;
     /// Handles changes of approval requests.
     fn approval_request(&self, runs: &ScopedCache<UpdateRun>) -> OnChange<ApprovalRequest>;
 }
@@ -42,7 +42,12 @@ pub struct Runs {
 impl Runs {
     /// Starts the watches.
     #[must_use]
-    pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
+    pub fn start(
+        client: &Client,
+        caches: &CacheSet,
+        triggers: &impl Triggers,
+        bindings: &ScopedCache<Binding>,
+    ) -> Self {
         let runs = ScopedCache::start("update runs", client, caches, || CacheOptions {
             indexes: vec![
                 Index {
@@ -54,7 +59,7 @@ impl Runs {
                     values: |run| overrides_of(run).iter().map(ObjectKey::to_string).collect(),
                 },
             ],
-            on_change: triggers.run(),
+            on_change: triggers.run(bindings),
             ..CacheOptions::default()
         });
         let requests = ScopedCache::start("approval requests", client, caches, || {

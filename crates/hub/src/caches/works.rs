@@ -11,7 +11,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 use windlass_api::pull::InternalMemberCluster;
 use windlass_api::{ObjectKey, Time, labels, names};
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock, version};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, version};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};
 
@@ -206,10 +206,7 @@ fn internal_cluster_options(
             };
             // Deleting the InternalMemberCluster does not count as a heartbeat.
             if let Some(agent) = &change.new {
-                let now = Moment {
-                    instant: clock::monotonic(),
-                    time: clock::now(),
-                };
+                let now = Moment::now();
                 let mut last_heartbeat = last_heartbeat.entry(cluster.to_owned()).or_default();
                 // A restore has brought this heartbeat back, so it is no sign of life.
                 if version(&**agent) < change.old.as_deref().and_then(version) {

@@ -212,10 +212,7 @@ impl CheckActor {
 
     /// When this process began to lead. The hub may have been restored before, and the clusters may run a later version.
     fn leads_since(&self) -> Moment {
-        *self.leads_since.get_or_init(|| Moment {
-            instant: clock::monotonic(),
-            time: clock::now(),
-        })
+        *self.leads_since.get_or_init(Moment::now)
     }
 
     fn awaits_version_confirmation(&self, subject: &CheckTarget<'_>) -> bool {

@@ -19,7 +19,6 @@ use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
-use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::metric_check_name;
 use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, MeasuredStages};
@@ -196,7 +195,7 @@ impl<'a> CheckTarget<'a> {
             || available_condition(binding)
                 .is_some_and(|it| it.last_transition_time.0 < leads_since);
         match world.cluster(name).filter(|_| is_inherited) {
-            Some(cluster) if !is_push(&cluster) => match world.pull.last_heartbeat(name).at() {
+            Some(cluster) if !cluster.is_push() => match world.pull.last_heartbeat(name).at() {
                 Some(_) => VersionConfirmation::Unobtainable,
                 None => VersionConfirmation::Awaited,
             },
@@ -207,8 +206,7 @@ impl<'a> CheckTarget<'a> {
 }
 
 fn available_condition(binding: &Binding) -> Option<&Condition> {
-    let all = binding.status.as_ref()?.conditions.as_deref()?;
-    conditions::find(all, Stage::Available.as_str())
+    conditions::find(binding.conditions(), Stage::Available.as_str())
 }
 
 /// Whether the Pods that serve may be those of an earlier version, as while a restored cluster is repaired.

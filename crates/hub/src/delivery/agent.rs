@@ -37,8 +37,8 @@ use super::pull::desired_works;
 use super::remove::unreachable_wait_message;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
+use crate::members::status::conditions_of;
 use crate::pull::deliver::is_report_diff;
-use crate::pull::desired_state::DesiredStateWriter;
 
 /// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);
@@ -89,8 +89,8 @@ impl Delivery {
         let version = Version::new(digest, &sending.manifests, places, known);
         let desired_state = self.build_desired_state(sending, version, &desired, &plan);
         match self
-            .desired_state_writer()
-            .write(&desired, &plan, &desired_state.text())
+            .pull
+            .write_for_agent(&desired, &plan, &desired_state.text())
             .await
         {
             Ok(true) => self.pull.expect_report(&ObjectKey::of(&**binding)),
@@ -110,7 +110,7 @@ impl Delivery {
                 if matches!(report.state, State::Delivered(_)) {
                     let mut surplus = self.world.pull.works_of(cluster, &content.placement);
                     surplus.retain(|work| plan.items.iter().all(|it| it.name != work.name_any()));
-                    self.desired_state_writer().delete(&surplus).await?;
+                    self.pull.withdraw(&surplus).await?;
                 }
                 let report = report.into_report(cluster, &sending.manifests);
                 let next = self
@@ -141,9 +141,7 @@ impl Delivery {
         let is_outdated = placement.metadata.deletion_timestamp.is_some()
             || reported_copy(head).is_some()
             || requested != limits(&strategy, &ignored(placement), level(placement));
-        self.desired_state_writer()
-            .set_paused(head, is_outdated)
-            .await
+        self.pull.set_paused(head, is_outdated).await
     }
 
     fn build_desired_state(
@@ -247,11 +245,7 @@ impl Delivery {
     /// What a removal waits for, if the agent is silent or reports that its cluster does not answer.
     fn outage_wait_reason(&self, cluster: &str, mode: RemovalMode) -> Option<RemovalWait> {
         let is_unhealthy = self.world.cluster(cluster).is_some_and(|known| {
-            let conditions = known
-                .status
-                .as_ref()
-                .and_then(|it| it.conditions.as_deref());
-            let healthy = find(conditions.unwrap_or_default(), condition_types::HEALTHY);
+            let healthy = find(conditions_of(&known), condition_types::HEALTHY);
             healthy.is_some_and(|it| status(it) == Status::False)
         });
         let why = match self.members.is_agent_silent(cluster) {
@@ -294,13 +288,13 @@ impl Delivery {
         let before = self.first_work(&desired, &plan);
         match &before {
             Some(head) => {
-                self.desired_state_writer()
+                self.pull
                     .set_desired_state(head, &binding.name_any(), &desired_state)
                     .await?;
             }
             None => drop(
-                self.desired_state_writer()
-                    .write(&desired, &plan, &desired_state)
+                self.pull
+                    .write_for_agent(&desired, &plan, &desired_state)
                     .await?,
             ),
         }
@@ -332,12 +326,7 @@ impl Delivery {
         if let Some(question) = &report.question {
             let answer = answer_agent_question(question, wants).await;
             again = next_check(&answer, wants.placement());
-            if self
-                .desired_state_writer()
-                .write_answer(head, &answer)
-                .await?
-                && question.is_open
-            {
+            if self.pull.write_answer(head, &answer).await? && question.is_open {
                 self.pull.expect_report(&key);
             }
             // The next report follows in a moment, so this one is not worth a write.
@@ -383,14 +372,6 @@ impl Delivery {
             false => Rival::Loses,
         });
         parent
-    }
-
-    pub(super) fn desired_state_writer(&self) -> DesiredStateWriter<'_> {
-        DesiredStateWriter {
-            caches: &self.world.pull,
-            writer: &self.writer,
-            packs: &self.packs,
-        }
     }
 }
 

@@ -97,13 +97,12 @@ impl Delivery {
         &self,
         binding: &Binding,
         digest: Digest,
-        error: &ApiError,
+        why: &str,
     ) -> Result<(), ApiError> {
         let terms = self.clock_inputs(binding);
 
-        match terms.after_transient_error(binding, digest, error.message()) {
+        match terms.after_transient_error(binding, digest, why) {
             Some(mut status) => {
-                status.running = binding.status.as_ref().and_then(|it| it.running.clone());
                 self.set_app_overrides(binding, &mut status);
                 let is_known = has_timed_out(&status);
                 self.put_status(binding, status, is_known).await

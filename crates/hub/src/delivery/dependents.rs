@@ -17,7 +17,6 @@ use windlass_plan::removal::{
 
 use super::{Delivery, placement_key_of};
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
-use crate::world::CachedPlacements;
 
 /// The bindings that wait for the removal of each binding. Clones share them.
 pub(super) type RemovalWaiters = Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>;
@@ -30,7 +29,7 @@ impl Delivery {
         let known = self.world.cluster(cluster)?;
         let depends = |placement: &Arc<Placement>| {
             // Placements in a cycle have no dependencies, so they don't wait for each other.
-            let direct = || resolve(placement, &CachedPlacements(&self.world)).unwrap_or_default();
+            let direct = || resolve(placement, &self.world).unwrap_or_default();
             dependencies_of(&**placement).next().is_some()
                 && direct().iter().any(|it| ObjectKey::of(&**it) == own)
         };

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::conditions::Stage;
 use windlass_api::names::master_snapshot;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::worker::Next;
@@ -146,7 +147,7 @@ impl Delivery {
         }
         let works = self.world.pull.works_of(cluster, &placement);
         if let Some(head) = works.iter().find(|it| it.order().is_some()) {
-            self.desired_state_writer().set_paused(head, true).await?;
+            self.pull.set_paused(head, true).await?;
         }
         self.report_found_copy(binding, copy).await
     }
@@ -167,7 +168,7 @@ impl Delivery {
         let index = works
             .iter()
             .filter(|it| it.metadata.creation_timestamp < binding.metadata.creation_timestamp)
-            .filter(|it| it.mark(labels::PLACEMENT_UID) == Some(&desired.placement_uid))
+            .filter(|it| it.mark(keys::PLACEMENT_UID) == Some(&desired.placement_uid))
             .find_map(|it| it.mark(labels::PARENT_SNAPSHOT_INDEX)?.parse::<u64>().ok());
         // Other counts of divided replicas are no other version.
         let index = index.filter(|it| *it != desired.index || sending.replica_counts().is_none());

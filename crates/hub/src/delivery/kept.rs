@@ -189,6 +189,6 @@ impl Delivery {
             return Ok(());
         };
         works.swap(0, head);
-        self.desired_state_writer().delete(&works).await
+        self.pull.withdraw(&works).await
     }
 }

@@ -24,6 +24,7 @@ use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::Manifest;
 use windlass_render::sync::ApplyTerms;
+use windlass_status::digest::Digest;
 
 use super::health_rules::BindingHealthRules;
 use super::{Delivery, PreparedDelivery};
@@ -166,6 +167,20 @@ impl Delivery {
             effect,
             digest,
             rules,
+        }))
+    }
+
+    /// The digest of what a binding asks for; none without its snapshot. Unlike [`Self::prepare`], it writes nothing.
+    pub(super) async fn desired_digest_of(
+        &self,
+        binding: &Binding,
+    ) -> Result<Option<Digest>, ApiError> {
+        let namespace = ObjectKey::of(binding).namespace;
+        let master = ObjectKey::namespaced(&namespace, &binding.spec.resource_snapshot_name);
+        Ok(self.contents.get(&master).await?.map(|content| {
+            let effect = permission::granted(binding)
+                .unwrap_or_else(|| self.apply_overrides(binding, &content).effect);
+            desired_digest(binding, &content.hash, effect)
         }))
     }
 

@@ -67,7 +67,7 @@ impl Delivery {
         desired.strategy = strategy_for_kubefleet(sending);
         desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
-        let used = UsedConfig::of(&self.pull.caches().works_of(cluster, &content.placement));
+        let used = UsedConfig::of(&self.world.pull.works_of(cluster, &content.placement));
         used.iter().for_each(|it| it.mark(&mut desired));
         if let Some(copy) = self.find_copy_in_works(sending, &desired).await? {
             return self.report_found_copy(binding, &copy).await;
@@ -77,25 +77,22 @@ impl Delivery {
         }
         let key = ObjectKey::of(&**binding);
         let wants = self.wants_for_version(sending);
-        let (mut vetted, verdicts) = self
+        let (mut desired, verdicts) = self
             .add_undeletable_objects(cluster, desired, &wants)
             .await?;
-        let services = Box::pin(self.check_services(sending, &vetted.desired)).await?;
+        let services = Box::pin(self.check_services(sending, &desired)).await?;
         let binding = &*services.binding;
         let used = self
             .pull
-            .advance_restarts(cluster, placement, used, &mut vetted.desired)
+            .advance_restarts(cluster, placement, used, &mut desired)
             .await?;
         let used = match used {
             Ok(used) => used,
             Err(why) => return self.report_withheld_version(sending, why).await,
         };
-        let delivered = self
-            .pull
-            .deliver_vetted(&key, cluster, &vetted, &used)
-            .await;
+        let delivered = self.pull.write_works(&key, cluster, &desired, &used).await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
-            report_deletions(&wants, &vetted.permits);
+            report_deletions(&wants, &verdicts.permits);
         }
         match delivered {
             Ok(Delivered::NotPrepared) => Ok(Next::Event),
@@ -106,10 +103,10 @@ impl Delivery {
             }
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
             Ok(Delivered::Reported(reading)) => {
-                let data = verdicts.report_with_holders(&vetted.desired, binding);
+                let data = verdicts.report_with_holders(&desired, binding);
                 let binding = &*self.record_data(binding, Some(&data)).await?;
                 let copied = if self.is_mirrored(&content.placement) {
-                    let works = self.pull.current(cluster, &vetted.desired);
+                    let works = self.pull.current(cluster, &desired);
                     let statuses = report_back::of_works(&works, manifests);
                     let placed = shares::counted(binding, &content.manifests);
                     Some(
@@ -122,7 +119,7 @@ impl Delivery {
                 };
                 let differing = match reading.diffed.is_empty() {
                     true => Vec::new(),
-                    false => self.pull.current(cluster, &vetted.desired),
+                    false => self.pull.current(cluster, &desired),
                 };
                 let (about, is_complete) = (About::Given(digest, content), reading.is_complete);
                 let awaited = self.first_with_status_subresource(manifests).await?;
@@ -155,11 +152,7 @@ impl Delivery {
                         .await?
                     }
                 };
-                let next = match copied {
-                    Some(Err(error)) => Next::Backoff(error.retry_after()),
-                    Some(Ok((_, Some(again)))) => Next::After(again),
-                    Some(Ok((_, None))) | None => Next::Event,
-                };
+                let next = mirror::next_round(copied.as_ref());
                 Ok(next.sooner(late).sooner(pending).sooner(verdicts.retry))
             }
             Err(error) => self.handle_work_write_error(binding, digest, error).await,

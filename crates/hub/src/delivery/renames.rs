@@ -78,7 +78,7 @@ impl Delivery {
             }
         }
         let successor = self.unchanged_successor(sending).await?;
-        let works = self.pull.caches().works_of(cluster, own);
+        let works = self.world.pull.works_of(cluster, own);
         if successor.is_some() && !works.is_empty() {
             self.pull.abandon_all(&works).await?;
             self.wake_other_bindings(cluster, own);

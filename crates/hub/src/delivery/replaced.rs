@@ -24,7 +24,7 @@ impl Delivery {
         };
         // Only agents may write the status of a Work, so their reports go with the Works. No object is deleted.
         let works = self.world.pull.works_of(name, &placement_key_of(&binding));
-        self.desired_state_writer().delete(&works).await?;
+        self.pull.withdraw(&works).await?;
         self.put_status(&binding, BindingStatus::default(), false)
             .await?;
         let live = self.world.bindings.get(&ObjectKey::of(&*binding));

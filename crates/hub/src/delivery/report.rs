@@ -65,8 +65,7 @@ impl Delivery {
             }
             State::Unreachable(why) => {
                 tracing::debug!(error = why, "can't reach the cluster");
-                self.report_transient_error(binding, digest, &ApiError::transient(why))
-                    .await?;
+                self.report_transient_error(binding, digest, &why).await?;
                 Next::Backoff(retry.or(Some(Duration::from_secs(1))))
             }
             State::Removing(_) | State::Blocked(_) | State::Removed | State::OtherPlacement => {
@@ -118,12 +117,9 @@ impl Delivery {
                 status.reported_back(mirror::copy_result(copied.as_ref()));
             })
             .await?;
-        let again = match copied {
-            Some(Err(error)) => return Ok(Next::Backoff(error.retry_after())),
-            Some(Ok((_, again))) => again,
-            None => None,
-        };
-        Ok(Next::Event.sooner(again).sooner(late).sooner(pending))
+        Ok(mirror::next_round(copied.as_ref())
+            .sooner(late)
+            .sooner(pending))
     }
 
     /// Returns when the wait for an object's first status ends.

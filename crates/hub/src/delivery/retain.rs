@@ -31,7 +31,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use super::references::HubWants;
 use super::{Delivery, placement_key_of};
 use crate::caches::BY_CLUSTER;
-use crate::pull::deliver::{VettedWorks, is_report_diff};
+use crate::pull::deliver::is_report_diff;
 use crate::pull::end::WorkTeardown;
 use crate::pull::left::LeftoverRecord;
 
@@ -135,7 +135,7 @@ impl Delivery {
         cluster: &str,
         placement: &ObjectKey,
     ) -> Contents {
-        let caches = self.pull.caches();
+        let caches = &self.world.pull;
         if LeftoverRecord::read_for_cluster(caches, cluster).has_namespace(namespace) {
             return Contents::Staying;
         }
@@ -274,8 +274,8 @@ impl Delivery {
         cluster: &str,
         mut desired: DesiredWorks,
         wants: &HubWants,
-    ) -> Result<(VettedWorks, DeletionVerdicts), ApiError> {
-        let caches = self.pull.caches();
+    ) -> Result<(DesiredWorks, DeletionVerdicts), ApiError> {
+        let caches = &self.world.pull;
         let own = caches.works_of(cluster, &desired.placement);
         let namespace = desired.namespace.clone();
         let all = || caches.works.in_namespace(&namespace);
@@ -327,8 +327,7 @@ impl Delivery {
         if !shared.is_empty() {
             verdicts.retry = verdicts.retry.or(Some(AGAIN));
         }
-        let permits = std::mem::take(&mut verdicts.permits);
-        Ok((VettedWorks { desired, permits }, verdicts))
+        Ok((desired, verdicts))
     }
 
     /// The objects that the latest version adds to the Works of a cluster that is behind. The cluster may have them

@@ -6,6 +6,7 @@ use windlass_api::binding::{BindingStatus, RunningVersion};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
@@ -47,8 +48,8 @@ impl Delivery {
         };
         if recorded.is_new && is_unlisted() {
             world
-                .triggers
-                .on_binding_status_change(content.placement.clone());
+                .queues
+                .enqueue_for_binding_status(content.placement.clone());
         }
         version
     }
@@ -170,7 +171,7 @@ fn applied_index(work: &WorkMeta, uid: &str) -> Option<u64> {
         && applied.observed_generation == work.metadata.generation
         // A removal shrinks a Work, and leaves its index.
         && is_untouched(work)
-        && work.mark(labels::PLACEMENT_UID) == Some(uid);
+        && work.mark(keys::PLACEMENT_UID) == Some(uid);
     let index = work.mark(labels::PARENT_SNAPSHOT_INDEX)?.parse().ok();
     index.filter(|_| is_applied)
 }

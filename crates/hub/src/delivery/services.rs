@@ -88,7 +88,7 @@ impl Delivery {
         if is_written {
             self.pull.topologies.insert(key, digest);
         } else {
-            let works = self.pull.caches().works_of(cluster, &desired.placement);
+            let works = self.world.pull.works_of(cluster, &desired.placement);
             let placed = self.pull.manifests_in(&works).await?;
             let before = &Topology::of(&placed);
             record.add_endangered(TopologyChange { before, after }, &Topology::default());
@@ -130,7 +130,7 @@ impl Delivery {
             return Ok(Vec::new());
         }
         let namespace = names::member_namespace(&sending.binding.spec.target_cluster);
-        let mut works = self.pull.caches().works.in_namespace(&namespace);
+        let mut works = self.world.pull.works.in_namespace(&namespace);
         works.retain(|work| {
             let (work, placement) = (std::slice::from_ref(work), &sending.content.placement);
             queries

@@ -12,8 +12,9 @@ use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::render::Refusal;
 use windlass_render::{chart_crds, generated, hooks};
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::status;
 use windlass_status::defaults::EffectiveApply;
+use windlass_status::freshness::{self, Freshness};
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
@@ -63,18 +64,21 @@ impl Delivery {
         binding: &Binding,
         pause: &Pause,
     ) -> Result<(), ApiError> {
-        let conditions = binding
-            .status
-            .as_ref()
-            .and_then(|it| it.conditions.as_deref());
+        let fresh = match self.desired_digest_of(binding).await? {
+            // A restore may still bring the snapshot back, and nothing would restore the status.
+            None => Freshness::AtGeneration(binding.metadata.generation.unwrap_or_default()),
+            digest => Freshness::of(binding, digest),
+        };
         let is_reached = |stage: Stage| {
-            find(conditions.unwrap_or_default(), stage.as_str()).is_some_and(|it| {
-                status(it) == Status::True && it.observed_generation == binding.metadata.generation
-            })
+            freshness::condition(binding, fresh, stage).is_some_and(|it| status(it) == Status::True)
         };
         if is_reached(Stage::Available) || is_reached(Stage::DiffReported) {
-            self.confirm_status(binding);
-            return Ok(());
+            // A new policy changes the binding's generation, but not its goal.
+            let mut kept = binding.status.clone().unwrap_or_default();
+            for condition in kept.conditions.iter_mut().flatten() {
+                condition.observed_generation = binding.metadata.generation;
+            }
+            return self.put_status(binding, kept, true).await;
         }
         let message = pause.explain(&binding.spec.target_cluster);
         self.report_undeliverable(binding, message).await

@@ -6,9 +6,10 @@ use dashmap::DashMap;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use windlass_addons::source::SecretData;
+use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::keys;
 use windlass_cluster::{Cache, Writer};
 
 use super::EndpointClient;
@@ -99,7 +100,7 @@ const TYPES: [&str; 4] = [
 /// Why a Secret can't be sent to a server.
 pub(crate) fn unusable_secret_reason(secret: &Secret) -> Option<String> {
     let type_ = secret.type_.as_deref().unwrap_or("Opaque");
-    if secret.labels().contains_key(labels::CREDENTIALS_CLUSTER) {
+    if secret.labels().contains_key(keys::CLUSTER) {
         return Some("it contains credentials for a member cluster".to_owned());
     }
     (!TYPES.contains(&type_))
@@ -132,7 +133,7 @@ mod tests {
                 "{type_}"
             );
             assert!(
-                unusable_secret_reason(&of(type_, Some(labels::CREDENTIALS_CLUSTER))).is_some(),
+                unusable_secret_reason(&of(type_, Some(keys::CLUSTER))).is_some(),
                 "{type_}"
             );
         }

@@ -136,7 +136,8 @@ fn rights_of(rule: &ResourceRule, namespace: Option<&str>) -> Vec<Right> {
     rights
 }
 
-/// The rights that every hub needs. A test shows that the manifests can be read.
+/// The rights that every hub needs. The manifests are part of the program, and a test shows that all their
+/// documents can be read.
 fn needed() -> BTreeSet<Right> {
     let documents = yaml_serde::Deserializer::from_str(MANIFESTS);
     let roles = documents.map_while(|document| Role::deserialize(document).ok());
@@ -187,6 +188,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn every_document_of_the_manifests_can_be_read() {
+        for document in yaml_serde::Deserializer::from_str(MANIFESTS) {
+            Role::deserialize(document).unwrap();
+        }
+    }
 
     #[test]
     fn only_rights_of_optional_features_may_be_missing() {

@@ -10,21 +10,17 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::registry::{condition_types, reasons};
-use windlass_api::{labels, text};
+use windlass_api::registry::{condition_types, keys, reasons};
+use windlass_api::text;
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer, clock, testing};
-use windlass_member::claim::{COPY, Elsewhere, Hub, hub_name};
+use windlass_member::claim::{Elsewhere, Hub, hub_name};
 use windlass_member::release::Kept;
 use windlass_status::conditions::{NewCondition, find, remove, set, status as status_of};
 
 use super::status::conditions_of;
 use super::{Members, PushConnection};
 
-/// Condition of a cluster that another hub manages or managed, or that is the hub's own: whether this hub manages it.
-pub const CLAIMED: &str = condition_types::CLAIMED;
-/// Condition of a cluster that is leaving: whether the placed objects still exist, without an owner.
-pub const RELEASED: &str = condition_types::RELEASED;
 /// Time between two attempts to read this hub's identity.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -67,7 +63,7 @@ impl Members {
     pub(super) fn hub_identity(&self, cluster: &str) -> Option<Hub> {
         let (uid, seat) = self.identity.get()?;
         let cluster = self.world.cluster(cluster)?;
-        let copy = cluster.annotations().get(COPY);
+        let copy = cluster.annotations().get(keys::HUB_COPY);
         Some(Hub {
             name: hub_name(uid, copy.map(String::as_str)),
             seat: seat.clone(),
@@ -132,7 +128,7 @@ impl Members {
             return next;
         }
         let mut next = next.or_else(|| cluster.status.clone())?;
-        remove(next.conditions.as_mut()?, CLAIMED);
+        remove(next.conditions.as_mut()?, condition_types::CLAIMED);
         Some(next)
     }
 
@@ -147,7 +143,7 @@ impl Members {
             return Ok((cluster.clone(), None));
         };
         let elsewhere = member.elsewhere().await?;
-        let is_purged = cluster.annotations().contains_key(labels::PURGE);
+        let is_purged = cluster.annotations().contains_key(keys::PURGE);
         let kept = if elsewhere.is_none() && !is_purged {
             member.kept().await?
         } else {
@@ -165,18 +161,18 @@ impl Members {
 
 /// Whether another hub has taken the cluster over.
 fn is_taken_by_other_hub(cluster: &MemberCluster) -> bool {
-    unmanaged_reason(cluster).is_some_and(|reason| reason != Elsewhere::IS_THE_HUB)
+    unmanaged_reason(cluster).is_some_and(|reason| reason != reasons::CLUSTER_IS_THE_HUB)
 }
 
 /// Whether the status of a member reports that it is the hub's own cluster.
 #[must_use]
 pub fn is_the_hub(cluster: &MemberCluster) -> bool {
-    unmanaged_reason(cluster) == Some(Elsewhere::IS_THE_HUB)
+    unmanaged_reason(cluster) == Some(reasons::CLUSTER_IS_THE_HUB)
 }
 
 /// Why this hub does not manage the cluster, according to the status.
 fn unmanaged_reason(cluster: &MemberCluster) -> Option<&str> {
-    find(conditions_of(cluster), CLAIMED)
+    find(conditions_of(cluster), condition_types::CLAIMED)
         .filter(|condition| status_of(condition) == Status::False)
         .map(|condition| condition.reason.as_str())
 }
@@ -198,7 +194,7 @@ fn status_with_lock_condition(
         ),
     };
     let condition = NewCondition {
-        type_: CLAIMED,
+        type_: condition_types::CLAIMED,
         status,
         reason,
         message,
@@ -232,7 +228,7 @@ fn status_with_kept_condition(
         }
     };
     let condition = NewCondition {
-        type_: RELEASED,
+        type_: condition_types::RELEASED,
         status,
         reason,
         message,

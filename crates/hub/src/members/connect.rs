@@ -5,12 +5,12 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::registry::keys;
+use windlass_api::{ObjectKey, names};
 use windlass_cluster::providers::with_provider_auth;
 use windlass_cluster::{ConnectOptions, connect, parse_stored_kubeconfig};
 use windlass_member::lifetime::TokenLifetime;
 use windlass_member::{Member, MemberOptions, credentials};
-use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
 use super::probe::CredentialProbeState;
@@ -42,7 +42,7 @@ impl Members {
     /// placement would be reconciled once without its clusters, and again with them.
     pub(crate) async fn connect_all(&self) {
         for cluster in self.world.clusters.list() {
-            if is_push(&cluster) && cluster.metadata.deletion_timestamp.is_none() {
+            if cluster.is_push() && cluster.metadata.deletion_timestamp.is_none() {
                 // The cluster's own reconcile reports a problem.
                 drop(self.connect_by_secret(&cluster.name_any()).await);
             }
@@ -68,12 +68,12 @@ impl Members {
             .as_ref()
             .and_then(|data| data.get(credentials::KUBECONFIG_KEY))
             .ok_or_else(|| unusable(&format!("it has no key {}", credentials::KUBECONFIG_KEY)))?;
-        let cluster_uid = secret.annotations().get(labels::CLUSTER_UID);
+        let cluster_uid = secret.annotations().get(keys::CLUSTER_UID);
         if self.has_cluster_uid_mismatch(name, cluster_uid) {
             return Err(format!(
                 "{place} is for another cluster than the one in the annotation {} of MemberCluster {name}; run \
                  windlass join {name} --replace --member-context CONTEXT",
-                labels::CLUSTER_UID
+                keys::CLUSTER_UID
             ));
         }
         let provider = credentials::provider_name(&secret);
@@ -133,7 +133,7 @@ impl Members {
         let cluster = self.world.cluster(name);
         let recorded = cluster
             .as_ref()
-            .and_then(|cluster| cluster.annotations().get(labels::CLUSTER_UID));
+            .and_then(|cluster| cluster.annotations().get(keys::CLUSTER_UID));
         recorded
             .zip(credentials_for)
             .is_some_and(|(recorded, uid)| recorded != uid)

@@ -34,7 +34,7 @@ impl Members {
             AgentKind::of(Some(agents)).map(|_| AgentStatus::other_protocol(agents))
         };
         self.read_agent_report(&cluster, other)?
-            .map(Pause::for_protocol)
+            .map(|it| Pause::for_protocol(&cluster, it))
     }
 
     /// What an agent's report says. While that is lost, for example with its namespace, the copy in the MemberCluster

@@ -20,11 +20,11 @@ use windlass_api::conditions::Status;
 use windlass_api::gitops::LASTING_FLAG;
 use windlass_api::health::{has_only_credential_failure, is_declared_lost, unhealthy_state};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_api::registry::condition_types::FAILOVER_ALLOWED;
+use windlass_api::registry::keys::LOST;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::cluster::is_push;
 use windlass_status::conditions::{find, remove, status};
 
 use super::Members;
@@ -165,7 +165,7 @@ impl Members {
 
     /// Credentials don't vanish by themselves. Deleting them is how an administrator rehearses a failover.
     fn is_cut_off_on_purpose(&self, cluster: &MemberCluster) -> bool {
-        is_push(cluster) && self.secret_of(&cluster.name_any()).is_none()
+        cluster.is_push() && self.secret_of(&cluster.name_any()).is_none()
     }
 
     /// Whether this process has found the cluster unhealthy. After a restart, the stored status may be outdated until
@@ -179,7 +179,7 @@ impl Members {
                 unreachable_since(cluster).is_none() && connection.collector.usage().is_some()
             }
             None => {
-                !is_push(cluster)
+                !cluster.is_push()
                     && healthy.is_some_and(|healthy| {
                         healthy.reason != reasons::MEMBER_CLUSTER_UNREACHABLE
                     })

@@ -14,7 +14,6 @@ use windlass_api::member::{Identity, MemberCluster, Taint};
 use windlass_api::registry::keys;
 use windlass_api::{finalizers, labels, names, values};
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::cluster::is_push;
 
 use super::Members;
 
@@ -43,7 +42,7 @@ impl Former {
         let mut own = cluster.labels().clone();
         own.remove(labels::MEMBER_NAME);
         Self {
-            cluster_uid: cluster.annotations().get(labels::CLUSTER_UID).cloned(),
+            cluster_uid: cluster.annotations().get(keys::CLUSTER_UID).cloned(),
             identity: cluster.spec.identity.clone(),
             labels: own,
             values: values::entries(cluster)
@@ -112,7 +111,7 @@ impl Former {
 
     /// Whether a new MemberCluster is the same cluster as the one that left, as far as the hub can tell.
     fn is_same_cluster(&self, cluster: &MemberCluster) -> bool {
-        let uid = cluster.annotations().get(labels::CLUSTER_UID);
+        let uid = cluster.annotations().get(keys::CLUSTER_UID);
         if let Some((was, is)) = self.cluster_uid.as_ref().zip(uid) {
             return was == is;
         }
@@ -177,7 +176,7 @@ impl Members {
     ) -> Result<Option<Former>, ApiError> {
         let name = cluster.name_any();
         if finalizers::has(cluster, labels::MEMBER_FINALIZER)
-            || is_push(cluster) && !self.has_credentials(&name)
+            || cluster.is_push() && !self.has_credentials(&name)
         {
             return Ok(None);
         }
@@ -195,6 +194,7 @@ impl Members {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use windlass_api::registry::keys::CLUSTER_UID;
 
     use super::*;
 
@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn rejoining_cluster_is_recognized_by_uid_or_else_identity() {
-        let known = |uid: &str| json!({"annotations": {labels::CLUSTER_UID: uid}});
+        let known = |uid: &str| json!({"annotations": {CLUSTER_UID: uid}});
         let former = Former::of(&cluster(&known("a"), "u", &[]));
         for (metadata, user, expected) in [
             (known("a"), "other", true),

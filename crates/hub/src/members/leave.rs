@@ -8,6 +8,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::SERVICE_ACCOUNT;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::ApiError;
@@ -183,11 +184,9 @@ impl Members {
         how: &str,
     ) -> Result<MemberCluster, ApiError> {
         let mut changed = cluster.clone();
-        let mark = labels::RIGHTS_ASKED_BACK.to_owned();
+        let mark = keys::RIGHTS_ASKED_BACK.to_owned();
         changed.annotations_mut().insert(mark, how.to_owned());
-        let live = self.writer.replace(&changed).await?;
-        self.world.clusters.observe(live.clone());
-        Ok(live)
+        self.put_cluster(&changed).await
     }
 
     /// Connects to the cluster and returns the error, if there is one. Removal needs the member engine even after a
@@ -216,7 +215,7 @@ impl Members {
             }
             self.world.triggers.leaving(&name, &self.world.bindings);
         } else {
-            let doing = match cluster.annotations().get(labels::PURGE) {
+            let doing = match cluster.annotations().get(keys::PURGE) {
                 Some(value) if value == "true" => "deleting",
                 _ => "releasing",
             };
@@ -458,7 +457,7 @@ impl Members {
     /// Whether the hub has waited long enough for a leaving cluster. For a silent one it need not wait at all if
     /// somebody has requested that.
     pub(super) fn is_leave_wait_over(&self, cluster: &MemberCluster, is_silent: bool) -> bool {
-        is_silent && cluster.annotations().contains_key(labels::FORCE_LEAVE)
+        is_silent && cluster.annotations().contains_key(keys::FORCE_LEAVE)
             || leaving_duration(cluster) >= self.policy.force_delete_wait
     }
 }
@@ -470,7 +469,7 @@ const REFUSED: &str = "refused";
 
 /// The annotation that records the hub's request to remove its rights from the cluster.
 fn revocation_annotation(cluster: &MemberCluster) -> Option<&str> {
-    let mark = cluster.annotations().get(labels::RIGHTS_ASKED_BACK);
+    let mark = cluster.annotations().get(keys::RIGHTS_ASKED_BACK);
     mark.map(String::as_str)
 }
 

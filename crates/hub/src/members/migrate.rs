@@ -30,13 +30,12 @@ use kube::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels, names, text};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::refused;
-use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names as works;
@@ -49,8 +48,6 @@ use super::pull::leave::reported_joined;
 use super::{DeliveryKind, Members};
 use crate::caches::BY_CLUSTER;
 
-/// Condition of a cluster that changes its mode. The message reports what the change waits for.
-pub(crate) const MIGRATING: &str = condition_types::MIGRATING;
 /// How often a cluster that changes its mode is reconciled.
 const PERIOD: Duration = Duration::from_secs(1);
 /// Maximum number of placements in a message.
@@ -67,7 +64,7 @@ pub(crate) enum Mode {
 
 /// The mode that the cluster is marked to change to, if any.
 fn migration_target(cluster: &MemberCluster) -> Option<Mode> {
-    match cluster.annotations().get(labels::MIGRATE_TO)?.as_str() {
+    match cluster.annotations().get(keys::MIGRATE_TO)?.as_str() {
         labels::DELIVERY_PUSH => Some(Mode::Push),
         labels::DELIVERY_PULL => Some(Mode::Pull),
         _ => None,
@@ -81,7 +78,7 @@ impl Members {
     pub(crate) fn changes_to(&self, cluster: &MemberCluster) -> Option<Mode> {
         let name = cluster.name_any();
         migration_target(cluster).or_else(|| {
-            if is_push(cluster) {
+            if cluster.is_push() {
                 self.world.pull.agent(&name).map(|_| Mode::Push)
             } else {
                 self.has_credentials(&name).then_some(Mode::Pull)
@@ -337,15 +334,14 @@ impl Members {
         match to {
             Mode::Push => {
                 let push = labels::DELIVERY_PUSH.to_owned();
-                annotations.insert(labels::DELIVERY.to_owned(), push);
+                annotations.insert(keys::DELIVERY.to_owned(), push);
                 // The cluster has granted new rights.
-                annotations.remove(labels::RIGHTS_ASKED_BACK);
+                annotations.remove(keys::RIGHTS_ASKED_BACK);
             }
-            Mode::Pull => drop(annotations.remove(labels::DELIVERY)),
+            Mode::Pull => drop(annotations.remove(keys::DELIVERY)),
         }
-        let live = self.writer.replace(&changed).await?;
+        self.put_cluster(&changed).await?;
         tracing::info!(?to, "the cluster's delivery mode has changed");
-        self.world.clusters.observe(live);
         self.wake_dependents(&cluster.name_any());
         Ok(())
     }
@@ -363,7 +359,7 @@ impl Members {
             set(
                 status.conditions.get_or_insert_default(),
                 NewCondition {
-                    type_: MIGRATING,
+                    type_: condition_types::MIGRATING,
                     status: Status::False,
                     reason: reasons::MEMBER_CLUSTER_LEFT_BEHIND,
                     message: message.to_owned(),
@@ -378,21 +374,20 @@ impl Members {
                 message,
             );
         }
-        let marks = [labels::MIGRATE_TO, labels::RIGHTS_ASKED_BACK];
+        let marks = [keys::MIGRATE_TO, keys::RIGHTS_ASKED_BACK];
         let marked = |mark: &&str| live.annotations().contains_key(*mark);
         if marks.iter().any(marked) {
             for mark in marks {
                 live.annotations_mut().remove(mark);
             }
-            live = self.writer.replace(&live).await?;
-            self.world.clusters.observe(live.clone());
+            live = self.put_cluster(&live).await?;
         }
         let mut status = live.status.clone().unwrap_or_default();
         if left.is_none()
             && status
                 .conditions
                 .as_mut()
-                .is_some_and(|list| remove(list, MIGRATING))
+                .is_some_and(|list| remove(list, condition_types::MIGRATING))
         {
             self.put_status(&live, status).await?;
         }
@@ -425,7 +420,7 @@ impl Members {
             _ => reasons::TO_PULL,
         };
         let new = NewCondition {
-            type_: MIGRATING,
+            type_: condition_types::MIGRATING,
             status: Status::True,
             reason: to,
             message: message.to_owned(),
@@ -460,10 +455,10 @@ fn status_without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStat
     let migrates = |it: &&MemberClusterStatus| {
         it.conditions
             .as_ref()
-            .is_some_and(|list| is_true(list, MIGRATING))
+            .is_some_and(|list| is_true(list, condition_types::MIGRATING))
     };
     let mut status = cluster.status.as_ref().filter(migrates)?.clone();
-    remove(status.conditions.as_mut()?, MIGRATING).then_some(status)
+    remove(status.conditions.as_mut()?, condition_types::MIGRATING).then_some(status)
 }
 
 /// Whether the hub no longer needs an agent's Works for a binding. Only the Works show which AppliedWorks of the

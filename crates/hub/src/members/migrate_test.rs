@@ -1,4 +1,5 @@
 use serde_json::json;
+use windlass_api::registry::condition_types::MIGRATING;
 
 use super::*;
 

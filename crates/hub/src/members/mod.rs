@@ -36,7 +36,7 @@ use dashmap::{DashMap, DashSet};
 use jiff::Timestamp;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use tokio::sync::{OnceCell, Semaphore};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::scoped::Binding;
@@ -50,7 +50,6 @@ use windlass_member::Member;
 use windlass_member::claim::Elsewhere;
 use windlass_member::lifetime::TokenLifetime;
 use windlass_member::properties::Collector;
-use windlass_plan::cluster::is_push;
 pub(crate) use windlass_plan::works::agent::DeliveryKind;
 use windlass_status::digest::Digest;
 
@@ -61,6 +60,7 @@ use self::profiles::Profiles;
 use self::status::Endpoint;
 use self::tokens::TokenSeries;
 use crate::heartbeat::align_probe_delay;
+use crate::observe::gauges::register_gauge;
 use crate::observe::{Skipped, skipped};
 use crate::worker::run_worker;
 use crate::world::World;
@@ -149,13 +149,10 @@ impl Members {
         writer: Writer,
         requests: RequestCounter,
         policy: MemberPolicy,
+        providers: Providers,
         registry: &Registry,
     ) -> Result<Self, prometheus::Error> {
-        let gauge = |name: &str, help: &str| -> Result<IntGaugeVec, prometheus::Error> {
-            let gauge = IntGaugeVec::new(Opts::new(name, help), &["cluster"])?;
-            registry.register(Box::new(gauge.clone()))?;
-            Ok(gauge)
-        };
+        let gauge = |name, help| register_gauge(registry, name, help, &["cluster"]);
         Ok(Self {
             profiles: Profiles::start(world.clone(), writer.clone(), policy.profiles),
             world,
@@ -189,13 +186,8 @@ impl Members {
                 "1 if this hub manages a member cluster, 0 if another hub does.",
             )?,
             token_series: TokenSeries::new(registry)?,
-            providers: Providers::default(),
+            providers,
         })
-    }
-
-    /// Uses these credential providers.
-    pub(crate) fn with_providers(self, providers: Providers) -> Self {
-        Self { providers, ..self }
     }
 
     /// Reconciles clusters until the queue is closed.
@@ -240,7 +232,7 @@ impl Members {
 
     pub(crate) fn is_cluster_unreachable(&self, cluster: &MemberCluster) -> bool {
         let name = cluster.name_any();
-        if !is_push(cluster) {
+        if !cluster.is_push() {
             return self.is_agent_silent(&name);
         }
         self.connections
@@ -294,7 +286,7 @@ impl Members {
         } else {
             cluster
         };
-        match (is_push(&cluster), migrates) {
+        match (cluster.is_push(), migrates) {
             (true, None) => self.reconcile_push(cluster).await,
             (false, None) => self.reconcile_pull(cluster).await,
             (false, Some(Mode::Push)) => self.prepare_migration_to_push(&cluster).await,
@@ -451,8 +443,7 @@ impl Members {
         changed
             .labels_mut()
             .insert(labels::MEMBER_NAME.to_owned(), name);
-        let live = self.writer.replace(&changed).await?;
-        self.world.clusters.observe(live.clone());
+        let live = self.put_cluster(&changed).await?;
         if former.is_some() {
             tracing::info!("the cluster has its earlier labels and taints again");
             Former::forget(&self.writer, &live.name_any()).await?;
@@ -476,6 +467,13 @@ impl Members {
     /// Reconciles everything that depends on the cluster.
     fn wake_dependents(&self, cluster: &str) {
         self.world.triggers.health(cluster, &self.world.bindings);
+    }
+
+    /// Writes a cluster's spec and metadata, and puts the result into the cache.
+    async fn put_cluster(&self, changed: &MemberCluster) -> Result<MemberCluster, ApiError> {
+        let live = self.writer.replace(changed).await?;
+        self.world.clusters.observe(live.clone());
+        Ok(live)
     }
 
     async fn put_status(

@@ -9,7 +9,7 @@ use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::registry::condition_types;
 use windlass_cluster::clock;
 use windlass_member::properties::HostingState;
-use windlass_scheduler::{NAMESPACES_COLLECTED, Namespaces};
+use windlass_scheduler::Namespaces;
 use windlass_status::conditions::{find, is_true};
 
 use super::status::conditions_of;
@@ -84,7 +84,11 @@ impl Members {
     /// A list that was once reported must stay up to date.
     pub(super) fn wants_namespaces(&self, cluster: &MemberCluster) -> bool {
         self.world.placements.has_namespaced()
-            || find(conditions_of(cluster), NAMESPACES_COLLECTED).is_some()
+            || find(
+                conditions_of(cluster),
+                condition_types::NAMESPACE_COLLECTION_SUCCEEDED,
+            )
+            .is_some()
     }
 
     /// Announces the first list of namespaces for an agent of ours that has not done so. Returns when that ends.
@@ -94,7 +98,7 @@ impl Members {
         next: &mut MemberClusterStatus,
     ) -> Option<Duration> {
         let conditions = next.conditions.as_mut()?;
-        if find(conditions, NAMESPACES_COLLECTED).is_some()
+        if find(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED).is_some()
             || !self.wants_namespaces(cluster)
             || self.delivery_kind(cluster) != DeliveryKind::WindlassAgent
         {
@@ -106,7 +110,10 @@ impl Members {
         let left = AGENT_REPORT.saturating_sub(clock::now().duration_since(since).unsigned_abs());
         let left = Some(left).filter(|it| !it.is_zero());
         if left.is_some() || !is_true(conditions, condition_types::HEALTHY) {
-            let stored = find(conditions_of(cluster), NAMESPACES_COLLECTED);
+            let stored = find(
+                conditions_of(cluster),
+                condition_types::NAMESPACE_COLLECTION_SUCCEEDED,
+            );
             let since = stored.map_or(since, |it| it.last_transition_time.0);
             HostingState::announce_namespaces(conditions, cluster.metadata.generation, since);
         }

@@ -13,12 +13,14 @@ use std::sync::Arc;
 
 use kube::{Api, ResourceExt};
 use windlass_api::member::MemberCluster;
+use windlass_api::names;
 use windlass_api::pull::InternalMemberCluster;
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::HUB_UID;
 use windlass_api::work::AppliedWork;
-use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
-use windlass_member::claim::{Elsewhere, HUB_UID};
+use windlass_member::claim::Elsewhere;
 
 use super::Members;
 use super::migrate::has_report;
@@ -40,7 +42,7 @@ impl Members {
     }
 
     pub(super) fn is_marked_as_hub_cluster(&self, cluster: &MemberCluster) -> bool {
-        let recorded = cluster.annotations().get(labels::CLUSTER_UID);
+        let recorded = cluster.annotations().get(keys::CLUSTER_UID);
         self.identity
             .get()
             .is_some_and(|(uid, _)| recorded == Some(uid))
@@ -52,10 +54,10 @@ impl Members {
         cluster: &MemberCluster,
         instructions: &mut InternalMemberCluster,
     ) -> bool {
-        let member = cluster.annotations().get(labels::CLUSTER_UID);
+        let member = cluster.annotations().get(keys::CLUSTER_UID);
         let hub = self.identity.get().map(|(uid, _)| uid);
         let (annotations, mut has_changed) = (instructions.annotations_mut(), false);
-        for (key, uid) in [(labels::CLUSTER_UID, member), (HUB_UID, hub)] {
+        for (key, uid) in [(keys::CLUSTER_UID, member), (HUB_UID, hub)] {
             let old = match uid {
                 Some(uid) => annotations.insert(key.to_owned(), uid.clone()),
                 None => annotations.remove(key),
@@ -69,7 +71,7 @@ impl Members {
     pub(super) fn reported_uid(&self, name: &str) -> Option<String> {
         let agent = self.world.pull.agent(name)?;
         let properties = agent.status.as_ref()?.properties.as_ref()?;
-        Some(properties.get(labels::CLUSTER_UID)?.value.clone())
+        Some(properties.get(keys::CLUSTER_UID)?.value.clone())
     }
 
     /// Whether the member's agent applies its Works to the hub's cluster. KubeFleet's agent does not report where it
@@ -78,7 +80,7 @@ impl Members {
         let name = cluster.name_any();
         if let Some(reported) = self.reported_uid(&name) {
             // With the annotation, an agent on any other cluster applies nothing, and its last report is outdated.
-            let is_open = !cluster.annotations().contains_key(labels::CLUSTER_UID);
+            let is_open = !cluster.annotations().contains_key(keys::CLUSTER_UID);
             return Ok(is_open && self.identity.get().is_some_and(|(uid, _)| *uid == reported));
         }
         if let Some(known) = self.cached_agent_on_hub(cluster) {
@@ -160,11 +162,9 @@ impl Members {
         // Set the annotation before deleting the Works, because they are the only other evidence.
         if !self.is_marked_as_hub_cluster(&cluster) {
             let mut changed = (*cluster).clone();
-            let key = labels::CLUSTER_UID.to_owned();
+            let key = keys::CLUSTER_UID.to_owned();
             changed.annotations_mut().insert(key, uid.clone());
-            let live = self.writer.replace(&changed).await?;
-            self.world.clusters.observe(live.clone());
-            cluster = Arc::new(live);
+            cluster = Arc::new(self.put_cluster(&changed).await?);
         }
         // From now on the annotation alone decides, so that `--replace` can change it.
         self.agent_places.remove(&name);

@@ -20,15 +20,16 @@ use windlass_api::conditions::Status;
 use windlass_api::member::{MemberCluster, PropertyValue};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::profile::{
-    AccessCluster, AccessProvider, CLUSTER_MANAGER, CLUSTER_MANAGER_LABEL, CONTROL_PLANE_HEALTHY,
-    ClusterManager, ClusterProfile, ClusterProfileSpec, ClusterProfileStatus, ClusterVersion,
+    AccessCluster, AccessProvider, CLUSTER_MANAGER, CLUSTER_MANAGER_LABEL, ClusterManager,
+    ClusterProfile, ClusterProfileSpec, ClusterProfileStatus, ClusterVersion,
 };
+use windlass_api::registry::condition_types::CONTROL_PLANE_HEALTHY;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_cluster::providers::ENV_EXTENSION;
-use windlass_member::properties::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION};
-use windlass_status::conditions::{NewCondition, find, is_true, set, status};
+use windlass_member::properties::{CA_DATA, ENTRYPOINT, VERSION};
+use windlass_status::conditions::{find, is_true, status};
 
-use super::status::{conditions_of, member_agent_status};
+use super::status::{condition_setter, conditions_of, member_agent_status};
 
 /// The CRD's limits for a property.
 const LONGEST_NAME: usize = 253;
@@ -95,30 +96,27 @@ pub(super) fn desired_status(
 ) -> Option<ClusterProfileStatus> {
     let previous = live.status.clone().unwrap_or_default();
     let mut next = previous.clone();
-    if is_true(conditions_of(cluster), COLLECTED) {
+    if is_true(
+        conditions_of(cluster),
+        condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+    ) {
         set_version_and_provider(cluster, &mut next);
         set_properties(cluster, live, &mut next);
         set_access_providers(route, &mut next);
     }
     let (health, reason, message) = health_condition(cluster, silent);
-    let new = NewCondition {
-        type_: CONTROL_PLANE_HEALTHY,
-        status: health,
-        reason,
-        message: message.to_owned(),
-        observed_generation: live.metadata.generation,
-    };
-    set(next.conditions.get_or_insert_default(), new, now);
+    let list = next.conditions.get_or_insert_default();
+    let mut put = condition_setter(list, live.metadata.generation, now);
+    put(CONTROL_PLANE_HEALTHY, health, reason, message);
     if let Some(joined) = find(conditions_of(cluster), condition_types::JOINED) {
-        let new = NewCondition {
-            type_: condition_types::JOINED,
-            status: status(joined),
-            reason: &joined.reason,
-            message: joined.message.clone(),
-            observed_generation: live.metadata.generation,
-        };
-        set(next.conditions.get_or_insert_default(), new, now);
+        put(
+            &joined.type_,
+            status(joined),
+            &joined.reason,
+            &joined.message,
+        );
     }
+    drop(put);
     (next != previous).then_some(next)
 }
 
@@ -424,7 +422,13 @@ mod tests {
     fn up_to_date_profile_is_not_written_again() {
         let properties =
             json!({ VERSION: "v1.36.3", ENTRYPOINT: "https://a:6443", CA_DATA: "-----BEGIN" });
-        let known = [condition("Joined", "True"), condition(COLLECTED, "True")];
+        let known = [
+            condition("Joined", "True"),
+            condition(
+                condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+                "True",
+            ),
+        ];
         let cluster = cluster(&known, &agent(Some("True")), &properties);
         assert!(is_wanted(&cluster));
         let mut profile = desired(&cluster, None).unwrap();
@@ -456,7 +460,10 @@ mod tests {
     #[test]
     fn profile_update_keeps_fields_set_by_others() {
         let joined = cluster(
-            &[condition(COLLECTED, "True")],
+            &[condition(
+                condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+                "True",
+            )],
             &agent(Some("True")),
             &json!({ ENTRYPOINT: "https://a" }),
         );
@@ -502,7 +509,10 @@ mod tests {
     #[test]
     fn profile_omits_properties_if_their_collection_failed() {
         let cluster = cluster(
-            &[condition(COLLECTED, "False")],
+            &[condition(
+                condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+                "False",
+            )],
             &agent(Some("True")),
             &json!({ VERSION: "v1" }),
         );
@@ -533,7 +543,7 @@ mod tests {
                 .filter_map(|it| it.split_once('='))
                 .map(property)
                 .collect();
-            let status = json!({ "properties": own, "conditions": [condition(COLLECTED, "True")] });
+            let status = json!({ "properties": own, "conditions": [condition(condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED, "True")] });
             let spec = json!({ "identity": { "kind": "User", "name": "a" } });
             let cluster = json!({ "metadata": { "name": "a" }, "spec": spec, "status": status });
             let cluster: MemberCluster = serde_json::from_value(cluster).unwrap();

@@ -17,7 +17,6 @@ use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::kubeconfig::{current_cluster, parse_stored_kubeconfig};
 use windlass_cluster::{ApiError, Cache, Change, Writer, clock};
 use windlass_member::credentials;
-use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
 use super::{Members, profile};
@@ -140,7 +139,7 @@ impl Profiles {
 
     fn access_route(&self, cluster: &MemberCluster) -> Option<profile::ClusterAccessRoute> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, credentials_secret(&cluster.name_any()));
-        let secret = self.world.secrets.get(&key).filter(|_| is_push(cluster))?;
+        let secret = self.world.secrets.get(&key).filter(|_| cluster.is_push())?;
         let bytes = secret.data.as_ref()?.get(credentials::KUBECONFIG_KEY)?;
         Some(profile::ClusterAccessRoute {
             cluster: current_cluster(&parse_stored_kubeconfig(&bytes.0).ok()?)?.clone(),

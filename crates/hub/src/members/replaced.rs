@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
-use windlass_api::labels;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::replaced::{cluster_since, mark_replaced};
 
@@ -36,7 +36,7 @@ impl Members {
         let is_unmarked = match self.identities.get(&name) {
             Some(seen) => seen.uid != uid && seen.cluster_since.as_ref() == cluster_since(&cluster),
             None => {
-                let joined = cluster.annotations().get(labels::CLUSTER_UID);
+                let joined = cluster.annotations().get(keys::CLUSTER_UID);
                 joined.is_some_and(|it| *it != uid) && cluster_since(&cluster).is_none()
             }
         };
@@ -45,9 +45,7 @@ impl Members {
                 "another cluster has this name now; the earlier reports no longer count"
             );
             mark_replaced(Arc::make_mut(&mut cluster), clock::precise_now());
-            let live = self.writer.replace(&*cluster).await?;
-            self.world.clusters.observe(live.clone());
-            cluster = Arc::new(live);
+            cluster = Arc::new(self.put_cluster(&cluster).await?);
         }
         let cluster_since = cluster_since(&cluster).cloned();
         self.identities
@@ -64,7 +62,7 @@ impl Members {
         else {
             return false;
         };
-        let recorded = cluster.annotations().get(labels::CLUSTER_UID);
+        let recorded = cluster.annotations().get(keys::CLUSTER_UID);
         if recorded.is_some() && recorded == self.reported_uid(name).as_ref() {
             return false;
         }

@@ -4,7 +4,8 @@ use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::health::is_declared_lost;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::moves::{LOST, MoveCondition};
+use windlass_api::moves::MoveCondition;
+use windlass_api::registry::keys::LOST;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::clock;
@@ -89,10 +90,9 @@ fn is_untracked(binding: &Binding) -> bool {
 /// An envelope or another custom resource may stand for Pods, too.
 fn fails_over_workloads(placement: &Placement) -> bool {
     placement.status.as_ref().is_some_and(|status| {
-        let conditions = status.conditions.as_deref().unwrap_or_default();
         let selected = status.selected_resources.iter().flatten();
         let mut groups = selected.filter_map(|it| it.group.as_deref());
-        find(conditions, MoveCondition::Failover.as_str()).is_some()
+        find(placement.conditions(), MoveCondition::Failover.as_str()).is_some()
             && groups.any(|it| it == "apps" || is_custom(it))
     })
 }

@@ -11,7 +11,7 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::{self, Usage};
 use windlass_member::properties::{
-    CA_DATA, COLLECTED, Custom, ENTRYPOINT, NODE_COUNT, VERSION, collected, set_value,
+    CA_DATA, Custom, ENTRYPOINT, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_status::conditions::{NewCondition, find, set};
@@ -203,7 +203,12 @@ fn set_cluster_conditions(
         Collection::Failed(why) => Some(collected(Some(why))),
     };
     if let Some((status, reason, message)) = collection {
-        put(COLLECTED, status, reason, message);
+        put(
+            condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+            status,
+            reason,
+            message,
+        );
     }
     match facts.healthy {
         Some(true) => {

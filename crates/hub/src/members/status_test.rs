@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use windlass_api::registry::condition_types;
 
 use super::*;
 
@@ -151,9 +152,12 @@ fn push_cluster_reports_the_same_properties_as_an_agent() {
         ..facts()
     };
     let next = desired(&cluster(Some(status)), &failed, at(200)).unwrap();
-    let reported = find(next.conditions.as_ref().unwrap(), COLLECTED)
-        .unwrap()
-        .clone();
+    let reported = find(
+        next.conditions.as_ref().unwrap(),
+        condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED,
+    )
+    .unwrap()
+    .clone();
     assert_eq!(
         (reported.status.as_str(), reported.message.as_str()),
         ("False", "nodes can't be listed")

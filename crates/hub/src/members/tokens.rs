@@ -1,13 +1,14 @@
 //! The tokens of the hub and of the agents: their renewal and their metrics.
 
 use kube::ResourceExt;
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use windlass_api::member::MemberCluster;
 use windlass_cluster::{ApiError, clock};
 use windlass_member::credentials;
 use windlass_member::lifetime::TokenLifetime;
 
 use super::{Members, PushConnection};
+use crate::observe::gauges::register_gauge;
 
 /// A cluster has a series only in the metrics that apply to its token.
 #[derive(Clone)]
@@ -19,10 +20,7 @@ pub(super) struct TokenSeries {
 
 impl TokenSeries {
     pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
-        let gauge = |name: &str, help: &str| {
-            let gauge = IntGaugeVec::new(Opts::new(name, help), &["cluster"])?;
-            registry.register(Box::new(gauge.clone())).map(|()| gauge)
-        };
+        let gauge = |name, help| register_gauge(registry, name, help, &["cluster"]);
         Ok(Self {
             expiry: gauge(
                 "windlass_member_token_expiry_timestamp_seconds",

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Registry};
 use windlass_api::addon::{Addon, AddonRepository};
 use windlass_api::registry::condition_types;
@@ -14,7 +12,7 @@ use windlass_api::{Condition, Time};
 use windlass_cluster::Change;
 use windlass_status::conditions::is_true;
 
-use super::collector::new_gauge_vec;
+use super::gauges::{ScrapedGauges, set_gauge};
 
 /// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
@@ -41,12 +39,10 @@ impl AddonObserver {
     ///
     /// # Errors
     /// The registry already has metrics of the same names.
-    pub(super) fn new(
-        registry: &Registry,
-        leads: Arc<AtomicBool>,
-    ) -> Result<Self, prometheus::Error> {
-        let this = Self::default();
-        registry.register(Box::new(AddonCollector::new(this.clone(), leads)?))?;
+    pub(super) fn new(registry: &Registry, leads: Arc<AtomicBool>) -> prometheus::Result<Self> {
+        let (this, mut gauges) = (Self::default(), ScrapedGauges::default());
+        let (series, known) = (AddonSeries::new(&mut gauges)?, Arc::clone(&this.0));
+        gauges.register_for_leader(registry, leads, move || series.fill(&known.lock()))?;
         Ok(this)
     }
 
@@ -97,9 +93,7 @@ fn unix_seconds(time: &Time) -> i64 {
 }
 
 /// Exposes the state that the observer has recorded.
-struct AddonCollector {
-    known: AddonObserver,
-    leads: Arc<AtomicBool>,
+struct AddonSeries {
     ready: IntGaugeVec,
     synced: IntGaugeVec,
     failures: IntGaugeVec,
@@ -110,12 +104,10 @@ struct AddonCollector {
     placements: IntGaugeVec,
 }
 
-impl AddonCollector {
-    fn new(known: AddonObserver, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
-        let of = |name: &str, help: &str| new_gauge_vec(name, help, &["repository"]);
+impl AddonSeries {
+    fn new(gauges: &mut ScrapedGauges) -> Result<Self, prometheus::Error> {
+        let mut of = |name: &str, help: &str| gauges.add(name, help, &["repository"]);
         Ok(Self {
-            known,
-            leads,
             ready: of(
                 "windlass_addon_repository_ready",
                 "1 if Addons can use the repository, else 0.",
@@ -140,12 +132,12 @@ impl AddonCollector {
                 "windlass_addon_repository_next_sync_timestamp_seconds",
                 "Unix time of the next attempt; absent if none is planned.",
             )?,
-            addons: new_gauge_vec(
+            addons: gauges.add(
                 "windlass_addon_ready",
                 "1 if the Addon is rendered and available on all its clusters, else 0.",
                 &["addon"],
             )?,
-            placements: new_gauge_vec(
+            placements: gauges.add(
                 "windlass_addon_placement_info",
                 "1 for the placement of an Addon; absent until it has one.",
                 &["addon", "placement"],
@@ -153,64 +145,26 @@ impl AddonCollector {
         })
     }
 
-    fn all_gauges(&self) -> [&IntGaugeVec; 8] {
-        [
-            &self.ready,
-            &self.synced,
-            &self.failures,
-            &self.charts,
-            &self.last,
-            &self.next,
-            &self.addons,
-            &self.placements,
-        ]
-    }
-}
-
-impl Collector for AddonCollector {
-    fn desc(&self) -> Vec<&Desc> {
-        self.all_gauges()
-            .into_iter()
-            .flat_map(|gauge| gauge.desc())
-            .collect()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        for gauge in self.all_gauges() {
-            gauge.reset();
-        }
-        if self.leads.load(Ordering::Relaxed) {
-            let known = self.known.0.lock();
-            for (name, facts) in &known.repositories {
-                let always = [
-                    (&self.ready, i64::from(facts.is_ready)),
-                    (&self.synced, i64::from(facts.is_synced)),
-                    (&self.failures, facts.failures),
-                ];
-                let some = [
-                    (&self.charts, facts.charts),
-                    (&self.last, facts.last),
-                    (&self.next, facts.next),
-                ];
-                let some = some
-                    .into_iter()
-                    .filter_map(|(gauge, value)| Some((gauge, value?)));
-                for (gauge, value) in always.into_iter().chain(some) {
+    fn fill(&self, known: &AddonMetricValues) {
+        for (name, facts) in &known.repositories {
+            for (gauge, value) in [
+                (&self.ready, Some(i64::from(facts.is_ready))),
+                (&self.synced, Some(i64::from(facts.is_synced))),
+                (&self.failures, Some(facts.failures)),
+                (&self.charts, facts.charts),
+                (&self.last, facts.last),
+                (&self.next, facts.next),
+            ] {
+                if let Some(value) = value {
                     gauge.with_label_values(&[name]).set(value);
                 }
             }
-            for (name, (is_ready, placement)) in &known.addons {
-                self.addons
-                    .with_label_values(&[name])
-                    .set(i64::from(*is_ready));
-                if let Some(placement) = placement {
-                    self.placements.with_label_values(&[name, placement]).set(1);
-                }
+        }
+        for (name, (is_ready, placement)) in &known.addons {
+            set_gauge(&self.addons, &[name], usize::from(*is_ready));
+            if let Some(placement) = placement {
+                set_gauge(&self.placements, &[name, placement], 1);
             }
         }
-        self.all_gauges()
-            .into_iter()
-            .flat_map(Collector::collect)
-            .collect()
     }
 }

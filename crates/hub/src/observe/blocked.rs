@@ -8,15 +8,16 @@ use prometheus::{IntGaugeVec, Registry};
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::summary::Summary;
 use windlass_api::ObjectKey;
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_status::transitions::{Transition, failing_entry};
 
-use super::collector::{new_gauge_vec, set_gauge};
+use super::gauges::{register_gauge, set_gauge};
 
 /// What was last reported about one placement.
 #[derive(Default)]
@@ -35,12 +36,12 @@ pub(crate) struct BlockedRolloutObserver {
 
 impl BlockedRolloutObserver {
     pub(super) fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
-        let clusters = new_gauge_vec(
+        let clusters = register_gauge(
+            registry,
             "windlass_placement_blocked_clusters",
             "Clusters that keep a placement from being ready, by cause.",
             &["placement", "cause"],
         )?;
-        registry.register(Box::new(clusters.clone()))?;
         Ok(Self {
             clusters,
             reported: Arc::default(),
@@ -69,15 +70,10 @@ impl BlockedRolloutObserver {
         summary
             .blocking()
             .find(|cause| !announced.contains(cause))?;
-        let note = summary.to_string();
         Some(Transition {
-            is_warning: true,
-            reason: reasons::ROLLOUT_BLOCKED.to_owned(),
-            action: "RollOut",
             // Key the event by its message, so that a different problem does not count as a repetition.
             index: Digest::of_bytes(summary.blocked()?.as_bytes()).to_string(),
-            note,
-            cluster: None,
+            ..Transition::warning(reasons::ROLLOUT_BLOCKED, "RollOut", summary.to_string())
         })
     }
 

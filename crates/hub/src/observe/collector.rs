@@ -1,15 +1,13 @@
-//! Metrics of placements and clusters, computed from the [`Tally`] on each request. So deleted objects have no
-//! series, and none must be removed.
+//! Metrics of placements and clusters, computed from the [`Tally`] on each request.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
-use prometheus::{IntGauge, IntGaugeVec, Opts};
+use prometheus::{IntGauge, IntGaugeVec, Registry};
 use windlass_cluster::clock;
 
+use super::gauges::{ScrapedGauges, gauge_value, set_gauge};
 use super::tally::{PlacementTally, Tally};
 use crate::queues::Queues;
 
@@ -19,17 +17,31 @@ pub(crate) const FAILING_SERIES: usize = 500;
 /// Number of the newest indexes of a placement that have their own series.
 pub(crate) const INDEXES: usize = 5;
 
-/// The Prometheus collector for the metrics of placements, clusters and queues.
-pub(crate) struct FleetCollector {
-    tally: Arc<Mutex<Tally>>,
+/// Registers the metrics of placements and clusters.
+pub(super) fn register_fleet(
+    registry: &Registry,
     leads: Arc<AtomicBool>,
-    queues: Queues,
-    series: Mutex<FleetSeries>,
-    /// Copies of the series, so that their descriptions can be borrowed.
-    described: FleetSeries,
+    tally: Arc<Mutex<Tally>>,
+) -> prometheus::Result<()> {
+    let mut gauges = ScrapedGauges::default();
+    let series = FleetSeries::new(&mut gauges)?;
+    gauges.register_for_leader(registry, leads, move || fill_series(&series, &tally.lock()))
 }
 
-#[derive(Clone)]
+/// Registers the metrics of this process's queues and tasks.
+pub(super) fn register_queues(registry: &Registry, queues: Queues) -> prometheus::Result<()> {
+    let mut gauges = ScrapedGauges::default();
+    let about = "Keys in the queue that wait for a worker.";
+    let depth = gauges.add("windlass_queue_depth", about, &["queue"])?;
+    let tasks = gauges.add_single("windlass_tasks", "Running tasks.")?;
+    gauges.register(registry, move || {
+        set_gauge(&depth, &["placements"], queues.placements.len());
+        set_gauge(&depth, &["bindings"], queues.bindings.len());
+        set_gauge(&depth, &["clusters"], queues.clusters.len());
+        tasks.set(gauge_value(clock::running_tasks()));
+    })
+}
+
 struct FleetSeries {
     scheduled: IntGaugeVec,
     clusters: IntGaugeVec,
@@ -38,124 +50,47 @@ struct FleetSeries {
     lagging: IntGaugeVec,
     failing: IntGaugeVec,
     failing_dropped: IntGauge,
-    queue_depth: IntGaugeVec,
-    tasks: IntGauge,
 }
 
 impl FleetSeries {
-    fn new() -> Result<Self, prometheus::Error> {
+    fn new(gauges: &mut ScrapedGauges) -> Result<Self, prometheus::Error> {
         Ok(Self {
-            scheduled: new_gauge_vec(
+            scheduled: gauges.add(
                 "windlass_placement_scheduled",
                 "1 if the scheduler found all clusters that the placement requires, else 0.",
                 &["placement"],
             )?,
-            clusters: new_gauge_vec(
+            clusters: gauges.add(
                 "windlass_placement_clusters",
                 "Clusters of a placement by condition and status.",
                 &["placement", "condition", "status"],
             )?,
-            by_index: new_gauge_vec(
+            by_index: gauges.add(
                 "windlass_placement_clusters_by_index",
                 "Clusters of a placement by the number of the version that they last reported: the newest \
                  versions, `older` or `none`.",
                 &["placement", "index"],
             )?,
-            failed: new_gauge_vec(
+            failed: gauges.add(
                 "windlass_cluster_failed_placements",
                 "Placements that have failed on a cluster.",
                 &["cluster"],
             )?,
-            lagging: new_gauge_vec(
+            lagging: gauges.add(
                 "windlass_cluster_lagging_placements",
                 "Placements for which a cluster has not reported the desired version or digest yet.",
                 &["cluster"],
             )?,
-            failing: new_gauge_vec(
+            failing: gauges.add(
                 "windlass_failing",
                 "1 if a placement has failed on a cluster, with the first condition that failed.",
                 &["placement", "cluster", "condition"],
             )?,
-            failing_dropped: IntGauge::new(
+            failing_dropped: gauges.add_single(
                 "windlass_failing_dropped",
                 "Failing pairs of placement and cluster that windlass_failing omits.",
             )?,
-            queue_depth: new_gauge_vec(
-                "windlass_queue_depth",
-                "Keys in the queue that wait for a worker.",
-                &["queue"],
-            )?,
-            tasks: IntGauge::new("windlass_tasks", "Running tasks.")?,
         })
-    }
-
-    fn all_collectors(&self) -> [&dyn Collector; 9] {
-        [
-            &self.scheduled,
-            &self.clusters,
-            &self.by_index,
-            &self.failed,
-            &self.lagging,
-            &self.failing,
-            &self.failing_dropped,
-            &self.queue_depth,
-            &self.tasks,
-        ]
-    }
-}
-
-impl FleetCollector {
-    /// Creates a collector for a tally and the queues.
-    ///
-    /// # Errors
-    /// None in practice, because the names are fixed.
-    pub(crate) fn new(
-        tally: Arc<Mutex<Tally>>,
-        leads: Arc<AtomicBool>,
-        queues: Queues,
-    ) -> Result<Self, prometheus::Error> {
-        Ok(Self {
-            tally,
-            leads,
-            queues,
-            series: Mutex::new(FleetSeries::new()?),
-            described: FleetSeries::new()?,
-        })
-    }
-}
-
-impl Collector for FleetCollector {
-    fn desc(&self) -> Vec<&Desc> {
-        let all = self.described.all_collectors();
-        all.into_iter().flat_map(Collector::desc).collect()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        let series = self.series.lock();
-        for gauges in [
-            &series.scheduled,
-            &series.clusters,
-            &series.by_index,
-            &series.failed,
-            &series.lagging,
-            &series.failing,
-        ] {
-            gauges.reset();
-        }
-        if self.leads.load(Ordering::Relaxed) {
-            let tally = self.tally.lock();
-            fill_series(&series, &tally);
-        }
-        for (name, depth) in [
-            ("placements", self.queues.placements.len()),
-            ("bindings", self.queues.bindings.len()),
-            ("clusters", self.queues.clusters.len()),
-        ] {
-            set_gauge(&series.queue_depth, &[name], depth);
-        }
-        series.tasks.set(gauge_value(clock::running_tasks()));
-        let all = series.all_collectors();
-        all.into_iter().flat_map(Collector::collect).collect()
     }
 }
 
@@ -209,20 +144,4 @@ fn clusters_by_snapshot_index(placement: &PlacementTally) -> Vec<(String, usize)
         }
     }
     shown
-}
-
-pub(super) fn new_gauge_vec(
-    name: &str,
-    help: &str,
-    labels: &[&str],
-) -> prometheus::Result<IntGaugeVec> {
-    IntGaugeVec::new(Opts::new(name, help), labels)
-}
-
-pub(super) fn set_gauge(gauges: &IntGaugeVec, labels: &[&str], value: usize) {
-    gauges.with_label_values(labels).set(gauge_value(value));
-}
-
-fn gauge_value(value: usize) -> i64 {
-    i64::try_from(value).unwrap_or(i64::MAX)
 }

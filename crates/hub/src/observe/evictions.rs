@@ -3,17 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
-use prometheus::{IntGauge, IntGaugeVec};
+use prometheus::Registry;
 use windlass_api::conditions::{EvictionCondition, Status};
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_status::conditions::{find, status};
 
-use super::collector::{new_gauge_vec, set_gauge};
+use super::gauges::{ScrapedGauges, set_gauge};
 
 /// The state of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,6 +77,33 @@ type EvictionStates = BTreeMap<String, (State, i64)>;
 pub(crate) struct EvictionTally(Arc<Mutex<EvictionStates>>);
 
 impl EvictionTally {
+    /// Adds its metrics to a registry.
+    pub(super) fn new(registry: &Registry, leads: Arc<AtomicBool>) -> prometheus::Result<Self> {
+        let mut gauges = ScrapedGauges::default();
+        let states = gauges.add(
+            "windlass_evictions",
+            "Evictions by state: pending, waiting, executed, blocked or invalid.",
+            &["state"],
+        )?;
+        let oldest = gauges.add_single(
+            "windlass_eviction_oldest_waiting_timestamp_seconds",
+            "Unix time at which the oldest pending or waiting eviction was created; 0 if there is none.",
+        )?;
+        let this = Self::default();
+        let known = Arc::clone(&this.0);
+        gauges.register_for_leader(registry, leads, move || {
+            let known = known.lock();
+            for state in State::ALL {
+                let number = known.values().filter(|(is, _)| *is == state).count();
+                set_gauge(&states, &[state.label()], number);
+            }
+            let is_open = |state: State| matches!(state, State::Pending | State::Waiting);
+            let open = known.values().filter(|(state, _)| is_open(*state));
+            oldest.set(open.map(|(_, made)| *made).min().unwrap_or(0));
+        })?;
+        Ok(this)
+    }
+
     /// Records the current state of an eviction; none if it was deleted.
     pub(crate) fn eviction(&self, name: &str, new: Option<&ClusterResourcePlacementEviction>) {
         let mut known = self.0.lock();
@@ -93,66 +118,11 @@ impl EvictionTally {
     }
 }
 
-/// The Prometheus collector for an [`EvictionTally`].
-pub(crate) struct EvictionCollector {
-    tally: EvictionTally,
-    leads: Arc<AtomicBool>,
-    states: IntGaugeVec,
-    oldest: IntGauge,
-}
-
-impl EvictionCollector {
-    /// Creates a collector that exposes the tally while this process is the leader.
-    ///
-    /// # Errors
-    /// None in practice, because the names are fixed.
-    pub(crate) fn new(
-        tally: EvictionTally,
-        leads: Arc<AtomicBool>,
-    ) -> Result<Self, prometheus::Error> {
-        Ok(Self {
-            tally,
-            leads,
-            states: new_gauge_vec(
-                "windlass_evictions",
-                "Evictions by state: pending, waiting, executed, blocked or invalid.",
-                &["state"],
-            )?,
-            oldest: IntGauge::new(
-                "windlass_eviction_oldest_waiting_timestamp_seconds",
-                "Unix time at which the oldest pending or waiting eviction was created; 0 if there is none.",
-            )?,
-        })
-    }
-}
-
-impl Collector for EvictionCollector {
-    fn desc(&self) -> Vec<&Desc> {
-        [self.states.desc(), self.oldest.desc()].concat()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        self.states.reset();
-        self.oldest.set(0);
-        if self.leads.load(Ordering::Relaxed) {
-            let known = self.tally.0.lock();
-            for state in State::ALL {
-                let number = known.values().filter(|(is, _)| *is == state).count();
-                set_gauge(&self.states, &[state.label()], number);
-            }
-            let open = |state: State| matches!(state, State::Pending | State::Waiting);
-            let made = known
-                .values()
-                .filter(|(is, _)| open(*is))
-                .map(|(_, at)| *at);
-            self.oldest.set(made.min().unwrap_or(0));
-        }
-        [self.states.collect(), self.oldest.collect()].concat()
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::Ordering;
+
+    use prometheus::proto::MetricFamily;
     use serde_json::json;
 
     use super::*;
@@ -176,11 +146,11 @@ mod tests {
 
     #[test]
     fn evictions_are_counted_by_state_until_deleted() {
-        let (tally, leads) = (EvictionTally::default(), Arc::new(AtomicBool::new(false)));
-        let collector = EvictionCollector::new(tally.clone(), Arc::clone(&leads)).unwrap();
+        let (registry, leads) = (Registry::new(), Arc::new(AtomicBool::new(false)));
+        let tally = EvictionTally::new(&registry, Arc::clone(&leads)).unwrap();
         // Returns the counts, sorted by label, and then the creation time of the oldest open eviction.
         let shown = || -> Vec<i64> {
-            let families = collector.collect();
+            let families = registry.gather();
             let mut metrics: Vec<_> = families.iter().flat_map(MetricFamily::get_metric).collect();
             let label = |metric: &prometheus::proto::Metric| {
                 let first = metric.get_label().first();

@@ -10,6 +10,7 @@ mod blocked;
 pub(crate) mod checks;
 pub(crate) mod collector;
 pub(crate) mod evictions;
+pub(crate) mod gauges;
 mod held;
 mod moves;
 pub(crate) mod notifications;
@@ -36,7 +37,7 @@ use windlass_api::decisions::Pause;
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::{keys, reasons};
+use windlass_api::registry::reasons;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_cluster::events::{Severity, reference_to};
@@ -53,8 +54,7 @@ use windlass_status::transitions::{NAMED, Transition, of_member, of_placement};
 pub(crate) use self::actors::{Skipped, rolled_up, selects, skipped};
 use self::addons::AddonObserver;
 use self::blocked::BlockedRolloutObserver;
-use self::collector::FleetCollector;
-use self::evictions::{EvictionCollector, EvictionTally, State};
+use self::evictions::{EvictionTally, State};
 use self::held::HeldPlacementMetrics;
 use self::moves::MoveMetrics;
 use self::notifications::NotificationCounts;
@@ -65,9 +65,6 @@ use self::tally::{PlacementFacts, Tally};
 use self::traces::Traces;
 use crate::queues::Queues;
 
-/// The reporting controller in the hub's events.
-pub(crate) const REPORTER: &str = keys::HUB_REPORTER;
-
 /// Records changes and reports them. Clones share their state.
 #[derive(Clone)]
 pub struct Observer {
@@ -75,8 +72,8 @@ pub struct Observer {
     evictions: EvictionTally,
     leads: Arc<AtomicBool>,
     events: Events,
-    runs: RunObserver,
-    addons: AddonObserver,
+    pub(crate) runs: RunObserver,
+    pub(crate) addons: AddonObserver,
     blocked: BlockedRolloutObserver,
     held: HeldPlacementMetrics,
     retained: RetainedObjects,
@@ -99,27 +96,19 @@ impl Observer {
     ) -> Result<Self, prometheus::Error> {
         let tally = Arc::default();
         let leads: Arc<AtomicBool> = Arc::default();
-        let runs = RunObserver::new(registry, Arc::clone(&leads))?;
-        let fleet = FleetCollector::new(Arc::clone(&tally), Arc::clone(&leads), queues.clone())?;
-        registry.register(Box::new(fleet))?;
-        let evictions = EvictionTally::default();
-        let shown = EvictionCollector::new(evictions.clone(), Arc::clone(&leads))?;
-        registry.register(Box::new(shown))?;
-        let addons = AddonObserver::new(registry, Arc::clone(&leads))?;
-        let blocked = BlockedRolloutObserver::new(registry)?;
-        let held = HeldPlacementMetrics::new(registry, Arc::clone(&leads))?;
-        let retained = RetainedObjects::new(registry, Arc::clone(&leads))?;
+        collector::register_fleet(registry, Arc::clone(&leads), Arc::clone(&tally))?;
+        collector::register_queues(registry, queues.clone())?;
         actors::register(registry)?;
         Ok(Self {
             tally,
-            evictions,
-            leads,
             events,
-            runs,
-            addons,
-            blocked,
-            held,
-            retained,
+            evictions: EvictionTally::new(registry, Arc::clone(&leads))?,
+            runs: RunObserver::new(registry, Arc::clone(&leads))?,
+            addons: AddonObserver::new(registry, Arc::clone(&leads))?,
+            blocked: BlockedRolloutObserver::new(registry)?,
+            held: HeldPlacementMetrics::new(registry, Arc::clone(&leads))?,
+            retained: RetainedObjects::new(registry, Arc::clone(&leads))?,
+            leads,
             moves: MoveMetrics::new(registry)?,
             joins: Arc::default(),
             traces: Traces::default(),
@@ -250,11 +239,6 @@ impl Observer {
         has_room
     }
 
-    /// Updates the metrics after an update run has changed.
-    pub(crate) fn run_changed(&self, change: &Change<UpdateRun>) {
-        self.runs.on_run_change(change);
-    }
-
     /// Reports the transitions from an update run's old status to its new one.
     pub(crate) fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let Some(new) = new else { return };
@@ -262,11 +246,6 @@ impl Observer {
         for transition in of_run(old.status.as_ref(), new) {
             self.record_event(old, transition);
         }
-    }
-
-    /// Updates the metrics after an add-on repository has changed.
-    pub(crate) fn repository_changed(&self, change: &Change<AddonRepository>) {
-        self.addons.on_repository_change(change);
     }
 
     /// Reports the transitions from an add-on repository's old status to its new one.
@@ -279,11 +258,6 @@ impl Observer {
         for transition in of_repository(before.unwrap_or_default(), after) {
             self.record_event(old, transition);
         }
-    }
-
-    /// Updates the metrics after an Addon has changed.
-    pub(crate) fn addon_changed(&self, change: &Change<Addon>) {
-        self.addons.on_addon_change(change);
     }
 
     /// Reports the transitions from an Addon's old status to its new one.
@@ -319,13 +293,11 @@ impl Observer {
         if id.kind != "PersistentVolumeClaim" {
             return;
         }
+        let note = format!("Deleted {id} on cluster {cluster}: {cause}");
         let transition = Transition {
-            is_warning: false,
-            reason: reasons::CLAIM_DELETED.to_owned(),
-            action: "Delete",
-            note: format!("Deleted {id} on cluster {cluster}: {cause}"),
             cluster: Some(cluster.clone()),
             index: format!("{id}/{uid}"),
+            ..Transition::normal(reasons::CLAIM_DELETED, "Delete", note)
         };
         match placement {
             Some(placement) => self.record_event(placement, transition),

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Registry};
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
@@ -15,7 +13,7 @@ use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 use windlass_render::data::DataRecord;
 
-use super::collector::{new_gauge_vec, set_gauge};
+use super::gauges::{ScrapedGauges, set_gauge};
 
 /// Maximum number of deadlines with their own series. One mistake can retain many objects on each of 5,000 clusters.
 const DEADLINES: usize = 500;
@@ -41,36 +39,31 @@ impl RetainedByBinding {
 }
 
 /// Records what bindings retain. Other bindings have no entry. Clones share their state.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct RetainedObjects {
     bindings: Arc<Mutex<BTreeMap<ObjectKey, RetainedByBinding>>>,
-    leads: Arc<AtomicBool>,
-    deadlines: IntGaugeVec,
-    counts: IntGaugeVec,
 }
 
 impl RetainedObjects {
     /// Adds its metrics to a registry.
-    pub(super) fn new(
-        registry: &Registry,
-        leads: Arc<AtomicBool>,
-    ) -> Result<Self, prometheus::Error> {
-        let this = Self {
-            bindings: Arc::default(),
-            leads,
-            deadlines: new_gauge_vec(
+    pub(super) fn new(registry: &Registry, leads: Arc<AtomicBool>) -> prometheus::Result<Self> {
+        let mut gauges = ScrapedGauges::default();
+        let deadlines = gauges.add(
                 "windlass_retained_deadline_timestamp_seconds",
                 "When a retained object is deleted on a cluster, with its data. In a large fleet, each object has \
                  only its next deadlines.",
                 &["placement", "cluster", "object"],
-            )?,
-            counts: new_gauge_vec(
+            )?;
+        let counts = gauges.add(
                 "windlass_placement_retained_objects",
                 "Objects that a placement's clusters retain because they hold data, counted once per cluster.",
                 &["placement"],
-            )?,
-        };
-        registry.register(Box::new(this.clone()))?;
+            )?;
+        let this = Self::default();
+        let known = this.clone();
+        gauges.register_for_leader(registry, leads, move || {
+            known.fill_gauges(&deadlines, &counts);
+        })?;
         Ok(this)
     }
 
@@ -84,7 +77,8 @@ impl RetainedObjects {
         };
     }
 
-    fn fill_gauges(&self, bindings: &BTreeMap<ObjectKey, RetainedByBinding>) {
+    fn fill_gauges(&self, deadlines: &IntGaugeVec, per_placement: &IntGaugeVec) {
+        let bindings = self.bindings.lock();
         let mut objects: BTreeMap<(&str, &str), Vec<(Timestamp, &str)>> = BTreeMap::new();
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for entry in bindings.values() {
@@ -95,7 +89,7 @@ impl RetainedObjects {
             }
         }
         for (placement, count) in counts {
-            set_gauge(&self.counts, &[placement], count);
+            set_gauge(per_placement, &[placement], count);
         }
         // Every object gets its first series before any gets a second, so that a large placement hides no other.
         let mut ranked = Vec::new();
@@ -108,31 +102,16 @@ impl RetainedObjects {
         ranked.stable_sort_by_key(|(rank, until, _)| (*rank, *until));
         // In reverse, so that the earlier deadline stays if two series have the same labels.
         for (_, until, labels) in ranked.iter().take(DEADLINES).rev() {
-            let series = self.deadlines.with_label_values(labels);
+            let series = deadlines.with_label_values(labels);
             series.set(until.as_second());
         }
     }
 }
 
-impl Collector for RetainedObjects {
-    fn desc(&self) -> Vec<&Desc> {
-        [self.deadlines.desc(), self.counts.desc()].concat()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        // The lock also keeps a concurrent scrape from resetting the series.
-        let bindings = self.bindings.lock();
-        self.deadlines.reset();
-        self.counts.reset();
-        if self.leads.load(Ordering::Relaxed) {
-            self.fill_gauges(&bindings);
-        }
-        [self.deadlines.collect(), self.counts.collect()].concat()
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::Ordering;
+
     use prometheus::TextEncoder;
     use serde_json::json;
     use windlass_api::labels;

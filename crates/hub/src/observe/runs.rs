@@ -3,11 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
 use prometheus::{Histogram, HistogramOpts, IntGaugeVec, Registry};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::registry::condition_types;
@@ -20,7 +18,7 @@ use windlass_rollout::run::is_over;
 use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, tasks};
 
-use super::collector::{new_gauge_vec, set_gauge};
+use super::gauges::{ScrapedGauges, set_gauge};
 
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
@@ -70,8 +68,9 @@ impl RunObserver {
         };
         registry.register(Box::new(this.approvals.clone()))?;
         registry.register(Box::new(this.stages.clone()))?;
-        let known = Arc::clone(&this.known);
-        registry.register(Box::new(RunCollector::new(known, leads)?))?;
+        let mut gauges = ScrapedGauges::default();
+        let (series, known) = (RunSeries::new(&mut gauges)?, Arc::clone(&this.known));
+        gauges.register_for_leader(registry, leads, move || fill_series(&series, &known.lock()))?;
         Ok(this)
     }
 
@@ -209,7 +208,6 @@ fn result_index(cluster: &ClusterStatus) -> usize {
     }
 }
 
-#[derive(Clone)]
 struct RunSeries {
     state: IntGaugeVec,
     waits: IntGaugeVec,
@@ -217,67 +215,24 @@ struct RunSeries {
 }
 
 impl RunSeries {
-    fn new() -> Result<Self, prometheus::Error> {
+    fn new(gauges: &mut ScrapedGauges) -> Result<Self, prometheus::Error> {
         Ok(Self {
-            state: new_gauge_vec(
+            state: gauges.add(
                 "windlass_update_run_state",
                 "1 for the current state of an update run.",
                 &["placement", "run", "state"],
             )?,
-            waits: new_gauge_vec(
+            waits: gauges.add(
                 "windlass_update_run_waiting_since_timestamp_seconds",
                 "Unix time since which an update run has been waiting for an approval or a wait time.",
                 &["placement", "run"],
             )?,
-            clusters: new_gauge_vec(
+            clusters: gauges.add(
                 "windlass_update_run_clusters",
                 "Clusters of an update run by result.",
                 &["placement", "run", "outcome"],
             )?,
         })
-    }
-
-    fn all_gauges(&self) -> [&IntGaugeVec; 3] {
-        [&self.state, &self.waits, &self.clusters]
-    }
-}
-
-struct RunCollector {
-    known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
-    leads: Arc<AtomicBool>,
-    series: Mutex<RunSeries>,
-    /// Copies of the series, so that their descriptions can be borrowed.
-    described: RunSeries,
-}
-
-impl RunCollector {
-    fn new(
-        known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
-        leads: Arc<AtomicBool>,
-    ) -> Result<Self, prometheus::Error> {
-        Ok(Self {
-            known,
-            leads,
-            series: Mutex::new(RunSeries::new()?),
-            described: RunSeries::new()?,
-        })
-    }
-}
-
-impl Collector for RunCollector {
-    fn desc(&self) -> Vec<&Desc> {
-        let all = self.described.all_gauges();
-        all.into_iter().flat_map(Collector::desc).collect()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        let series = self.series.lock();
-        series.all_gauges().into_iter().for_each(IntGaugeVec::reset);
-        if self.leads.load(Ordering::Relaxed) {
-            fill_series(&series, &self.known.lock());
-        }
-        let all = series.all_gauges();
-        all.into_iter().flat_map(Collector::collect).collect()
     }
 }
 

@@ -4,8 +4,9 @@
 use std::sync::Arc;
 
 use windlass_aggregator::Mode;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 use windlass_plan::removal::is_selected;
@@ -39,8 +40,7 @@ impl Summary {
             return None;
         }
         let stated = binding.status.as_ref();
-        let conditions = stated.and_then(|stated| stated.conditions.as_deref());
-        let conditions = conditions.unwrap_or_default();
+        let conditions = binding.conditions();
         let generation = binding.metadata.generation;
         let wanted = &binding.spec.resource_snapshot_name;
         let snapshot = stated.and_then(|stated| stated.observed_resource_snapshot_name.as_ref());
@@ -59,7 +59,7 @@ impl Summary {
         let objects = stated.and_then(|stated| stated.failed_placements.as_deref());
         let reported = snapshot.or_else(|| Some(wanted).filter(|_| is_present && is_applied));
         Some(Self {
-            index: reported.and_then(|name| index_of(&placement.name, name)),
+            index: reported.and_then(|name| master_snapshot_index(&placement.name, name)),
             placement: placement.to_string().into(),
             cluster: binding.spec.target_cluster.as_str().into(),
             stages: stages.iter().map(stage_state).collect(),
@@ -70,16 +70,6 @@ impl Summary {
             is_behind: !wanted.is_empty() && !is_present,
         })
     }
-}
-
-/// The index in the name of a master snapshot ([`windlass_api::names::master_snapshot`]).
-fn index_of(placement: &str, snapshot: &str) -> Option<u64> {
-    snapshot
-        .strip_prefix(placement)?
-        .strip_prefix('-')?
-        .strip_suffix("-snapshot")?
-        .parse()
-        .ok()
 }
 
 #[cfg(test)]

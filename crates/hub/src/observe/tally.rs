@@ -51,7 +51,7 @@ impl PlacementFacts {
             .and_then(|index| index.parse().ok());
         let strategy = rollout_type(placement.spec.strategy.as_ref());
         let scope = Scope::of(placement);
-        let conditions = stated.conditions.as_deref().unwrap_or_default();
+        let conditions = placement.conditions();
         let is_true = |type_: &str| is_true(conditions, type_);
         let is_closed = blocking_gate_reasons(conditions)
             .any(|reason| reason == GateReason::WindowClosed)

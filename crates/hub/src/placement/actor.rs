@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dashmap::DashMap;
+use serde::Serialize;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
 use windlass_plan::planner::observed_state::{Due, OtherClusters};
@@ -18,6 +21,7 @@ use super::name_times::NameTimes;
 use super::pacing::StatusPacing;
 use super::secret_wait::SecretWait;
 use super::sync_inputs::SyncInputs;
+use crate::caches::scoped::{Scoped, get_live};
 use crate::contents::Contents;
 use crate::fleet_changes::FleetChangeCounts;
 use crate::members::Members;
@@ -104,6 +108,28 @@ impl Actor {
             status_form,
             filter,
             memory: Arc::default(),
+        }
+    }
+
+    /// Writes a placement's spec and metadata, and puts the result into the cache.
+    pub(super) async fn put_placement(&self, changed: &Placement) -> Result<Placement, ApiError> {
+        let live = self.writer.replace(changed).await?;
+        self.world.placements.observe(live.clone());
+        Ok(live)
+    }
+
+    /// Creates an object, or reads it if it exists. That happens when the cache is behind an earlier attempt.
+    pub(super) async fn create_or_get<K: Scoped + Serialize>(
+        &self,
+        new: &K,
+    ) -> Result<K, ApiError> {
+        match self.writer.create(new).await {
+            Err(error @ ApiError::AlreadyExists(_)) => {
+                let key = ObjectKey::of(new);
+                let live = get_live(self.writer.client(), &key.namespace, &key.name);
+                live.await?.ok_or(error)
+            }
+            created => created,
         }
     }
 }

@@ -44,7 +44,7 @@ impl Actor {
     ) -> BTreeSet<String> {
         let mut later = ineligible(observed);
         match &observed.other_clusters {
-            Some(others) => later.extend(others.ineligible().iter().cloned()),
+            Some(others) => later.extend(others.ineligible.iter().cloned()),
             None => {
                 let others = OtherClusters::of(observed, plan, &later);
                 let mut memory = self.memory.entry(observed.key()).or_default();

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::core::ObjectMeta;
-use windlass_api::conditions::{Reason, STATUS_SYNCED, Status};
+use windlass_api::conditions::{Reason, Status};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, Time};
@@ -52,7 +53,7 @@ fn copy_condition_and_retry(
         Err(error) => Some(error.retry_after().unwrap_or(FAILED_RETRY)),
     };
     let condition = NewCondition {
-        type_: STATUS_SYNCED,
+        type_: condition_types::CLUSTER_RESOURCE_PLACEMENT_STATUS_SYNCED,
         status,
         reason: reason.as_str(),
         message,

@@ -20,7 +20,8 @@ use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::registry::reasons::DELETION_PROTECTED;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::worker::Next;
@@ -32,7 +33,7 @@ use windlass_plan::planner::waiting::waiting;
 use windlass_plan::record::{AbandonMarker, DELETE_STRATEGY};
 use windlass_plan::removal;
 use windlass_status::conditions::{find, set};
-use windlass_status::transitions::{DELETION_PROTECTED, Transition};
+use windlass_status::transitions::Transition;
 
 use super::actor::Actor;
 use crate::caches::BY_PLACEMENT;
@@ -134,9 +135,7 @@ impl Actor {
         if self.is_orphaning(placement).await? {
             removal::note_orphaning(&mut changed);
         }
-        let live = self.writer.replace(&changed).await?;
-        self.world.placements.observe(live.clone());
-        Ok(live)
+        self.put_placement(&changed).await
     }
 
     /// Records `--cascade=orphan` on a placement whose deletion is held, so that its status says what would happen.
@@ -146,9 +145,7 @@ impl Actor {
         if changed.metadata == placement.metadata || !self.is_orphaning(placement).await? {
             return Ok(placement.clone());
         }
-        let live = self.writer.replace(&changed).await?;
-        self.world.placements.observe(live.clone());
-        Ok(live)
+        self.put_placement(&changed).await
     }
 
     /// Restores the owner reference of the latest policy snapshot. A restore from a backup may drop it, which would
@@ -304,7 +301,7 @@ fn drop_leaving_clusters(
 /// The Addon whose deletion must be confirmed before the deletion of its placement counts.
 fn addon_awaiting_confirmation(placement: &Placement) -> Option<&OwnerReference> {
     let notes = placement.annotations();
-    if !notes.contains_key(labels::DELETION_CONFIRMED) || removal::is_confirmed(placement) {
+    if !notes.contains_key(keys::DELETION_CONFIRMED) || removal::is_confirmed(placement) {
         return None;
     }
     let mut owners = placement.owner_references().iter();
@@ -336,12 +333,8 @@ fn addon_missing_event(addon: &str, clusters: usize) -> Transition {
 
 /// Whether the status already reports that protection holds the deletion.
 fn is_hold_reported(placement: &Placement) -> bool {
-    let conditions = placement
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
     let type_ = placement_deleting(Scope::of(placement));
-    let reported = find(conditions.unwrap_or_default(), type_);
+    let reported = find(placement.conditions(), type_);
     is_protected(placement)
         && reported.is_some_and(|reported| reported.reason == DELETION_PROTECTED)
 }

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::conditions::{EvictionCondition, Status};
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::planner::evictions;
 use windlass_plan::planner::observed_state::ObservedState;
@@ -221,7 +222,7 @@ impl Actor {
         let Some(uid) = eviction.uid().filter(|_| !has_uid_annotation(eviction)) else {
             return Ok(Some(changed));
         };
-        let mark = (labels::EVICTION_UID.to_owned(), uid);
+        let mark = (keys::EVICTION_UID.to_owned(), uid);
         changed.annotations_mut().extend([mark]);
         match self.writer.replace(&changed).await {
             Ok(live) => Ok(Some(live)),
@@ -246,7 +247,7 @@ impl Actor {
 }
 
 fn has_uid_annotation(eviction: &Eviction) -> bool {
-    eviction.annotations().contains_key(labels::EVICTION_UID)
+    eviction.annotations().contains_key(keys::EVICTION_UID)
 }
 
 fn executed_condition(eviction: &Eviction) -> Option<&windlass_api::Condition> {

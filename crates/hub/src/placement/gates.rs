@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
+use windlass_api::class::dependencies_of;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::placement::ImageSet;
+use windlass_api::registry::keys::AUTO_RUN_RECORD;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
@@ -21,8 +22,7 @@ use windlass_plan::workloads::Workloads;
 
 use super::actor::Actor;
 use super::state::{ClassLookup, PlacementReconcileState};
-use crate::caches::scoped::get_live;
-use crate::world::{CachedPlacements, World};
+use crate::world::World;
 
 /// The hub's caches and memory as the source of a placement's gates.
 struct CachedGates<'a> {
@@ -38,11 +38,11 @@ struct CachedGates<'a> {
 
 impl Placements for CachedGates<'_> {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        CachedPlacements(self.world).placement(key)
+        self.world.placement(key)
     }
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        CachedPlacements(self.world).placement_of_addon(addon)
+        self.world.placement_of_addon(addon)
     }
 }
 
@@ -172,7 +172,7 @@ impl Actor {
             .iter()
             .flat_map(|lag| queues.dependents.publish_lag(&observed.key(), lag))
         {
-            self.world.triggers.on_binding_status_change(dependent);
+            queues.enqueue_for_binding_status(dependent);
         }
         let written = self.send_gate_writes(observed, plan).await;
         let mut memory = self.memory.entry(observed.key()).or_default();
@@ -189,7 +189,6 @@ impl Actor {
         observed: &mut ObservedState,
         plan: &PlacementPlan,
     ) -> Result<(), ApiError> {
-        let (key, client) = (observed.key(), self.writer.client());
         let record = plan
             .auto_run_record
             .clone()
@@ -200,30 +199,13 @@ impl Actor {
             changed
                 .annotations_mut()
                 .extend(all.map(|(key, value)| (key.to_owned(), value)));
-            let live = self.writer.replace(&changed).await?;
-            self.world.placements.observe(live.clone());
-            observed.placement = Arc::new(live);
+            observed.placement = Arc::new(self.put_placement(&changed).await?);
         }
         if let Some(run) = &plan.auto_run {
-            let live = match self.writer.create(run).await {
-                Err(error @ ApiError::AlreadyExists(_)) => {
-                    get_live(client, &key.namespace, &run.name_any())
-                        .await?
-                        .ok_or(error)?
-                }
-                created => created?,
-            };
-            self.world.runs.observe(live);
+            self.world.runs.observe(self.create_or_get(run).await?);
         }
         for check in &plan.checks {
-            let live = match self.writer.create(check).await {
-                Err(error @ ApiError::AlreadyExists(_)) => {
-                    get_live(client, &key.namespace, &check.name_any())
-                        .await?
-                        .ok_or(error)?
-                }
-                created => created?,
-            };
+            let live = self.create_or_get(check).await?;
             self.world.classes.observe_check(live);
         }
         for run in &plan.expired_runs {

@@ -38,7 +38,15 @@ pub(super) fn actor(server: &str, registry: &Registry, caches: &CacheSet) -> Act
     };
     let requests = RequestCounter::new(registry).unwrap();
     let filter = Arc::new(ApiFilter::default());
-    let members = Members::new(world.clone(), writer.clone(), requests, policy, registry).unwrap();
+    let members = Members::new(
+        world.clone(),
+        writer.clone(),
+        requests,
+        policy,
+        Default::default(),
+        registry,
+    )
+    .unwrap();
     Actor::new(
         world.clone(),
         writer,

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
-use windlass_api::moves::{MoveCondition, REBALANCE};
+use windlass_api::moves::MoveCondition;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::MovePlan;
@@ -20,10 +21,7 @@ impl Actor {
         let class = class_of(placement).and_then(|name| self.world.classes.last_valid_class(name));
         let key = ObjectKey::of(placement);
         // The removal of an unhealthy copy outlasts the request for a rebalance.
-        let mut conditions = placement
-            .status
-            .iter()
-            .flat_map(|it| it.conditions.iter().flatten());
+        let mut conditions = placement.conditions().iter();
         let can_move = placement.annotations().contains_key(REBALANCE)
             || conditions.any(|it| MoveCondition::parse(&it.type_).is_some())
             || class.is_some_and(|class| {
@@ -66,9 +64,7 @@ impl Actor {
     ) -> Result<(), ApiError> {
         let mut changed = Placement::clone(&observed.placement);
         if changed.annotations_mut().remove(REBALANCE).is_some() {
-            let live = self.writer.replace(&changed).await?;
-            self.world.placements.observe(live.clone());
-            observed.placement = Arc::new(live);
+            observed.placement = Arc::new(self.put_placement(&changed).await?);
         }
         Ok(())
     }

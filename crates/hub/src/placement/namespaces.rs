@@ -53,9 +53,5 @@ impl Actor {
 }
 
 fn is_applied(binding: &Binding) -> bool {
-    let conditions = binding
-        .status
-        .as_ref()
-        .and_then(|it| it.conditions.as_deref());
-    is_true(conditions.unwrap_or_default(), Stage::Applied.as_str())
+    is_true(binding.conditions(), Stage::Applied.as_str())
 }

@@ -12,7 +12,7 @@ use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::protection;
-use windlass_plan::planner::reader::{self, SelectionInput};
+use windlass_plan::planner::reader;
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
@@ -408,22 +408,19 @@ impl Actor {
         };
         let snapshot_waits = wait.is_some() || overdue.is_some();
         let earlier = stands.as_deref().filter(|_| snapshot_waits);
-        let input = SelectionInput {
-            overrides: self
-                .resolve_overrides(observed, Some(&selection), earlier)
-                .await?,
-            heartbeats: self.members.heartbeats(&observed.clusters),
-            manifests: selection.manifests.clone(),
-            idle: selection.idle.iter().cloned().chain(waiting).collect(),
-            kept: selected.kept.clone(),
-            snapshot_waits,
-            refused: self
-                .update_refusal_reason(&key, None, wait.is_some())
-                .or(overdue),
-            hash,
-            places,
-        };
-        reader::add_selection(observed, input);
+        observed.overrides = self
+            .resolve_overrides(observed, Some(&selection), earlier)
+            .await?;
+        observed.heartbeats = self.members.heartbeats(&observed.clusters);
+        observed.manifests.clone_from(&selection.manifests);
+        observed.idle = selection.idle.iter().cloned().chain(waiting).collect();
+        observed.kept.clone_from(&selected.kept);
+        observed.snapshot_waits = snapshot_waits;
+        observed.refused = self
+            .update_refusal_reason(&key, None, wait.is_some())
+            .or(overdue);
+        observed.hash = hash;
+        observed.places = places;
         state.timers.extend(wait);
         state.selected = Some(selected);
         state.workloads = Some(workloads);
@@ -483,7 +480,7 @@ impl Actor {
             };
             let master = ObjectKey::namespaced(&key.namespace, latest.name);
             let content = self.contents.get(&master).await?;
-            Ok(content.map_or_else(Vec::new, |content| content.identifiers()))
+            Ok(content.map_or_else(Vec::new, |content| content.selected.clone()))
         };
 
         let before = match previously_selected_objects(placement, stored).await {

@@ -48,10 +48,7 @@ enum FailedWrite {
 
 /// Whether a plan reacts to a new spec, to new content, or to anything else that changes a cluster.
 fn is_reacting_to_change(placement: &Placement, plan: &PlacementPlan) -> bool {
-    let mut conditions = placement
-        .status
-        .iter()
-        .flat_map(|status| status.conditions.iter().flatten());
+    let mut conditions = placement.conditions().iter();
     !conditions.any(|condition| condition.observed_generation == placement.metadata.generation)
         || plan.creates_snapshot()
         || !plan.bindings.is_empty()
@@ -136,9 +133,7 @@ impl Actor {
     ) -> Result<(), ApiError> {
         let placement = &mut state.observed.placement;
         if let Some(changed) = self.resources.with_tool_objects_recorded(placement) {
-            let live = self.writer.replace(&changed).await?;
-            self.world.placements.observe(live.clone());
-            *placement = Arc::new(live);
+            *placement = Arc::new(self.put_placement(&changed).await?);
         }
         Ok(())
     }

@@ -22,7 +22,6 @@ use windlass_status::conditions::NewCondition;
 use super::actor::{Actor, duration_until};
 use super::state::PlacementReconcileState;
 use crate::caches::runs::fetch_strategy;
-use crate::caches::scoped::get_live;
 use crate::queues::CheckQueueKey;
 
 impl Actor {
@@ -97,16 +96,8 @@ impl Actor {
             self.world.runs.observe_request_deleted(stale);
         }
         for ask in &plan.ask {
-            let request = match self.writer.create(&request(run, ask)).await {
-                Ok(request) => request,
-                // The next reconcile finds out which run owns the existing approval request.
-                Err(error @ ApiError::AlreadyExists(_)) => {
-                    let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-                    let known = get_live(self.writer.client(), namespace, &ask.name).await?;
-                    known.ok_or(error)?
-                }
-                Err(error) => return Err(error),
-            };
+            // If the request exists, the next reconcile finds out which run owns it.
+            let request = self.create_or_get(&request(run, ask)).await?;
             self.world.runs.observe_request(request);
         }
         for approved in plan.accept.iter().filter_map(named) {

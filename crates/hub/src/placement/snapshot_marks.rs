@@ -66,7 +66,7 @@ pub(crate) async fn note_rolled_out(
     writer: &Writer,
     snapshot: &SnapshotMeta,
 ) -> Result<SnapshotMeta, ApiError> {
-    patch_snapshot_mark(writer, snapshot, "annotations", labels::ROLLED_OUT, "true").await
+    patch_snapshot_mark(writer, snapshot, "annotations", keys::ROLLED_OUT, "true").await
 }
 
 /// Sets a master's record of the objects that Argo CD or Flux manages.

@@ -21,9 +21,7 @@ use crate::observe::{Skipped, skipped};
 
 /// Whether the written status is about the current spec, and says that the rollout has not finished.
 fn is_rolling_out(placement: &Placement) -> bool {
-    let (scope, status) = (Scope::of(placement), placement.status.as_ref());
-    let list = status.and_then(|status| status.conditions.as_deref());
-    let list = list.unwrap_or_default();
+    let (scope, list) = (Scope::of(placement), placement.conditions());
     let scheduled = find(list, placement_scheduled(scope));
     scheduled.is_some_and(|one| one.observed_generation == placement.metadata.generation)
         && [Stage::Available, Stage::DiffReported]

@@ -81,7 +81,7 @@ impl Actor {
         (observed.snapshot_waits, observed.kept) = (true, None);
         observed.is_edit_held = false;
         // The tool is about to read Ready, so neither the pacing nor an incomplete render may delay its end.
-        observed.status_waits &= !reports_ready(&observed.placement);
+        observed.status_waits &= !is_true(observed.placement.conditions(), READY);
         let message = format!(
             "{} is syncing; the hub continues {} s after its last write",
             wait.tool,
@@ -259,12 +259,6 @@ fn unfinished_writer(observed: &ObservedState, write: ToolWrite) -> Option<GitOp
     let created = created.filter(|_| observed.groups.latest().is_none());
     let since: Option<Timestamp> = created.and_then(|it| it.0.checked_sub(SYNC_PAUSE).ok());
     (!write.is_before(since)).then_some(write.tool)
-}
-
-fn reports_ready(placement: &Placement) -> bool {
-    let status = placement.status.as_ref();
-    let conditions = status.and_then(|it| it.conditions.as_deref());
-    is_true(conditions.unwrap_or_default(), READY)
 }
 
 fn has_new_content(observed: &ObservedState) -> bool {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
-use windlass_plan::cluster::is_push;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::{REPLACES, REPLICAS};
 use windlass_plan::selection::error::SelectError;
@@ -25,7 +24,7 @@ impl Actor {
         let mut missing = self.world.confirmed.unconfirmed_clusters(bindings);
         missing.retain(|cluster| {
             let cluster = self.world.cluster(cluster);
-            cluster.is_some_and(|cluster| is_push(&cluster))
+            cluster.is_some_and(|cluster| cluster.is_push())
         });
         missing
     }

@@ -49,15 +49,15 @@ impl ChangeForecast {
             rollout: ended.rollout,
             moves,
             end: forecast::can_move(&observed).then(|| {
-                let (observed, plan) = (end.observed(), end.plan());
+                let (observed, plan) = (&end.observed, &end.plan);
                 let bindings = plan.bindings.after(&observed.bindings, observed.now);
                 (
                     plan.schedule.clone(),
                     division::current_replica_counts(&bindings),
                 )
             }),
-            update_runs: runs::next_run_steps(next.observed(), &next.plan().runs),
-            conditions: planned_conditions(end.plan()),
+            update_runs: runs::next_run_steps(&next.observed, &next.plan.runs),
+            conditions: planned_conditions(&end.plan),
             forecast: decisive.forecast(),
         }
     }

@@ -66,11 +66,7 @@ pub enum Outcome {
 pub(super) fn preview_deletion(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
     let placement = &live.picture.placement;
     let since = placement.metadata.deletion_timestamp.clone()?;
-    let conditions = placement
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_ref());
-    let known = conditions.map(Vec::as_slice).unwrap_or_default();
+    let known = placement.conditions();
     let condition = (!live.picture.bindings.is_empty())
         .then(|| waiting(placement, &live.picture.bindings).build(known, now));
     let members: BTreeMap<&str, &MemberCluster> = live

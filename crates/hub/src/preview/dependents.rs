@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::{Api, Client, ResourceExt};
+use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::class::dependencies_of;
+use windlass_api::labels::placement_selector;
 use windlass_api::moves::Route;
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_plan::planner::gates::clusters_with_a_version;
 
 use super::HubState;
-use super::listed::list_decodable;
+use super::listed::list_visible;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::api_in;
 
@@ -43,24 +43,18 @@ pub(super) async fn list_dependents(
     client: &Client,
     key: &ObjectKey,
 ) -> Result<Vec<ObjectKey>, ApiError> {
-    let mut found: Vec<Arc<Placement>> =
-        none_if_refused_or_missing(list_decodable(&api_in(client.clone(), ""), None).await)?
-            .unwrap_or_default();
+    let mut found: Vec<Arc<Placement>> = list_visible(&api_in(client.clone(), ""), None).await?;
     let namespaced = match key.namespace.is_empty() {
         true => Api::all_with(client.clone(), &Scope::Namespaced),
         false => api_in(client.clone(), &key.namespace),
     };
-    found.extend(
-        none_if_refused_or_missing(list_decodable(&namespaced, None).await)?.unwrap_or_default(),
-    );
+    found.extend(list_visible(&namespaced, None).await?);
     let mut all = PlacementsAndAddons::default();
     if found
         .iter()
         .any(|it| dependencies_of(&**it).next().is_some())
     {
-        all.addons =
-            none_if_refused_or_missing(list_decodable(&Api::all(client.clone()), None).await)?
-                .unwrap_or_default();
+        all.addons = list_visible(&Api::all(client.clone()), None).await?;
         all.placements
             .extend(found.into_iter().map(|it| (ObjectKey::of(&*it), it)));
     }
@@ -82,11 +76,9 @@ pub async fn rebalance_warnings(
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     for dependent in list_dependents(client, key).await? {
-        let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
-        let bindings: Vec<Arc<Binding>> = none_if_refused_or_missing(
-            list_decodable(&api_in(client.clone(), &dependent.namespace), Some(&label)).await,
-        )?
-        .unwrap_or_default();
+        let label = placement_selector(&dependent.name);
+        let bindings: Vec<Arc<Binding>> =
+            list_visible(&api_in(client.clone(), &dependent.namespace), Some(&label)).await?;
         let runs_on = |cluster: &String| clusters_with_a_version(&bindings).any(|it| it == cluster);
         warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
             format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")

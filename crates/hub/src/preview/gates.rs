@@ -13,9 +13,11 @@ use std::sync::Arc;
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::addon::Addon;
-use windlass_api::class::{CLASS, DEPENDS_ON, GateReason, PlacementClass, class_of};
+use windlass_api::class::{GateReason, PlacementClass, class_of};
+use windlass_api::labels::placement_selector;
 use windlass_api::names::is_object_name;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
+use windlass_api::registry::keys::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
@@ -333,7 +335,7 @@ impl GateState {
                 self.addons.extend(found.map(|it| (name.clone(), it)));
             }
             GateInputKey::Bindings(key) => {
-                let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+                let label = placement_selector(&key.name);
                 let found = list_decodable(&api_in(client, &key.namespace), Some(&label)).await?;
                 self.bindings.insert(key.clone(), found);
             }

@@ -9,7 +9,7 @@ use windlass_aggregator::reachable::unreachable;
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::FAILOVER_ALLOWED;
+use windlass_api::registry::condition_types::FAILOVER_ALLOWED;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling::ineligible;

@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Time;
-use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
-use windlass_plan::cluster::is_push;
+use windlass_status::conditions::is_true;
 
 use crate::members::facts::heartbeat_every;
 use crate::members::status::{member_agent_status, member_agent_status_mut};
@@ -44,7 +43,7 @@ pub fn with_assumed_heartbeats(
 /// never reported does not count as silent. A cluster in push mode must be connected.
 pub(super) fn was_reachable(cluster: &MemberCluster) -> bool {
     match member_agent_status(cluster) {
-        None => !is_push(cluster),
+        None => !cluster.is_push(),
         Some(_) => is_reported_healthy(cluster),
     }
 }
@@ -52,11 +51,7 @@ pub(super) fn was_reachable(cluster: &MemberCluster) -> bool {
 /// Whether the cluster is healthy, according to its status.
 fn is_reported_healthy(cluster: &MemberCluster) -> bool {
     let conditions = member_agent_status(cluster).and_then(|agent| agent.conditions.as_deref());
-    let conditions = conditions.unwrap_or_default();
-    let mut healthy = conditions
-        .iter()
-        .filter(|c| c.type_ == condition_types::HEALTHY);
-    healthy.any(|c| Status::parse(&c.status) == Status::True)
+    is_true(conditions.unwrap_or_default(), condition_types::HEALTHY)
 }
 
 #[cfg(test)]

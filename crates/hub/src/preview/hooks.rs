@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::scoped::Binding;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::DesiredPlacement;
+use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
 use windlass_render::hooks::{Hook, HookEvent, HookPhase, HookTrigger};
 use windlass_render::manifest::Manifest;
@@ -58,13 +58,7 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     let bound: BTreeMap<&str, &Binding> = bound
         .map(|it| (&*it.spec.target_cluster, &**it))
         .collect_map();
-    let protection = observed
-        .placement
-        .metadata
-        .annotations
-        .as_ref()
-        .and_then(|it| it.get(DELETION_PROTECTION));
-    let is_protected = protection.is_some_and(|it| it != "false");
+    let is_protected = is_protected(&observed.placement);
     let runs_delete_hooks = !skips_delete_hooks(&observed.placement)
         && !(is_deleted && (wants_abandon(observed.strategy()) || is_protected));
     let is_behind = |binding: &Binding| {

@@ -13,12 +13,13 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
+use windlass_api::labels::placement_selector;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{
-    ApprovalRequest, Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta, UpdateRun,
+    ApprovalRequest, Binding, Placement, PolicySnapshot, Snapshot, UpdateRun,
 };
-use windlass_api::{Condition, ObjectKey, Time, labels};
+use windlass_api::{Condition, ObjectKey, Time};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
@@ -62,8 +63,8 @@ impl ListedStateSource {
         client: &Client,
         key: &ObjectKey,
     ) -> Result<(), ApiError> {
-        let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-        self.groups = Groups::of(&list_snapshots(client, key, &label).await?);
+        let label = placement_selector(&key.name);
+        self.groups = read_groups(client, key).await?;
         self.policies = list_strict(&api_in(client.clone(), &key.namespace), &label).await?;
         self.bindings = list_strict(&api_in(client.clone(), &key.namespace), &label).await?;
         Ok(())
@@ -102,12 +103,10 @@ impl ListedStateSource {
         client: &Client,
         key: &ObjectKey,
     ) -> Result<(), ApiError> {
-        let runs = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
-        self.runs = none_if_refused_or_missing(runs)?.unwrap_or_default();
+        self.runs = list_visible(&api_in(client.clone(), &key.namespace), None).await?;
         self.runs.retain(|run| placement_of_run(run) == *key);
         if !unfinished_runs(self.runs.clone()).is_empty() {
-            let requests = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
-            self.requests = none_if_refused_or_missing(requests)?.unwrap_or_default();
+            self.requests = list_visible(&api_in(client.clone(), &key.namespace), None).await?;
         }
         Ok(())
     }
@@ -121,9 +120,7 @@ impl ListedStateSource {
         let may_be_affected =
             |it: &Arc<Binding>| REPLICAS.is_set(it) || EVICTING.is_set(it) || EVICTED.is_set(it);
         if key.namespace.is_empty() && self.bindings.iter().any(may_be_affected) {
-            self.evictions =
-                none_if_refused_or_missing(list_decodable(&Api::all(client.clone()), None).await)?
-                    .unwrap_or_default();
+            self.evictions = list_visible(&Api::all(client.clone()), None).await?;
             self.evictions
                 .retain(|it| it.spec.placement_name == key.name);
         }
@@ -251,6 +248,17 @@ where
     Ok(found.objects.into_iter().map(Arc::new).collect())
 }
 
+/// As [`list_decodable`], but empty if the user may not list the kind, or if the hub lacks it.
+pub(super) async fn list_visible<K>(
+    api: &Api<K>,
+    label: Option<&str>,
+) -> Result<Vec<Arc<K>>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    Ok(none_if_refused_or_missing(list_decodable(api, label).await)?.unwrap_or_default())
+}
+
 /// Lists objects that must all be readable, because the hub decides nothing without them.
 async fn list_strict<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
 where
@@ -260,16 +268,14 @@ where
     Ok(all.into_iter().map(Arc::new).collect())
 }
 
-pub(super) async fn list_snapshots(
-    client: &Client,
-    key: &ObjectKey,
-    label: &str,
-) -> Result<Vec<Arc<SnapshotMeta>>, ApiError> {
+/// A placement's snapshots, without their content.
+pub(super) async fn read_groups(client: &Client, key: &ObjectKey) -> Result<Groups, ApiError> {
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
-    let params = ListParams::default().labels(label);
+    let params = ListParams::default().labels(&placement_selector(&key.name));
     let found = api.list_metadata(&params).await;
     let found = found.map_err(ApiError::from_kube)?.items.into_iter();
-    Ok(found.map(|meta| Arc::new(meta_of(meta.metadata))).collect())
+    let all: Vec<_> = found.map(|meta| Arc::new(meta_of(meta.metadata))).collect();
+    Ok(Groups::of(&all))
 }
 
 #[cfg(test)]

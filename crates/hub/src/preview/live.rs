@@ -1,27 +1,25 @@
 //! Reads all inputs for planning one placement from the hub. This module can't write, because it has no writer.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
+use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
-use windlass_plan::packing::Places;
 use windlass_plan::planner::history::overrides_for;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::{Protected, is_protected};
-use windlass_plan::planner::reader::{self, SelectionInput};
+use windlass_plan::planner::reader;
 use windlass_plan::planner::runs::named_index;
 use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
@@ -35,7 +33,7 @@ use windlass_render::{Placed, placed};
 use windlass_rollout::run::is_initialized;
 
 use super::HubState;
-use super::listed::{ListedStateSource, UserReadScope, list_decodable, list_snapshots};
+use super::listed::{ListedStateSource, UserReadScope, list_decodable, read_groups};
 use super::stored::read_snapshot_content;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::overrides::Overrides;
@@ -150,25 +148,14 @@ fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Override
         objects: Some(placed(manifests.iter().map(|it| &it.object))),
         clusters: Vec::new(),
     });
-    let input = SelectionInput {
-        manifests: manifests.clone(),
-        hash: selected.selection.hash,
-        idle: selected.selection.idle.clone(),
-        kept: selected.kept.clone(),
-        overrides: resolved.with_cluster_rules(
-            &key,
-            &observed.groups,
-            manifests,
-            &observed.clusters,
-        ),
-        // The listed clusters have assumed heartbeats.
-        heartbeats: BTreeMap::new(),
-        // A preview stores no snapshot.
-        places: Places::new(),
-        snapshot_waits: false,
-        refused: None,
-    };
-    reader::add_selection(&mut live.picture, input);
+    // The listed clusters have assumed heartbeats, and a preview stores no snapshot, so those fields stay empty.
+    let observed = &mut live.picture;
+    observed.overrides =
+        resolved.with_cluster_rules(&key, &observed.groups, manifests, &observed.clusters);
+    observed.manifests.clone_from(manifests);
+    observed.hash = selected.selection.hash;
+    observed.idle.clone_from(&selected.selection.idle);
+    observed.kept.clone_from(&selected.kept);
 }
 
 /// Reads the strategies of new update runs, as far as the user may.
@@ -315,10 +302,8 @@ pub async fn left_out(
     let (key, failed) = (ObjectKey::of(placement), |error: ApiError| {
         to_select_error(&error)
     });
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    let stored =
-        none_if_refused_or_missing(list_snapshots(client, &key, &label).await).map_err(failed)?;
-    let groups = Groups::of(&stored.unwrap_or_default());
+    let stored = none_if_refused_or_missing(read_groups(client, &key).await);
+    let groups = stored.map_err(failed)?.unwrap_or_default();
     let filter = filter_with_addon_renders(client, filter)
         .await
         .map_err(failed)?;

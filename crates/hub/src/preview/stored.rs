@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::scoped::Snapshot;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::{Group, Groups};
+use windlass_plan::snapshots::Group;
 
-use super::listed::list_snapshots;
+use super::listed::read_groups;
 use super::{HubState, variants};
 use crate::caches::scoped::api_in;
 
@@ -124,8 +124,7 @@ pub(super) async fn read_group_content(
 /// # Errors
 /// The hub did not answer, or refused.
 pub async fn latest_objects(client: &Client, key: &ObjectKey) -> Result<Vec<Value>, ApiError> {
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    let groups = Groups::of(&list_snapshots(client, key, &label).await?);
+    let groups = read_groups(client, key).await?;
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
     let mut objects = Vec::new();
     for part in groups.latest().into_iter().flat_map(|it| it.1.objects()) {

@@ -25,9 +25,6 @@ use super::moves::{self, Moves};
 use super::simulate::{self, Broken, places_resources};
 use super::{HubState, dependents, health};
 
-/// The reason of a placement that has no failover settings.
-pub(crate) const NO_FAILOVER: &str = reasons::NO_FAILOVER;
-
 /// The clusters that are assumed to fail.
 #[derive(Clone, Debug)]
 pub struct Outage {
@@ -47,7 +44,7 @@ pub struct Effect {
     pub namespace: Option<String>,
     /// Name of the placement.
     pub name: String,
-    /// The reason that its condition Failover would have at the end, or [`NO_FAILOVER`].
+    /// The reason that its condition Failover would have at the end, or [`reasons::NO_FAILOVER`].
     pub reason: String,
     /// What has happened by then, or why nothing moves.
     pub message: String,
@@ -128,7 +125,7 @@ impl Outage {
             kind: placement.kind_text().to_owned(),
             namespace: placement.namespace(),
             name: placement.name_any(),
-            reason: NO_FAILOVER.to_owned(),
+            reason: reasons::NO_FAILOVER.to_owned(),
             message,
             moves: Moves {
                 moves: Vec::new(),

@@ -18,12 +18,12 @@ use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
 use windlass_plan::works::restarts::{UsedConfig, keep_record};
 use windlass_plan::works::retain::Carried;
-use windlass_render::deletion::Permit;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::abandon::abandon;
+use super::packs::PackCache;
 use crate::caches::works::PullCaches;
 
 /// Minimum time that an agent gets before the placement reports that the hub waits for it.
@@ -41,6 +41,7 @@ const SLOWER: u32 = 3;
 pub(crate) struct Pull {
     pub(super) caches: PullCaches,
     pub(super) writer: Writer,
+    pub(super) packs: PackCache,
     /// When the Works of a binding were last written, until there is a report.
     written: Arc<DashMap<ObjectKey, Instant>>,
     /// The moving average of the agents' response times, in milliseconds.
@@ -56,12 +57,6 @@ pub(crate) enum Removing {
     Content,
     /// Only the Works are deleted, and their objects stay.
     WorkOnly,
-}
-
-/// Desired Works that drop no object of the existing Works without a permit for its deletion.
-pub(crate) struct VettedWorks {
-    pub desired: DesiredWorks,
-    pub permits: Vec<Permit>,
 }
 
 /// The state of a delivery.
@@ -84,6 +79,7 @@ impl Pull {
         Self {
             caches,
             writer,
+            packs: PackCache::default(),
             written: Arc::default(),
             usual: Arc::default(),
             topologies: Arc::default(),
@@ -91,29 +87,12 @@ impl Pull {
     }
 
     /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
-    pub(crate) async fn deliver_vetted(
-        &self,
-        key: &ObjectKey,
-        cluster: &str,
-        vetted: &VettedWorks,
-        used: &UsedConfig,
-    ) -> Result<Delivered, ApiError> {
-        self.write_works(
-            key,
-            cluster,
-            &vetted.desired,
-            is_report_diff(&vetted.desired),
-            used,
-        )
-        .await
-    }
-
+    /// The caller must have kept in `desired` each object of the existing Works that has no permit for its deletion.
     pub(crate) async fn write_works(
         &self,
         key: &ObjectKey,
         cluster: &str,
         desired: &DesiredWorks,
-        report_diff: bool,
         used: &UsedConfig,
     ) -> Result<Delivered, ApiError> {
         if self.caches.agent(cluster).is_none() {
@@ -132,9 +111,9 @@ impl Pull {
             self.expect_report(key);
         }
         // Reads the cache again, because the agent may have been faster than the answers to the hub's writes.
-        let reading = self.read_work_statuses(desired, &plan, report_diff);
+        let reading = self.read_work_statuses(desired, &plan);
         // Such a report is about the earlier Pods, so it must not let the rollout go on.
-        if !report_diff && used.is_restart_due(&reading) {
+        if !is_report_diff(desired) && used.is_restart_due(&reading) {
             return Ok(Delivered::Waits(BEFORE_RESTART));
         }
         if reading.is_complete {
@@ -198,7 +177,7 @@ impl Pull {
         })
     }
 
-    fn cached_work(&self, namespace: &str, name: &str) -> Option<Arc<WorkMeta>> {
+    pub(super) fn cached_work(&self, namespace: &str, name: &str) -> Option<Arc<WorkMeta>> {
         self.caches
             .works
             .get(&ObjectKey::namespaced(namespace, name))
@@ -242,7 +221,7 @@ impl Pull {
             let generation = live.metadata.generation.unwrap_or_default();
             let note = windlass_plan::works::meta::written(generation, item.digest);
             live.annotations_mut()
-                .insert(windlass_api::labels::WRITTEN.to_owned(), note);
+                .insert(keys::WRITTEN.to_owned(), note);
             live = self.writer.replace(&live).await?;
         }
         self.caches.works.observe(live.into());
@@ -267,12 +246,7 @@ impl Pull {
             .collect()
     }
 
-    pub(super) fn read_work_statuses(
-        &self,
-        desired: &DesiredWorks,
-        plan: &Plan,
-        report_diff: bool,
-    ) -> Reading {
+    pub(super) fn read_work_statuses(&self, desired: &DesiredWorks, plan: &Plan) -> Reading {
         let mut live: Vec<(&Item, Option<Arc<WorkMeta>>)> = plan
             .items
             .iter()
@@ -289,7 +263,7 @@ impl Pull {
                 }),
             })
             .collect();
-        read(&seen, report_diff)
+        read(&seen, is_report_diff(desired))
     }
 
     /// The Works that a removal concerns. If their objects are removed, too, it omits those that were written for
@@ -302,7 +276,7 @@ impl Pull {
         what: Removing,
     ) -> Vec<Arc<WorkMeta>> {
         let stays = |work: &WorkMeta| {
-            let of = work.mark(windlass_api::labels::PLACEMENT_UID).zip(uid);
+            let of = work.mark(keys::PLACEMENT_UID).zip(uid);
             what == Removing::Content
                 && work.metadata.deletion_timestamp.is_none()
                 && of.is_some_and(|(of, uid)| of != uid)
@@ -362,12 +336,6 @@ impl Pull {
             abandon(&self.writer, &self.caches, work).await?;
         }
         Ok(())
-    }
-
-    /// The caches of the objects in the members' namespaces.
-    #[must_use]
-    pub(crate) fn caches(&self) -> &PullCaches {
-        &self.caches
     }
 }
 

@@ -12,8 +12,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::pull::Work;
+use windlass_api::registry::keys;
 use windlass_api::{finalizers, labels};
-use windlass_cluster::{ApiError, Writer};
+use windlass_cluster::ApiError;
 use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
@@ -22,20 +23,12 @@ use windlass_render::pointer;
 use windlass_render::sync::State;
 
 use super::abandon::abandon;
-use super::packs::PackCache;
-use crate::caches::works::PullCaches;
+use super::deliver::Pull;
 
-/// Writes the Works of placements on clusters with the Windlass agent.
-pub(crate) struct DesiredStateWriter<'a> {
-    pub caches: &'a PullCaches,
-    pub writer: &'a Writer,
-    pub packs: &'a PackCache,
-}
-
-impl DesiredStateWriter<'_> {
+impl Pull {
     /// Writes the missing or outdated Works of a plan, and the desired state on the first. Returns whether it wrote
     /// anything.
-    pub(crate) async fn write(
+    pub(crate) async fn write_for_agent(
         &self,
         desired: &DesiredWorks,
         plan: &Plan,
@@ -55,17 +48,16 @@ impl DesiredStateWriter<'_> {
         item: &Item,
         desired_state: Option<&str>,
     ) -> Result<bool, ApiError> {
-        let key = windlass_api::ObjectKey::namespaced(&desired.namespace, &item.name);
         let mut item = item.clone();
-        match (&item.act, self.caches.works.get(&key)) {
+        match (&item.act, self.cached_work(&desired.namespace, &item.name)) {
             // Another agent's finalizer holds the Work.
             (Act::Wait, Some(live)) => {
-                abandon(self.writer, self.caches, &live).await?;
+                abandon(&self.writer, &self.caches, &live).await?;
                 item.act = Act::Create;
             }
             (Act::Keep, Some(live))
                 if finalizers::has(&*live, labels::WORK_FINALIZER)
-                    || live.mark(labels::PAUSED).is_some()
+                    || live.mark(keys::PAUSED).is_some()
                     || desired_state.is_some_and(|desired_state| {
                         !is_desired_state_current(&live, desired_state)
                     }) =>
@@ -79,9 +71,9 @@ impl DesiredStateWriter<'_> {
         let mut work =
             build_work_with_packer(desired, &item, |all| self.packs.get(item.digest, all));
         finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
-        work.annotations_mut().remove(labels::PAUSED);
+        work.annotations_mut().remove(keys::PAUSED);
         if let Some(desired_state) = desired_state {
-            let key = labels::ORDER.to_owned();
+            let key = keys::ORDER.to_owned();
             work.annotations_mut().insert(key, desired_state.to_owned());
         }
         let mut live = match item.act {
@@ -102,7 +94,7 @@ impl DesiredStateWriter<'_> {
             // The generation is not the expected one if the Work already had this content.
             let note = written(live.metadata.generation.unwrap_or_default(), item.digest);
             live.annotations_mut()
-                .insert(labels::WRITTEN.to_owned(), note);
+                .insert(keys::WRITTEN.to_owned(), note);
             meta = convert(&self.writer.replace_dyn(&work_api_resource(), &live).await?)?;
         }
         self.caches.works.observe(meta);
@@ -121,7 +113,7 @@ impl DesiredStateWriter<'_> {
         {
             return Ok(());
         }
-        let desired_state = metadata_patch_op("annotations", labels::ORDER, desired_state);
+        let desired_state = metadata_patch_op("annotations", keys::ORDER, desired_state);
         self.patch(
             head,
             vec![
@@ -141,14 +133,14 @@ impl DesiredStateWriter<'_> {
         let desired_state = head.order().filter(|_| is_paused);
         let step = match (
             desired_state.map(|it| it.text.to_string()),
-            head.mark(labels::PAUSED),
+            head.mark(keys::PAUSED),
         ) {
             (wanted, live) if wanted.as_deref() == live => return Ok(()),
             (Some(desired_state), _) => {
-                metadata_patch_op("annotations", labels::PAUSED, &desired_state)
+                metadata_patch_op("annotations", keys::PAUSED, &desired_state)
             }
             (None, _) => {
-                json!({ "op": "remove", "path": metadata_patch_path("annotations", labels::PAUSED) })
+                json!({ "op": "remove", "path": metadata_patch_path("annotations", keys::PAUSED) })
             }
         };
         self.patch(head, vec![step]).await
@@ -161,21 +153,21 @@ impl DesiredStateWriter<'_> {
         answer: &Answer,
     ) -> Result<bool, ApiError> {
         let text = answer.text();
-        if head.mark(labels::ANSWER) == Some(&text) {
+        if head.mark(keys::ANSWER) == Some(&text) {
             return Ok(false);
         }
         self.patch(
             head,
-            vec![metadata_patch_op("annotations", labels::ANSWER, &text)],
+            vec![metadata_patch_op("annotations", keys::ANSWER, &text)],
         )
         .await?;
         Ok(true)
     }
 
     /// Deletes Works, and leaves their objects. The first one is deleted last.
-    pub(crate) async fn delete(&self, works: &[Arc<WorkMeta>]) -> Result<(), ApiError> {
+    pub(crate) async fn withdraw(&self, works: &[Arc<WorkMeta>]) -> Result<(), ApiError> {
         for work in works.iter().rev() {
-            abandon(self.writer, self.caches, work).await?;
+            abandon(&self.writer, &self.caches, work).await?;
         }
         Ok(())
     }

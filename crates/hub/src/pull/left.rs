@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use kube::core::PartialObjectMetaExt;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::registry::keys;
+use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 
 use super::deliver::Pull;
@@ -25,7 +26,7 @@ impl LeftoverRecord {
         Self::parse(
             namespace
                 .as_ref()
-                .and_then(|namespace| namespace.annotations().get(labels::LEFT_ON_CLUSTER)),
+                .and_then(|namespace| namespace.annotations().get(keys::LEFT_ON_CLUSTER)),
         )
     }
 
@@ -61,10 +62,10 @@ impl LeftoverRecord {
         else {
             return Ok(());
         };
-        let known = Self::parse(live.annotations().get(labels::LEFT_ON_CLUSTER));
+        let known = Self::parse(live.annotations().get(keys::LEFT_ON_CLUSTER));
         let all: Vec<&str> = known.0.union(&self.0).map(String::as_str).collect();
         live.annotations_mut()
-            .insert(labels::LEFT_ON_CLUSTER.to_owned(), all.join(","));
+            .insert(keys::LEFT_ON_CLUSTER.to_owned(), all.join(","));
         let live = writer.replace(&live).await?;
         caches
             .namespaces

@@ -36,8 +36,7 @@ impl Pull {
         {
             return Ok(Err(why));
         }
-        if plan.is_written() && used.is_restart_due(&self.read_work_statuses(desired, &plan, false))
-        {
+        if plan.is_written() && used.is_restart_due(&self.read_work_statuses(desired, &plan)) {
             used.restart(clock::now());
             used.mark(desired);
         }

@@ -11,6 +11,7 @@ use kube::api::ListParams;
 use kube::core::DynamicObject;
 use kube::{Api, ResourceExt};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_plan::planner::protection::{Protected, missing};
@@ -63,16 +64,10 @@ impl Resources {
                 names.insert(&manifest.id.name);
             }
             for (namespace, names) in objects {
+                let api = dynamic_api(client, &resource, namespace.unwrap_or_default());
                 let is_seen = match namespace {
-                    Some(namespace) => {
-                        let api: Api<DynamicObject> =
-                            Api::namespaced_with(client.clone(), namespace, &resource);
-                        is_cache_current_by_list(&api, &cache, &names).await?
-                    }
-                    None => {
-                        let api = Api::all_with(client.clone(), &resource);
-                        is_cache_current_by_get(&api, &cache, &names).await?
-                    }
+                    Some(_) => is_cache_current_by_list(&api, &cache, &names).await?,
+                    None => is_cache_current_by_get(&api, &cache, &names).await?,
                 };
                 if !is_seen {
                     return Ok(false);

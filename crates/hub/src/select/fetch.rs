@@ -9,7 +9,9 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_member::ignored::{self, without_replicas};
@@ -378,12 +380,11 @@ impl FetchedObjectStore {
     }
 
     fn api(&self, chosen: &Chosen) -> Api<DynamicObject> {
-        match &chosen.namespace {
-            Some(namespace) => {
-                Api::namespaced_with(self.client.clone(), namespace, &chosen.resource)
-            }
-            None => Api::all_with(self.client.clone(), &chosen.resource),
-        }
+        dynamic_api(
+            &self.client,
+            &chosen.resource,
+            chosen.namespace.as_deref().unwrap_or_default(),
+        )
     }
 
     fn cache_object(
@@ -406,7 +407,7 @@ impl FetchedObjectStore {
             object["kind"] = chosen.resource.kind.clone().into();
             let mut sanitised = object.clone();
             sanitise::selected(&mut sanitised);
-            if live.labels().contains_key(labels::ADDON) {
+            if live.labels().contains_key(keys::ADDON) {
                 renders::note_owner(&mut sanitised, live.owner_references());
             }
             let forms = forms(&written, &object, &sanitised);

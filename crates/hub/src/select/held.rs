@@ -12,7 +12,9 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Snapshot};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Cache};
 use windlass_migrate::snapshot::Edition;
@@ -209,7 +211,7 @@ impl Resources {
         let basis = HoldInputs {
             snapshot: latest.and_then(|group| group.master.as_ref()?.uid()),
             is_protected: is_protected(placement),
-            confirmation: placement.annotations().get(held::DELETE_HELD).cloned(),
+            confirmation: placement.annotations().get(keys::DELETE_HELD).cloned(),
         };
         let known = holds.with_entry(&key, |entry| {
             let (then, last) = entry.last.as_ref()?;
@@ -385,10 +387,11 @@ impl Resources {
         if let Some(crd) = none_if_refused_or_missing(crd)? {
             return Ok(CrdState::Found(Arc::new(crd)));
         }
-        let objects: Api<DynamicObject> = match &id.namespace {
-            Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
-            None => Api::all_with(client.clone(), resource),
-        };
+        let objects = dynamic_api(
+            client,
+            resource,
+            id.namespace.as_deref().unwrap_or_default(),
+        );
         let first = objects.list_metadata(&ListParams::default().limit(1)).await;
         match first.map_err(ApiError::from_kube) {
             Ok(_) => Ok(CrdState::Served),

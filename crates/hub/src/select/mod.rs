@@ -56,10 +56,11 @@ use kube::core::GroupVersionKind;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
+use windlass_api::ObjectKey;
 use windlass_api::addon::RenderedEnvelope;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::{ResourceIdentifier, ResourceSelectorTerm};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Change, Discovery, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::error::SelectError;
@@ -347,7 +348,7 @@ impl Resources {
     /// Addon has started or stopped listing it.
     pub(crate) fn relisted(&self, addon: &str, envelope: &RenderedEnvelope) {
         let kind = renders::kind_of(envelope);
-        let labels = BTreeMap::from([(labels::ADDON.to_owned(), addon.to_owned())]);
+        let labels = BTreeMap::from([(keys::ADDON.to_owned(), addon.to_owned())]);
         let woken = self.inner.interests.lock().selecting(Object {
             kind: &kind,
             namespace: envelope.namespace.as_deref(),

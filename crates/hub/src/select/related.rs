@@ -8,6 +8,7 @@ use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::writer::escape_name;
 use windlass_plan::related::{SelectedApp, cluster_role_of};
@@ -85,11 +86,11 @@ impl Resources {
 
     fn rbac_api(&self, kind: &str, namespace: Option<&str>) -> Api<DynamicObject> {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(RBAC, "v1", kind));
-        let client = self.inner.watches.client().clone();
-        match namespace {
-            Some(namespace) => Api::namespaced_with(client, namespace, &resource),
-            None => Api::all_with(client, &resource),
-        }
+        dynamic_api(
+            self.inner.watches.client(),
+            &resource,
+            namespace.unwrap_or_default(),
+        )
     }
 }
 

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
-use windlass_cluster::Cache;
 use windlass_cluster::cache::OnChange;
+use windlass_cluster::{Cache, Change};
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::resource_snapshots::naming::addon_render_name;
 use windlass_plan::selection::renders::Listing;
@@ -22,24 +23,17 @@ use crate::caches::addons::{
 use crate::queues::enqueue;
 
 impl Triggers {
-    /// As [`Self::binding`]. Also enqueues the Addons of a binding that begins or ceases to wait for a first status,
-    /// which a placement's status in KubeFleet's form doesn't show.
-    pub(crate) fn binding_with_addons(&self, addons: AddonCaches) -> OnChange<Binding> {
-        let (next, queue) = (self.binding(), self.queues.addons.clone());
-        Arc::new(move |change| {
-            next(change);
-            let [old, new] = [&change.old, &change.new]
-                .map(|it| it.as_deref().filter(|it| pending_status(it).is_some()));
-            if let Some(key) = old
-                .xor(new)
-                .and_then(placement_of)
-                .filter(|it| it.namespace.is_empty())
-            {
-                for addon in addons.of_placement(&key.name) {
-                    enqueue(&queue, addon.name_any(), change.initial);
-                }
+    /// Enqueues the Addons of a binding that begins or ceases to wait for a first status, which a placement's
+    /// status in KubeFleet's form doesn't show.
+    pub(super) fn on_pending_status_change(&self, change: &Change<Binding>, addons: &AddonCaches) {
+        let [old, new] = [&change.old, &change.new]
+            .map(|it| it.as_deref().filter(|it| pending_status(it).is_some()));
+        let placement = old.xor(new).and_then(placement_of);
+        if let Some(key) = placement.filter(|it| it.namespace.is_empty()) {
+            for addon in addons.of_placement(&key.name) {
+                enqueue(&self.queues.addons, addon.name_any(), change.initial);
             }
-        })
+        }
     }
 }
 
@@ -47,7 +41,7 @@ impl caches::addons::Triggers for Triggers {
     fn addon(&self) -> OnChange<Addon> {
         let this = self.clone();
         Arc::new(move |change| {
-            this.observer.addon_changed(change);
+            this.observer.addons.on_addon_change(change);
             this.on_dependency_graph_change(change, |addon| Some(addon_placement_name(addon)));
             // A placement that waits for a render may not select any of its envelopes, so their changes would not
             // trigger it. An edit of the Addon may be the first write of a sync.
@@ -76,7 +70,7 @@ impl caches::addons::Triggers for Triggers {
     fn repository(&self, addons: &Cache<Addon>) -> OnChange<AddonRepository> {
         let (this, addons) = (self.clone(), addons.clone());
         Arc::new(move |change| {
-            this.observer.repository_changed(change);
+            this.observer.addons.on_repository_change(change);
             let name = &change.key.name;
             if !this
                 .queues
@@ -134,7 +128,7 @@ impl caches::addons::Triggers for Triggers {
         Arc::new(move |change| {
             // A change of the label affects both Addons.
             let labels = [&change.old, &change.new].into_iter().flatten();
-            let labels = labels.filter_map(|meta| meta.labels().get(labels::ADDON));
+            let labels = labels.filter_map(|meta| meta.labels().get(keys::ADDON));
             for addon in labels.collect::<BTreeSet<_>>() {
                 enqueue(&queue, addon.clone(), change.initial);
             }

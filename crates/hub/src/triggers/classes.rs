@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
 use windlass_api::ObjectKey;
-use windlass_api::class::DEPENDS_ON;
+use windlass_api::registry::keys::DEPENDS_ON;
 use windlass_api::scoped::{Binding, MetricCheck, Placement};
 use windlass_cluster::Change;
 use windlass_plan::owner::{placement_of, placement_of_run};
@@ -111,7 +111,7 @@ impl Triggers {
     pub(super) fn enqueue_dependents(&self, change: &Change<Binding>) {
         let placement = || placement_of(change.new.as_deref().or(change.old.as_deref())?);
         for dependent in self.queues.dependents.take_binding_subscribers(placement) {
-            self.on_binding_status_change(dependent);
+            self.queues.enqueue_for_binding_status(dependent);
         }
     }
 
@@ -119,9 +119,9 @@ impl Triggers {
     pub(crate) fn on_unwritten_status_change(&self, placement: ObjectKey) {
         let dependents = &self.queues.dependents;
         for dependent in dependents.take_binding_subscribers(|| Some(placement.clone())) {
-            self.on_binding_status_change(dependent);
+            self.queues.enqueue_for_binding_status(dependent);
         }
-        self.on_binding_status_change(placement);
+        self.queues.enqueue_for_binding_status(placement);
     }
 
     /// Enqueues all placements with dependencies if a change can add or remove a dependency or a cycle. `alias` returns

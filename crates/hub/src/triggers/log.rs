@@ -6,16 +6,17 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Change, clock};
 use windlass_plan::log::{placement, run};
 use windlass_plan::owner::{placement_of, placement_of_run};
+use windlass_plan::planner::rollback::rollback_target_of;
 
-use super::Triggers;
+use super::{Triggers, enqueue_parents};
 use crate::log_inbox::LogInbox;
 
 impl Triggers {
     /// Handles changes of resource snapshots.
     pub(crate) fn snapshot(&self) -> OnChange<SnapshotMeta> {
-        let (inbox, owned) = (self.queues.log.clone(), self.owned());
+        let (inbox, queue) = (self.queues.log.clone(), self.queues.placements.clone());
         std::sync::Arc::new(move |change| {
-            owned(change);
+            enqueue_parents(&queue, change);
             if let Some(key) = change.new.as_deref().and_then(placement_of) {
                 inbox.observe(change, &key, |it, _| {
                     Vec::from_iter(placement::of_snapshot(it))
@@ -32,7 +33,7 @@ pub(super) fn placement_changed(inbox: &LogInbox, change: &Change<Placement>) {
         old.is_some() && old != new
     };
     inbox.observe(change, &change.key, |it, seen| {
-        let target = placement::rollback_target(&it.metadata).filter(|_| is_status_new());
+        let target = rollback_target_of(it).filter(|_| is_status_new());
         placement::facts(it, target.map(|it| it.index), seen)
     });
     // The time for which a log is kept starts or ends.

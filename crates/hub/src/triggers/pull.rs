@@ -23,17 +23,11 @@ use crate::queues::enqueue;
 impl Triggers {
     /// Handles changes of Works. A Work's label may name an earlier binding than the one that waits for it.
     pub(crate) fn work_handler(&self, bindings: ScopedCache<Binding>) -> OnChange<WorkMeta> {
-        self.work_handler_with_lookup(move |work| {
+        let bindings_of = move |work: &WorkMeta| {
             let current =
                 target_index_key_of(work).map(|it| bindings.keys_by_index(BY_TARGET, &it));
             current.into_iter().flatten().chain(binding_of(work))
-        })
-    }
-
-    fn work_handler_with_lookup<Keys: IntoIterator<Item = ObjectKey>>(
-        &self,
-        bindings_of: impl Fn(&WorkMeta) -> Keys + Send + Sync + 'static,
-    ) -> OnChange<WorkMeta> {
+        };
         let queues = self.queues.clone();
         Arc::new(move |change| {
             if let (Some(old), Some(new)) = (&change.old, &change.new)

@@ -10,7 +10,6 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use kube::config::{Cluster, Kubeconfig, NamedExtension};
 use serde_json::{Value, json};
-use windlass_api::labels;
 use windlass_api::registry::{keys, reasons};
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::{current_cluster, is_insecure};
@@ -47,7 +46,7 @@ impl AddressUpdate<'_> {
             !has_address_override(secret)
                 && secret
                     .annotations()
-                    .get(labels::CLUSTER_UID)
+                    .get(keys::CLUSTER_UID)
                     .is_none_or(|it| it == self.uid)
         });
         let stored = secret.as_ref().and_then(stored_kubeconfig);

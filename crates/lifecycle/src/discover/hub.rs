@@ -11,7 +11,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::keys::INVENTORY;
 use windlass_api::registry::{condition_types, keys, reasons};
-use windlass_api::{ObjectKey, labels, values};
+use windlass_api::{ObjectKey, values};
 use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
@@ -21,7 +21,7 @@ use super::outcome::SourceOutcome;
 use super::settings::{CopiedValue, Settings};
 use super::source::ClusterSource;
 use crate::fleet;
-use crate::join::unattended::CopiedMetadata;
+use crate::join::{ClusterMetadataEdits, KeyEdit};
 
 /// Keys of a record, and names of indexes.
 const SOURCE: &str = "source";
@@ -56,7 +56,7 @@ impl Caches {
                 },
                 Index {
                     name: UID,
-                    values: |cluster| Vec::from_iter(annotation(cluster, labels::CLUSTER_UID)),
+                    values: |cluster| Vec::from_iter(annotation(cluster, keys::CLUSTER_UID)),
                 },
             ],
             trim: Some(trim_for_cache),
@@ -134,12 +134,12 @@ pub(crate) fn summarize_member(cluster: &MemberCluster) -> MemberSummary {
     MemberSummary {
         name: cluster.name_any(),
         mark: annotation(cluster, keys::DISCOVERED_FROM),
-        uid: annotation(cluster, labels::CLUSTER_UID),
-        is_push: windlass_plan::cluster::is_push(cluster),
+        uid: annotation(cluster, keys::CLUSTER_UID),
+        is_push: cluster.is_push(),
         has_joined: fleet::condition(cluster, condition_types::JOINED)
             .is_some_and(|one| one.status == "True"),
         is_leaving: cluster.metadata.deletion_timestamp.is_some(),
-        would_purge: annotation(cluster, labels::PURGE).is_some(),
+        would_purge: annotation(cluster, keys::PURGE).is_some(),
         changed_from: uid_before_change(cluster),
     }
 }
@@ -193,17 +193,21 @@ fn on_record_change(change: &Change<ConfigMap>, notify: &OnChange) {
 }
 
 /// What a source has of the labels and values that are copied.
-pub(crate) fn metadata_to_copy(settings: &Settings, source: &ClusterSource) -> CopiedMetadata {
-    let label = |key: &String| (key.clone(), source.labels.get(key).cloned());
-    let value = |it: &CopiedValue| {
-        (
-            it.key.clone(),
-            source.annotations.get(&it.annotation).cloned(),
-        )
+pub(crate) fn metadata_to_copy(
+    settings: &Settings,
+    source: &ClusterSource,
+) -> ClusterMetadataEdits {
+    let edit = |key: &String, value: Option<&String>| KeyEdit {
+        key: key.clone(),
+        value: value.cloned(),
     };
-    CopiedMetadata {
+    let label = |key| edit(key, source.labels.get(key));
+    let value = |it: &CopiedValue| edit(&it.key, source.annotations.get(&it.annotation));
+    ClusterMetadataEdits {
         labels: settings.labels.iter().map(label).collect(),
         values: settings.values.iter().map(value).collect(),
+        taints: Vec::new(),
+        discovered_from: None,
     }
 }
 
@@ -363,7 +367,7 @@ impl DiscoveryHub {
 
 /// Whether a decision about the cached MemberCluster also holds for the live one.
 fn is_decision_still_valid(live: &MemberCluster, cached: &MemberCluster) -> bool {
-    let keys = [keys::DISCOVERED_FROM, labels::CLUSTER_UID];
+    let keys = [keys::DISCOVERED_FROM, keys::CLUSTER_UID];
     live.uid() == cached.uid()
         && keys
             .iter()

@@ -11,7 +11,7 @@ use kube::runtime::watcher;
 use parking_lot::Mutex;
 use prometheus::IntGaugeVec;
 use windlass_api::{ObjectKey, backoff};
-use windlass_client::kubernetes::dynamic_api;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Queue, clock};
 

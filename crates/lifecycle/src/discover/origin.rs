@@ -8,8 +8,8 @@ use kube::config::Kubeconfig;
 use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::registry::reasons;
-use windlass_client::kubernetes::dynamic_api;
 use windlass_cluster::cache::once;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, kubeconfig};
 

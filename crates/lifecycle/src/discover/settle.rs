@@ -9,7 +9,7 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::time::timeout;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
-use windlass_api::registry::{keys, reasons};
+use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, backoff};
 use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
@@ -25,7 +25,7 @@ use super::origin::SourceReader;
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{DiscoverMode, Settings};
 use super::source::ClusterSource;
-use crate::join::unattended::{self, JoinedByAnnotation, ReachedCluster, UnattendedOptions};
+use crate::join::unattended::{self, ReachedCluster, UnattendedOptions};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(180);
 const FIRST_RETRY: Duration = Duration::from_secs(1);
@@ -426,10 +426,7 @@ impl Discoverer {
         }
         if settings.mode != DiscoverMode::DryRun {
             let copied = hub::metadata_to_copy(settings, source);
-            let mark = JoinedByAnnotation {
-                key: keys::DISCOVERED_FROM,
-                value: settings.source_ref(&source.key),
-            };
+            let mark = settings.source_ref(&source.key);
             let joined = self.join.join(&hub.writer, name, reached, copied, mark);
             joined.await?;
         }
@@ -445,7 +442,6 @@ impl Discoverer {
 /// Advice of `join` may name flags that only that command has.
 fn reword_join_advice(text: &str, name: &str) -> String {
     let by_hand = format!("join {name} by hand with");
-    let text = text.replace("run this command again with --hub-", "add --hub-");
     text.replace("run this command again with", &by_hand)
 }
 

@@ -1,9 +1,8 @@
 //! Checks the user's rights before a drain changes anything. Otherwise, a cluster could stay cordoned with nothing
 //! evicted.
 
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
+use k8s_openapi::api::authorization::v1::ResourceAttributes;
+use windlass_client::kubernetes::is_denied;
 use windlass_cluster::Writer;
 
 const CLUSTERS: &str = "cluster.kubernetes-fleet.io";
@@ -26,20 +25,13 @@ pub(crate) async fn missing(hub: &Writer) -> Vec<String> {
     let mut missing = Vec::new();
     for (group, resource, verbs) in NEEDED {
         for verb in verbs {
-            let asked = SelfSubjectAccessReview {
-                spec: SelfSubjectAccessReviewSpec {
-                    resource_attributes: Some(ResourceAttributes {
-                        group: Some(group.to_owned()),
-                        resource: Some(resource.to_owned()),
-                        verb: Some((*verb).to_owned()),
-                        ..ResourceAttributes::default()
-                    }),
-                    ..SelfSubjectAccessReviewSpec::default()
-                },
-                ..SelfSubjectAccessReview::default()
+            let right = ResourceAttributes {
+                group: Some(group.to_owned()),
+                resource: Some(resource.to_owned()),
+                verb: Some((*verb).to_owned()),
+                ..ResourceAttributes::default()
             };
-            let answer = hub.create(&asked).await;
-            if answer.is_ok_and(|answer| answer.status.is_some_and(|status| !status.allowed)) {
+            if is_denied(hub, right).await {
                 missing.push(format!("{verb} {resource}"));
             }
         }

@@ -11,7 +11,7 @@ use windlass_api::eviction::{
 };
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::{
-    ClusterResourcePlacement, PlacementPolicy, PlacementType, ResourceIdentifier, RolloutStrategy,
+    ClusterResourcePlacement, PlacementPolicy, PlacementType, ResourceIdentifier,
     RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Scope};
@@ -24,7 +24,7 @@ use windlass_render::data::{DataRecord, RemainingObjectsState, is_only_retaining
 use windlass_render::manifest::ManifestId;
 use windlass_rollout::resolve;
 use windlass_scheduler::tolerates;
-use windlass_status::defaults::{Amount, placement_type};
+use windlass_status::defaults::{Amount, placement_type, rollout_type};
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
@@ -330,7 +330,7 @@ pub(crate) async fn inspect_placements(
             .unwrap_or_default();
         let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
         let is_held = placement.as_ref().is_some_and(|it| {
-            is_external(it.spec.strategy.as_ref())
+            rollout_type(it.spec.strategy.as_ref()) == RolloutStrategyType::External
                 || Pause::by_user(it).or(Pause::of(cluster)).is_some()
         });
         let policy = placement.as_ref().map(|it| it.spec.policy.as_ref());
@@ -353,10 +353,6 @@ pub(crate) async fn inspect_placements(
         survey.add_namespaced_binding(binding);
     }
     Ok(survey)
-}
-
-fn is_external(strategy: Option<&RolloutStrategy>) -> bool {
-    strategy.is_some_and(|it| it.type_ == Some(RolloutStrategyType::External))
 }
 
 /// Whether the binding waits for its first version. An eviction would wait with it.

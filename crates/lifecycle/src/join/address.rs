@@ -15,10 +15,10 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use url::{Host, Url};
+use windlass_api::names;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_api::{labels, names};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{connect, update, wait};
 use windlass_client::stdio::print_line;
@@ -123,7 +123,7 @@ pub(crate) fn has_address_override(secret: &Secret) -> bool {
 
 /// Whether the hub's credentials are for the cluster with this UID.
 pub(super) fn is_for_cluster(secret: &Secret, uid: &str) -> bool {
-    let stored = secret.annotations().get(labels::CLUSTER_UID);
+    let stored = secret.annotations().get(keys::CLUSTER_UID);
     stored.is_some_and(|it| it == uid)
 }
 

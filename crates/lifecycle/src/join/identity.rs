@@ -6,9 +6,10 @@ use kube::config::Kubeconfig;
 use kube::core::PartialObjectMeta;
 use kube::{Client, ResourceExt};
 use windlass_api::member::MemberCluster;
+use windlass_api::names;
 use windlass_api::pull::Work;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_api::{labels, names};
 use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
@@ -50,12 +51,6 @@ pub(crate) enum MemberConnector<'a> {
     Connected(&'a ConnectedCluster),
 }
 
-impl<'a> From<&'a Files> for MemberConnector<'a> {
-    fn from(files: &'a Files) -> Self {
-        Self::Files(files)
-    }
-}
-
 impl MemberConnector<'_> {
     async fn connect(self) -> Result<ConnectedCluster, Failure> {
         let kubeconfig = match self {
@@ -85,10 +80,10 @@ impl JoinCandidate {
         hub: &Writer,
         name: &str,
         known: Option<&MemberCluster>,
-        access: impl Into<MemberConnector<'_>>,
+        access: MemberConnector<'_>,
         replace: bool,
     ) -> Result<Self, Failure> {
-        let connected = access.into().connect().await?;
+        let connected = access.connect().await?;
         let mut candidate = Self {
             uid: connected.uid,
             member: connected.member,
@@ -106,7 +101,7 @@ impl JoinCandidate {
 
     /// Makes a MemberCluster stand for this cluster. Returns whether that has changed it.
     pub(crate) fn record_identity(&self, cluster: &mut MemberCluster) -> bool {
-        let is_new = update::annotate(cluster, labels::CLUSTER_UID, &self.uid);
+        let is_new = update::annotate(cluster, keys::CLUSTER_UID, &self.uid);
         if is_new && self.replaces.is_some() {
             mark_replaced(cluster, clock::precise_now());
         }
@@ -205,7 +200,7 @@ impl JoinCandidate {
 
 /// The UID that `join` has recorded, or the hub from the first report of the Windlass agent.
 fn known_uid(cluster: &MemberCluster) -> Option<&String> {
-    cluster.annotations().get(labels::CLUSTER_UID)
+    cluster.annotations().get(keys::CLUSTER_UID)
 }
 
 /// Describes a cluster for messages.
@@ -253,7 +248,7 @@ async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), F
         .map_err(ApiError::from_kube)
         .context("reading the MemberClusters")?;
     let known = |cluster: &&PartialObjectMeta<MemberCluster>| {
-        let annotation = cluster.annotations().get(labels::CLUSTER_UID);
+        let annotation = cluster.annotations().get(keys::CLUSTER_UID);
         annotation.is_some_and(|known| known == uid) && cluster.name_any() != name
     };
     match list.items.iter().find(known) {

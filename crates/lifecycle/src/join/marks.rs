@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::registry::keys;
+use windlass_client::kubernetes::update;
 use windlass_hub::members::former::Former;
 
 /// Changes to the labels, values and taints of a cluster.
@@ -12,34 +13,8 @@ pub struct ClusterMetadataEdits {
     pub labels: Vec<KeyEdit>,
     pub values: Vec<KeyEdit>,
     pub taints: Vec<KeyEdit>,
-    pub annotation: Option<JoinedByAnnotation>,
-}
-
-/// An annotation that says who has joined a cluster.
-pub struct JoinedByAnnotation {
-    pub key: &'static str,
-    pub value: String,
-}
-
-/// The labels and values that a cluster gets from its source. A key without a text is removed.
-pub(crate) struct CopiedMetadata {
-    pub labels: Vec<(String, Option<String>)>,
-    pub values: Vec<(String, Option<String>)>,
-}
-
-impl CopiedMetadata {
-    pub(crate) fn apply(self, cluster: &mut MemberCluster) {
-        for (key, text) in self.labels {
-            set_or_remove(cluster.labels_mut(), key, text);
-        }
-        for (key, text) in self.values {
-            set_or_remove(
-                cluster.annotations_mut(),
-                format!("{}{key}", keys::VALUE_PREFIX),
-                text,
-            );
-        }
-    }
+    /// The source in which `discover` has found the cluster.
+    pub discovered_from: Option<String>,
 }
 
 fn set_or_remove(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
@@ -58,33 +33,26 @@ pub struct KeyEdit {
 
 impl ClusterMetadataEdits {
     /// Adds what a source has, and an annotation.
-    pub(crate) fn with_source_metadata(
-        &self,
-        copied: CopiedMetadata,
-        annotation: JoinedByAnnotation,
-    ) -> Self {
-        let both = |own: &[KeyEdit], added: Vec<_>| {
-            let added = added.into_iter().map(|(key, value)| KeyEdit { key, value });
-            own.iter().cloned().chain(added).collect()
-        };
+    pub(crate) fn with_source_metadata(&self, copied: Self, source: String) -> Self {
         Self {
-            labels: both(&self.labels, copied.labels),
-            values: both(&self.values, copied.values),
+            labels: [self.labels.clone(), copied.labels].concat(),
+            values: [self.values.clone(), copied.values].concat(),
             taints: self.taints.clone(),
-            annotation: Some(annotation),
+            discovered_from: Some(source),
         }
     }
 
     pub fn apply(&self, cluster: &mut MemberCluster) {
-        if let Some(JoinedByAnnotation { key, value }) = &self.annotation {
-            cluster
-                .annotations_mut()
-                .insert((*key).to_owned(), value.clone());
+        if let Some(source) = &self.discovered_from {
+            update::annotate(cluster, keys::DISCOVERED_FROM, source);
         }
-        let pairs =
-            |edits: &[KeyEdit]| edits.iter().cloned().map(|it| (it.key, it.value)).collect();
-        let (labels, values) = (pairs(&self.labels), pairs(&self.values));
-        CopiedMetadata { labels, values }.apply(cluster);
+        for KeyEdit { key, value } in self.labels.clone() {
+            set_or_remove(cluster.labels_mut(), key, value);
+        }
+        for KeyEdit { key, value } in self.values.clone() {
+            let key = format!("{}{key}", keys::VALUE_PREFIX);
+            set_or_remove(cluster.annotations_mut(), key, value);
+        }
         for KeyEdit { key, value } in &self.taints {
             let wanted = value.as_ref().map(|value| Taint {
                 key: key.clone(),

@@ -4,13 +4,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, SERVICE_ACCOUNT};
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
 use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_member::claim::{self, COPY, Claim};
+use windlass_member::claim::{self, Claim};
 
 use super::endpoint;
 use crate::fleet;
@@ -61,7 +62,7 @@ impl JoinContext {
         let known = fleet::get_cluster(hub, cluster).await?;
         Ok(Self {
             uid,
-            copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
+            copy: known.and_then(|known| known.annotations().get(keys::HUB_COPY).cloned()),
             server: endpoint::from_kubeconfig(&kubeconfig.read()?)?.server,
             cluster: cluster.to_owned(),
             take_over,
@@ -145,18 +146,6 @@ impl JoinContext {
         Ok(ownership_lock.is_some_and(|ownership_lock| ownership_lock.hub != self.hub_name()))
     }
 
-    /// Locks the cluster. `role` is the UID of the hub's ClusterRole there, which owns the lock. After a conflict,
-    /// the caller must repeat its checks.
-    pub(crate) async fn acquire_ownership_lock(
-        &mut self,
-        hub: &Writer,
-        member: &Writer,
-        role: &str,
-    ) -> Result<(), ApiError> {
-        self.write_ownership_lock(hub, member, claim::account(role))
-            .await
-    }
-
     /// Makes another hub stop writing to a cluster that gets an agent. `role` is the UID of the agent's ClusterRole.
     pub(crate) async fn lock_out_other_hub(
         &self,
@@ -175,7 +164,10 @@ impl JoinContext {
             name: AGENT.to_owned(),
             ..claim::account(role)
         };
-        let claimed = self.clone().write_ownership_lock(hub, member, owner).await;
+        let claimed = self
+            .clone()
+            .acquire_ownership_lock(hub, member, owner)
+            .await;
         claimed.context("claiming the cluster")?;
         print_line(&format!(
             "warning: the other hub keeps its rights on {}. After the cluster has left that hub, remove them on the \
@@ -185,7 +177,9 @@ impl JoinContext {
         Ok(())
     }
 
-    async fn write_ownership_lock(
+    /// Locks the cluster. `owner` is the ClusterRole there that owns the lock. After a conflict,
+    /// the caller must repeat its checks.
+    pub(crate) async fn acquire_ownership_lock(
         &mut self,
         hub: &Writer,
         member: &Writer,
@@ -226,7 +220,7 @@ impl JoinContext {
     /// ownership lock.
     async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
         let copy = format!("{:016x}", clock::random());
-        let mark = |cluster: &mut MemberCluster| update::annotate(cluster, COPY, &copy);
+        let mark = |cluster: &mut MemberCluster| update::annotate(cluster, keys::HUB_COPY, &copy);
         if update::edit_with_retry(hub, None, &self.cluster, mark)
             .await?
             .is_none()

@@ -29,13 +29,13 @@ use serde_json::Value;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
+use windlass_api::registry::keys;
 use windlass_client::kubernetes::update;
 use windlass_client::stdio::{self, print_line};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
 use windlass_hub::members::pull::account;
-use windlass_plan::cluster::is_push;
 use windlass_plan::replaced::mark_replaced;
 
 use self::arrival::AgentJoinWaiter;
@@ -221,10 +221,7 @@ impl<'a> AgentInstaller<'a> {
         let Some(live) = self.account.as_ref() else {
             return Ok(());
         };
-        let is_another = match (
-            live.annotations().get(labels::CLUSTER_UID),
-            self.member_uid(),
-        ) {
+        let is_another = match (live.annotations().get(keys::CLUSTER_UID), self.member_uid()) {
             (Some(recorded), Some(uid)) => recorded != uid,
             (None, Some(_)) => self.replaces_other_cluster() || self.request.known.is_none(),
             (_, None) => self.replaces_other_cluster(),
@@ -241,14 +238,12 @@ impl<'a> AgentInstaller<'a> {
         match &self.target {
             Some(target) => {
                 target.candidate.record_identity(cluster);
-                cluster
-                    .annotations_mut()
-                    .remove(labels::REPLACED_CLUSTER_UID);
+                cluster.annotations_mut().remove(keys::REPLACED_CLUSTER_UID);
             }
             None if self.replaces_other_cluster() => {
                 mark_replaced(cluster, clock::precise_now());
-                if let Some(old) = cluster.annotations_mut().remove(labels::CLUSTER_UID) {
-                    update::annotate(cluster, labels::REPLACED_CLUSTER_UID, &old);
+                if let Some(old) = cluster.annotations_mut().remove(keys::CLUSTER_UID) {
+                    update::annotate(cluster, keys::REPLACED_CLUSTER_UID, &old);
                 }
             }
             None => {}
@@ -507,8 +502,8 @@ pub(super) async fn join(
 
 /// Rejects a cluster in push mode, so that `join` never changes the mode by accident.
 fn refuse_push_mode_cluster(cluster: &MemberCluster) -> Result<(), Failure> {
-    let target = cluster.annotations().get(labels::MIGRATE_TO);
-    let state = if is_push(cluster) {
+    let target = cluster.annotations().get(keys::MIGRATE_TO);
+    let state = if cluster.is_push() {
         "is already in the fleet, and the hub delivers to it"
     } else if target.is_some_and(|mode| mode == labels::DELIVERY_PUSH) {
         "is changing to push mode"

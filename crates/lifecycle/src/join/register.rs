@@ -4,6 +4,7 @@
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster, MemberClusterSpec};
+use windlass_api::registry::keys;
 use windlass_api::{labels, names};
 use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::{Failure, api_failure};
@@ -28,7 +29,7 @@ pub(crate) async fn read_former_labels(
 ) -> Result<Option<Former>, Failure> {
     let name = &options.name;
     if known
-        .is_some_and(|known| options.pull || known.annotations().contains_key(labels::CLUSTER_UID))
+        .is_some_and(|known| options.pull || known.annotations().contains_key(keys::CLUSTER_UID))
     {
         return Ok(None);
     }
@@ -63,7 +64,7 @@ pub(crate) async fn register(
 ) -> Result<(), Failure> {
     let edit = |cluster: &mut MemberCluster| {
         let before = cluster.clone();
-        update::annotate(cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
+        update::annotate(cluster, keys::DELIVERY, labels::DELIVERY_PUSH);
         candidate.record_identity(cluster);
         if let Some(former) = former {
             former.restore(cluster);

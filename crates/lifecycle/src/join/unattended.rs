@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use serde_json::Value;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
 use windlass_client::kubernetes::ApiErrorContext;
@@ -15,7 +16,6 @@ use windlass_member::claim::{self, Claim};
 use super::address::{self, AddressOptions};
 use super::identity::{ConnectedCluster, MemberConnector};
 use super::marks::ClusterMetadataEdits;
-pub(crate) use super::marks::{CopiedMetadata, JoinedByAnnotation};
 use super::method::AuthMethodOptions;
 use super::ownership_lock::Verbosity;
 use super::pull::{self, AgentInstallOptions};
@@ -73,11 +73,13 @@ impl UnattendedOptions {
         hub: &Writer,
         name: &str,
         member: &ReachedCluster,
-        copied: CopiedMetadata,
-        mark: JoinedByAnnotation,
+        copied: ClusterMetadataEdits,
+        source: String,
     ) -> Result<(), Failure> {
         let known = fleet::get_cluster(hub, name).await?;
-        if known.is_some_and(|known| known.annotations().get(mark.key) != Some(&mark.value)) {
+        if known
+            .is_some_and(|known| known.annotations().get(keys::DISCOVERED_FROM) != Some(&source))
+        {
             return Err("another cluster has just taken the name".into());
         }
         let options = JoinOptions {
@@ -86,7 +88,7 @@ impl UnattendedOptions {
             rights: self.rights.clone(),
             take_over: false,
             replace: false,
-            marks: self.marks.with_source_metadata(copied, mark),
+            marks: self.marks.with_source_metadata(copied, source),
             heartbeat_period_seconds: None,
             verbosity: Verbosity::Quiet,
             timeout: Duration::ZERO,

@@ -3,19 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::{Api, Client};
+use kube::Client;
 use tokio::sync::Notify;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
-use windlass_client::kubernetes::placement_selector;
+use windlass_client::Failure;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::{Use, unanswered};
 use windlass_client::member_credentials::Credentials;
-use windlass_client::objects::list;
+use windlass_client::objects::owned_by;
 use windlass_client::stdio::print_line;
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Gate, Writer};
-use windlass_hub::caches::scoped::api_in;
 use windlass_member::{Member, MemberOptions, Order, Removal, RemovalAction, RemovalPreview};
 use windlass_render::sync::State;
 
@@ -73,13 +72,11 @@ async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     let Some(placement) = &orphan.placement else {
         return Ok(());
     };
-    let failed = |error: &ApiError| api_failure("deleting the remaining binding", error);
-    let api: Api<Binding> = api_in(hub.client().clone(), &placement.namespace);
-    let label = placement_selector(&placement.name);
-    let bindings = list(&api, Some(&label)).await;
-    for binding in bindings.map_err(|error| failed(&error))? {
+    let doing = "deleting the remaining binding";
+    let bindings = owned_by::<Binding>(hub.client(), placement).await;
+    for binding in bindings.context(doing)? {
         if binding.spec.target_cluster == orphan.cluster {
-            hub.delete(&binding).await.map_err(|error| failed(&error))?;
+            hub.delete(&binding).await.context(doing)?;
         }
     }
     Ok(())

@@ -10,6 +10,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_client::objects::list;
+use windlass_client::version_diff::list_versions;
 use windlass_client::{Failure, api_failure};
 use windlass_member::inventory::id_of;
 use windlass_member::wants::{Assessment, Wants};
@@ -26,7 +27,7 @@ use windlass_render::parent::Parent;
 use windlass_status::defaults::EffectiveApply;
 
 use super::find::Orphan;
-use crate::restore::snapshots::{list_groups, read_content};
+use crate::restore::snapshots::read_content;
 
 pub(crate) struct NewOwnerCandidates {
     /// The placement that the orphan belonged to.
@@ -77,7 +78,7 @@ impl NewOwnerCandidates {
             let Some(mut binding) = bound.remove(&key).filter(|_| reaches) else {
                 continue;
             };
-            let Some(latest) = list_groups(hub, &key).await.map_err(failed)?.newest() else {
+            let Some(latest) = list_versions(hub, &key).await.map_err(failed)?.newest() else {
                 continue;
             };
             // Use the latest snapshot, because the placement's rollout may not have reached the cluster yet.

@@ -2,11 +2,11 @@
 
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::Unreadable;
 use windlass_member::claim::{self, Claim};
-use windlass_plan::cluster::is_push;
 
 /// Returns an error message if another hub has locked the cluster. `hub` is this hub's UID.
 pub(crate) fn ownership_lock_conflict(
@@ -16,7 +16,7 @@ pub(crate) fn ownership_lock_conflict(
 ) -> Option<String> {
     let ownership_lock = works.iter().find(|work| work.name_any() == claim::NAME)?;
     let ownership_lock = Claim::of(ownership_lock)?;
-    let copy = cluster.annotations().get(claim::COPY);
+    let copy = cluster.annotations().get(keys::HUB_COPY);
     let us = claim::hub_name(hub, copy.map(String::as_str));
     if ownership_lock.hub == us && ownership_lock.contested_by.is_none() {
         return None;
@@ -26,7 +26,7 @@ pub(crate) fn ownership_lock_conflict(
 
 /// The error message for a cluster that the hub `other` manages.
 pub(crate) fn other_hub_message(cluster: &MemberCluster, other: &str) -> String {
-    let mode = if is_push(cluster) { "" } else { " --pull" };
+    let mode = if cluster.is_push() { "" } else { " --pull" };
     format!(
         "cluster {} is managed by another hub, {other}; to let this hub manage it: windlass join {0}{mode} \
          --take-over --member-context CONTEXT",
@@ -83,7 +83,7 @@ mod tests {
                 work.annotations_mut().extend(value);
             }
             let mut cluster = MemberCluster::default();
-            let copy = copy.map(|copy| (claim::COPY.to_owned(), copy.to_owned()));
+            let copy = copy.map(|copy| (keys::HUB_COPY.to_owned(), copy.to_owned()));
             cluster.annotations_mut().extend(copy);
             let reported = ownership_lock_conflict(&[work], &cluster, "us");
             assert_eq!(reported.is_some(), is_another, "{hub:?} {contested:?}");

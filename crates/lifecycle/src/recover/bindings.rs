@@ -2,9 +2,10 @@
 
 use kube::Client;
 use windlass_api::collections::StableSort;
+use windlass_api::labels::placement_selector;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
-use windlass_client::kubernetes::{placement_selector, scoped_apis};
+use windlass_client::kubernetes::scoped_apis;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube::core::DynamicObject;
 use serde::Serialize;
 use serde_json::Value;
-use windlass_member::compare::covers;
+use windlass_member::compare::differing_paths;
 use windlass_member::extract::manifest_of;
 use windlass_member::object::has_hash_of;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -70,8 +70,7 @@ pub(crate) fn diff_against_live(
 fn changed_paths(manifest: &Manifest, had: &LiveObject) -> Vec<String> {
     let mut paths: BTreeSet<String> = BTreeSet::new();
     let mut add = |manifest: &Manifest, live: &DynamicObject| {
-        let found = covers(manifest, live).err().into_iter().flatten();
-        paths.extend(found.map(|difference| difference.path));
+        paths.extend(differing_paths(manifest, live));
     };
     add(manifest, &had.live);
     if let Some(applied) = &had.applied

@@ -5,11 +5,11 @@
 
 use kube::Client;
 use windlass_api::ObjectKey;
+use windlass_client::version_diff::list_versions;
 use windlass_cluster::ApiError;
 
 use super::wanted::snapshot_index_of;
 use crate::restore::kept::ClusterKeptVersion;
-use crate::restore::snapshots::list_groups;
 
 /// A cluster that would be downgraded.
 #[derive(Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub(crate) async fn find_downgrades(
     placement: &ObjectKey,
     kept: &[&ClusterKeptVersion],
 ) -> Result<Vec<Downgrade>, ApiError> {
-    let latest = list_groups(hub, placement).await?.newest();
+    let latest = list_versions(hub, placement).await?.newest();
     Ok(latest.map_or_else(Vec::new, |latest| downgrades_below(latest.index, kept)))
 }
 

@@ -1,7 +1,7 @@
 //! The totals of divided workloads for `--accept cluster`. Each cluster has only its share.
 
 use serde_json::Value;
-use windlass_api::division::DIVIDED_FIELD;
+use windlass_api::registry::keys::DIVIDED_FIELD;
 use windlass_api::scoped::Binding;
 use windlass_client::stdio::print_line;
 use windlass_plan::binding_status::kept::kept_record;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use kube::Client;
 use windlass_api::ObjectKey;
+use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::Binding;
 use windlass_client::kubernetes::wait::SYNC_TIMEOUT;
 use windlass_cluster::{CacheSet, clock};
@@ -95,7 +96,5 @@ impl Drop for DesiredManifests {
 /// Parses the index from the name of the binding's resource snapshot.
 pub(crate) fn snapshot_index_of(binding: &Binding) -> Option<u64> {
     let placement = placement_of(binding)?;
-    let name = &binding.spec.resource_snapshot_name;
-    let rest = name.strip_prefix(&placement.name)?.strip_prefix('-')?;
-    rest.strip_suffix("-snapshot")?.parse().ok()
+    master_snapshot_index(&placement.name, &binding.spec.resource_snapshot_name)
 }

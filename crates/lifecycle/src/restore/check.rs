@@ -6,8 +6,9 @@ use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::SelectionScope;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_client::suggest;
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
@@ -32,7 +33,7 @@ pub(crate) async fn check_selection(
     then: &str,
 ) -> Result<(), Vec<String>> {
     let key = ObjectKey::of(placement);
-    if let Some(addon) = placement.labels().get(labels::ADDON) {
+    if let Some(addon) = placement.labels().get(keys::ADDON) {
         return Err(vec![format!(
             "placement {key} belongs to Addon {addon}: restore the Addon's earlier version and values, then: {then}"
         )]);

@@ -2,9 +2,10 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::registry::condition_types::VERSION_KEPT;
 use windlass_api::scoped::Binding;
 use windlass_client::suggest;
-use windlass_plan::binding_status::kept::{VERSION_KEPT, kept_record};
+use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_render::revision::{Record, ReplicaCountsRevision, Revision};
 use windlass_status::conditions::find;

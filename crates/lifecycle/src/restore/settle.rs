@@ -8,11 +8,12 @@ use kube::{Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::ObjectKey;
 use windlass_api::conditions::Stage;
+use windlass_api::labels::placement_selector;
 use windlass_api::scoped::Binding;
-use windlass_client::kubernetes::placement_selector;
+use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
+use windlass_cluster::{ApiError, Cache, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::record::REPLACE_VERSION;
@@ -95,14 +96,8 @@ pub(crate) async fn mark_for_replacement(
     for (marked, kept) in all.iter().enumerate() {
         let api = api_in::<Binding>(hub.client().clone(), &kept.placement.namespace);
         let live = api.get_opt(&kept.binding.name_any()).await;
-        let failed = |error: &ApiError| {
-            api_failure(
-                &format!("updating {}", binding_kind_and_name(&kept.binding)),
-                error,
-            )
-        };
-        let live = live.map_err(ApiError::from_kube);
-        let Some(mut live) = live.map_err(|error| failed(&error))? else {
+        let doing = format!("updating {}", binding_kind_and_name(&kept.binding));
+        let Some(mut live) = live.map_err(ApiError::from_kube).context(&doing)? else {
             continue;
         };
         if REPLACE_VERSION.raw_value(&live) == Some(&kept.record) {
@@ -112,7 +107,7 @@ pub(crate) async fn mark_for_replacement(
         match hub.replace(&live).await {
             Ok(_) => {}
             Err(ApiError::Conflict(_)) => return Ok(marked),
-            Err(error) => return Err(failed(&error)),
+            Err(error) => return Err(api_failure(&doing, &error)),
         }
     }
     Ok(all.len())
@@ -169,15 +164,12 @@ impl BindingWatch {
     pub(crate) fn start(hub: &Client, placement: &ObjectKey) -> Self {
         let changed = Arc::new(Notify::new());
         let notifier = Arc::clone(&changed);
-        let options = CacheOptions {
-            on_change: Arc::new(move |_| notifier.notify_one()),
-            ..Default::default()
-        };
+        let on_change = move |_: &_| notifier.notify_one();
         let label = placement_selector(&placement.name);
         let only = watcher::Config::default().labels(&label);
         let api = api_in(hub.clone(), &placement.namespace);
         Self {
-            cache: Cache::start("recover", api, only, options),
+            cache: wait::watch_all("recover", api, only, on_change),
             changed,
         }
     }

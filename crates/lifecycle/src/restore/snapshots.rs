@@ -1,12 +1,9 @@
 //! Reads the resource snapshots of a placement.
 
-use std::sync::Arc;
-
-use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Snapshot};
-use windlass_client::kubernetes::placement_selector;
+use windlass_client::version_diff::list_versions;
 use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
 use windlass_migrate::snapshot::ResourceHashes;
@@ -14,7 +11,6 @@ use windlass_plan::content::Content;
 use windlass_plan::owner::placement_of;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::{Groups, meta_of};
 
 /// The snapshot that a binding names.
 pub(crate) fn master_snapshot_key(binding: &Binding) -> ObjectKey {
@@ -22,17 +18,6 @@ pub(crate) fn master_snapshot_key(binding: &Binding) -> ObjectKey {
         binding.namespace().unwrap_or_default(),
         &binding.spec.resource_snapshot_name,
     )
-}
-
-/// Lists the metadata of a placement's resource snapshots.
-pub(crate) async fn list_groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
-    let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
-    let label = placement_selector(&placement.name);
-    let of_it = ListParams::default().labels(&label);
-    let found = api.list_metadata(&of_it).await;
-    let found = found.map_err(ApiError::from_kube)?.items.into_iter();
-    let metas: Vec<_> = found.map(|meta| Arc::new(meta_of(meta.metadata))).collect();
-    Ok(Groups::of(&metas))
 }
 
 /// Reads the content of a binding's snapshot, and unpacks its envelopes.
@@ -50,7 +35,7 @@ pub(crate) async fn read_content(
     let failed = |error: ApiError| format!("reading snapshot {master} failed: {}", error.message());
     let missing = || format!("resource snapshot {master} does not exist or is not complete");
     let api: Api<Snapshot> = api_in(hub.clone(), &master.namespace);
-    let groups = list_groups(hub, &placement).await.map_err(failed)?;
+    let groups = list_versions(hub, &placement).await.map_err(failed)?;
     let group = groups.by_name(&master.name);
     let (index, group) = group
         .filter(|(_, group)| group.is_complete())

@@ -1,9 +1,10 @@
 //! Reads the Works of a placement on the hub.
 
 use kube::{Api, Client, ResourceExt};
+use windlass_api::labels::placement_selector;
 use windlass_api::pull::Work;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_client::kubernetes::placement_selector;
 use windlass_client::objects::list;
 
 /// The Works of a placement for a cluster.
@@ -34,5 +35,5 @@ pub(crate) async fn list_for_cluster(
 /// Whether these Works are for the Windlass agent.
 pub(crate) fn have_desired_state(works: &[Work]) -> bool {
     let mut all = works.iter();
-    all.any(|work| work.annotations().contains_key(labels::ORDER))
+    all.any(|work| work.annotations().contains_key(keys::ORDER))
 }

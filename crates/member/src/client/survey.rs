@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use kube::Api;
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused;
 use windlass_render::data::AffectedVolumes;
 use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
@@ -144,11 +144,8 @@ impl<'a> DeletionSurvey<'a> {
     }
 
     async fn read_all(&self, kind: &ApiResource, namespace: Option<&str>) -> SurveyListResult {
-        let client = self.connection.writer.client().clone();
-        let api: Api<DynamicObject> = match namespace {
-            Some(namespace) => Api::namespaced_with(client, namespace, kind),
-            None => Api::all_with(client, kind),
-        };
+        let client = self.connection.writer.client();
+        let api = dynamic_api(client, kind, namespace.unwrap_or_default());
         let (mut params, mut all) = (ListParams::default().limit(PAGE), Vec::new());
         loop {
             let page = api.list(&params).await.map_err(ApiError::from_kube)?;

@@ -369,12 +369,8 @@ impl AppliedWorkStore {
         record: &HookRecord,
     ) -> Result<(), ApiError> {
         if HookRecord::of(work).as_ref() != Some(record) {
-            let mut changed = work.clone();
-            changed
-                .annotations_mut()
-                .insert(keys::HOOKS.to_owned(), record.to_annotation());
-            *work = self.writer.replace(&changed).await?;
-            self.observe(work.clone());
+            let text = Some(record.to_annotation());
+            self.put_annotation(work, keys::HOOKS, text).await?;
         }
         Ok(())
     }

@@ -25,22 +25,7 @@ impl MemberWriter {
     }
 
     /// Deletes a placed object, and logs why.
-    pub(crate) async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
-        self.delete_with_propagation(kind, permit, Propagation::Background)
-            .await
-    }
-
-    /// As [`Self::delete`], but what the object owns stays.
-    pub(crate) async fn delete_without_cascade(
-        &self,
-        kind: &ApiResource,
-        permit: &Permit,
-    ) -> ApiResult<()> {
-        self.delete_with_propagation(kind, permit, Propagation::Orphan)
-            .await
-    }
-
-    async fn delete_with_propagation(
+    pub(crate) async fn delete(
         &self,
         kind: &ApiResource,
         permit: &Permit,

@@ -30,14 +30,8 @@ use windlass_api::work::{AppliedWork, AppliedWorkSpec};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer};
 
-/// Annotation of an InternalMemberCluster: the UID of the hub's namespace `kube-system`. With it, an agent notices
-/// that it runs on the hub's own cluster.
-pub const HUB_UID: &str = keys::HUB_UID;
 /// Name of the AppliedWork that is the ownership lock. No placement's AppliedWork can have this name.
 pub const NAME: &str = "windlass-hub";
-/// Annotation on a MemberCluster that distinguishes this hub from others with the same UID. `join` writes it when it
-/// decides which of them manages the cluster.
-pub const COPY: &str = keys::HUB_COPY;
 
 /// The identity and leader state of the hub that locks clusters.
 #[derive(Clone)]
@@ -280,9 +274,6 @@ pub struct Elsewhere {
 }
 
 impl Elsewhere {
-    /// The reason for a member that is the hub's own cluster.
-    pub const IS_THE_HUB: &'static str = reasons::CLUSTER_IS_THE_HUB;
-
     /// Reports that the member `cluster` is the hub's own cluster.
     #[must_use]
     pub fn the_hub(cluster: &str) -> Self {
@@ -292,7 +283,7 @@ impl Elsewhere {
              {cluster}"
         );
         Self {
-            reason: Self::IS_THE_HUB,
+            reason: reasons::CLUSTER_IS_THE_HUB,
             message,
         }
     }
@@ -300,7 +291,7 @@ impl Elsewhere {
     /// Whether the member is the hub's own cluster.
     #[must_use]
     pub fn is_the_hub(&self) -> bool {
-        self.reason == Self::IS_THE_HUB
+        self.reason == reasons::CLUSTER_IS_THE_HUB
     }
 }
 
@@ -311,7 +302,6 @@ pub(super) fn explain_lock_holder(
     ownership_lock: Option<&Claim>,
     cluster: &str,
 ) -> Option<Elsewhere> {
-    const ANOTHER: &str = reasons::MANAGED_BY_ANOTHER_HUB;
     let none = Claim::default();
     let ownership_lock = ownership_lock.unwrap_or(&none);
     let is_copy = hub_uid(&ownership_lock.hub) == hub_uid(me.hub);
@@ -336,7 +326,7 @@ pub(super) fn explain_lock_holder(
                 "cluster {cluster} is managed by another copy of this hub, so this one changes nothing there; to \
                  let this hub manage it: {take}; to leave it to the other one: windlass leave {cluster}"
             );
-            (ANOTHER, message)
+            (reasons::MANAGED_BY_ANOTHER_HUB, message)
         }
         Verdict::Another => {
             let message = format!(
@@ -345,7 +335,7 @@ pub(super) fn explain_lock_holder(
                 ownership_lock.whose(),
                 ownership_lock.cluster,
             );
-            (ANOTHER, message)
+            (reasons::MANAGED_BY_ANOTHER_HUB, message)
         }
         Verdict::Lost => {
             let message = format!(
@@ -353,7 +343,7 @@ pub(super) fn explain_lock_holder(
                  to let this hub manage it: windlass join {cluster} --member-context CONTEXT; to give it up: windlass \
                  leave {cluster}"
             );
-            (ANOTHER, message)
+            (reasons::MANAGED_BY_ANOTHER_HUB, message)
         }
     };
     Some(Elsewhere { reason, message })

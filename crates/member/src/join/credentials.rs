@@ -18,9 +18,9 @@ use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use kube::api::Api;
 use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
+use windlass_api::names;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::registry::keys;
-use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 
 use super::lifetime::{self, NEVER, TokenLifetime};
@@ -243,13 +243,13 @@ fn kubeconfig_secret(cluster: &str, kubeconfig: &Value) -> Secret {
     secret.metadata.namespace = Some(names::HUB_NAMESPACE.to_owned());
     secret
         .labels_mut()
-        .insert(labels::CREDENTIALS_CLUSTER.to_owned(), cluster.to_owned());
+        .insert(keys::CLUSTER.to_owned(), cluster.to_owned());
     secret
 }
 
 /// Records in a credentials Secret which cluster it is for, by the UID of the cluster's namespace `kube-system`.
 pub fn note_cluster(secret: &mut Secret, uid: &str) {
-    let key = labels::CLUSTER_UID.to_owned();
+    let key = keys::CLUSTER_UID.to_owned();
     secret.annotations_mut().insert(key, uid.to_owned());
 }
 

@@ -16,8 +16,6 @@ use windlass_status::conditions::{NewCondition, remove, set};
 
 use super::values::{Properties, is_reserved, set_value};
 
-/// Condition: whether all entries of the ConfigMap are valid. A cluster has it only while the ConfigMap exists.
-pub const CUSTOM_VALID: &str = condition_types::CUSTOM_PROPERTIES_VALID;
 /// The most custom properties of a cluster. Each heartbeat of an agent carries all of them.
 const MOST: usize = 100;
 /// The longest value, and the longest part of a name after its prefix, in bytes.
@@ -73,7 +71,7 @@ impl Custom {
     ) {
         if self.exists {
             set(conditions, self.condition(observed_generation), now);
-        } else if !remove(conditions, CUSTOM_VALID) {
+        } else if !remove(conditions, condition_types::CUSTOM_PROPERTIES_VALID) {
             return;
         }
         if let Some(properties) = properties {
@@ -99,7 +97,7 @@ impl Custom {
             (Status::False, reasons::PROPERTIES_INVALID, message)
         };
         NewCondition {
-            type_: CUSTOM_VALID,
+            type_: condition_types::CUSTOM_PROPERTIES_VALID,
             status,
             reason,
             message,

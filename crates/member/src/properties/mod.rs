@@ -8,9 +8,7 @@ mod values;
 mod workload;
 
 pub use collector::Collector;
-pub use custom::{CUSTOM_VALID, Custom};
+pub use custom::Custom;
 pub use hosting::HostingState;
-pub use values::{
-    CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, Properties, VERSION, collected, set_value,
-};
+pub use values::{CA_DATA, ENTRYPOINT, NODE_COUNT, Properties, VERSION, collected, set_value};
 pub(crate) use workload::PodSummary;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use windlass_api::collections::CollectMap;
 use windlass_api::member::ResourceUsage;
@@ -56,30 +55,6 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Sums the resources of complete Nodes and Pods. The watches decode only the fields that they need.
-    pub fn of<'a>(
-        nodes: impl Iterator<Item = &'a Node>,
-        pods: impl Iterator<Item = &'a Pod>,
-    ) -> Self {
-        let mut usage = Self::default();
-        for node in nodes {
-            let status = node.status.as_ref();
-            usage.add_node(
-                TrackedAmounts::of(status.and_then(|status| status.capacity.as_ref())),
-                TrackedAmounts::of(status.and_then(|status| status.allocatable.as_ref())),
-            );
-        }
-        for container in pods
-            .flat_map(|pod| &pod.spec)
-            .flat_map(|spec| &spec.containers)
-        {
-            let resources = container.resources.as_ref();
-            let requests = resources.and_then(|resources| resources.requests.as_ref());
-            usage.add_requests(TrackedAmounts::of(requests));
-        }
-        usage
-    }
-
     pub(super) fn add_node(&mut self, capacity: TrackedAmounts, allocatable: TrackedAmounts) {
         self.nodes += 1;
         capacity.add_to(&mut self.capacity);

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use windlass_api::Time;
 use windlass_api::conditions::Status;
 use windlass_api::member::PropertyValue;
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::registry::reasons;
 
 /// Property: number of nodes.
 pub const NODE_COUNT: &str = "kubernetes-fleet.io/node-count";
@@ -16,8 +16,6 @@ pub const VERSION: &str = "k8s.io/k8s-version";
 pub const ENTRYPOINT: &str = "k8s.io/cluster-entrypoint";
 /// Property: certificates of its CA, in PEM.
 pub const CA_DATA: &str = "k8s.io/cluster-certificate-authority-data";
-/// Condition: whether the properties are up to date.
-pub const COLLECTED: &str = condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED;
 
 /// The field `properties` of a status.
 pub type Properties = Option<BTreeMap<String, PropertyValue>>;
@@ -34,7 +32,7 @@ pub fn set_value(properties: &mut Properties, name: &str, value: &str, now: Time
     }
 }
 
-/// The status, reason and message of the condition [`COLLECTED`].
+/// The status, reason and message of the condition `condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED`.
 #[must_use]
 pub const fn collected(refusal: Option<&str>) -> (Status, &'static str, &str) {
     match refusal {

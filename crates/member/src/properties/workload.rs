@@ -169,6 +169,23 @@ mod tests {
         serde_json::from_str(&objects.to_string()).unwrap()
     }
 
+    fn usage_of_whole(nodes: &[Node], pods: &[Pod]) -> Usage {
+        let mut usage = Usage::default();
+        for node in nodes {
+            let status = node.status.clone().unwrap_or_default();
+            usage.add_node(
+                TrackedAmounts::of(status.capacity.as_ref()),
+                TrackedAmounts::of(status.allocatable.as_ref()),
+            );
+        }
+        let specs = pods.iter().flat_map(|pod| &pod.spec);
+        for container in specs.flat_map(|spec| &spec.containers) {
+            let resources = container.resources.clone().unwrap_or_default();
+            usage.add_requests(TrackedAmounts::of(resources.requests.as_ref()));
+        }
+        usage
+    }
+
     #[test]
     fn partly_decoded_nodes_and_pods_give_the_same_usage() {
         let amounts = |cpu| json!({"cpu": cpu, "memory": "1Ki", "pods": "110"});
@@ -191,6 +208,6 @@ mod tests {
         let found = total_usage(&shared_nodes, &shared_pods);
         assert_eq!((found.nodes, found.available()["cpu"]), (3, 6750));
         let (nodes, pods): (Vec<Node>, Vec<Pod>) = (read(&nodes), read(&pods));
-        assert_eq!(found, Usage::of(nodes.iter(), pods.iter()));
+        assert_eq!(found, usage_of_whole(&nodes, &pods));
     }
 }

@@ -8,9 +8,9 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, ObjectMeta, PartialObjectMeta};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
-use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedResourceMeta;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_render::added::{self, is_controller_managed_kind};
@@ -113,7 +113,7 @@ pub(super) async fn contents_of(
     asking: DeletingWork<'_>,
     changes: &DryRunChanges,
 ) -> Result<ContainedObjects, ApiError> {
-    let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
+    let may_cascade = annotation(live, keys::ALLOW_CASCADE) == Some("true");
     let client = connection.writer.client();
     let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
     let mut asker = ContentClassifier {
@@ -137,10 +137,7 @@ pub(super) async fn contents_of(
     );
     let found = Mutex::new((None, String::new(), false));
     for kind in &kinds {
-        let api = match namespace {
-            Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
-            None => Api::all_with(client.clone(), kind),
-        };
+        let api = dynamic_api(client, kind, namespace.unwrap_or_default());
         let stays = |object: &Metadata| {
             let Some(object) = &changes.apply(object) else {
                 return false;
@@ -368,12 +365,13 @@ fn waits_for_controller(object: &Metadata) -> bool {
 mod tests {
     use super::*;
     use serde_json::{Value, json};
+    use windlass_api::registry::keys::KEEP;
 
     #[test]
     fn foreign_and_kept_objects_block_namespace_deletion() {
         use BlockingLevel::{Foreign, Nothing, Placed, Retained, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
-        let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
+        let (plain, kept) = (json!({}), json!({"annotations": {KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
         let with = |mut metadata: Value, field: &str, value: Value| {
             metadata[field] = value;
@@ -405,10 +403,10 @@ mod tests {
             ("ConfigMap", "ours", owned("g/v1", OWNER_KIND, "us"), [Nothing, Nothing, Staying]),
             ("ConfigMap", "theirs", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
             ("ConfigMap", "ours", going(ours), [Nothing; 3]),
-            (claim, "theirs", marked(theirs.clone(), labels::KEEP), [Staying; 3]),
+            (claim, "theirs", marked(theirs.clone(), keys::KEEP), [Staying; 3]),
             (claim, "theirs", marked(theirs.clone(), keys::RETAINED_SINCE), [Retained; 3]),
             (claim, "theirs", going(marked(theirs, keys::RETAINED_SINCE)), [Placed; 3]),
-            (claim, "data", marked(owned("example.com/v1", "Cluster", "c"), labels::KEEP), [Staying; 3]),
+            (claim, "data", marked(owned("example.com/v1", "Cluster", "c"), keys::KEEP), [Staying; 3]),
             ("Pod", "web-1", owned("apps/v1", "ReplicaSet", "r"), [Nothing; 3]),
         ];
         for (kind, name, mut metadata, expected) in rows {

@@ -1,7 +1,7 @@
 //! Gathers the facts for the deletion of an object that a placement no longer places. This only reads.
 
 use kube::core::DynamicObject;
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::chart_crds::is_minimum;
@@ -70,12 +70,7 @@ impl DeletionExaminer<'_> {
         &self,
         found: &RemovalCandidate<'_>,
     ) -> Result<SurveyFacts, ApiError> {
-        let SurveyFacts {
-            volumes,
-            claims,
-            used_by: _,
-            contents,
-        } = self
+        let facts = self
             .survey
             .volumes_deleted_with(&found.id, &found.object.live)
             .await?;
@@ -85,12 +80,7 @@ impl DeletionExaminer<'_> {
             true => self.survey.find_pod_using(&found.id).await?,
             false => None,
         });
-        Ok(SurveyFacts {
-            volumes,
-            claims,
-            used_by,
-            contents,
-        })
+        Ok(SurveyFacts { used_by, ..facts })
     }
 
     pub(super) fn deletion_facts<'f>(
@@ -154,7 +144,7 @@ impl DeletionExaminer<'_> {
         if must_be_marked {
             marks
                 .annotations
-                .push((labels::KEEP.to_owned(), "true".to_owned()));
+                .push((keys::KEEP.to_owned(), "true".to_owned()));
         }
         let record = Record::read(work);
         let may_return =
@@ -173,10 +163,9 @@ impl DeletionExaminer<'_> {
                 || is_dropped_crd
                 || is_container(&found.id));
         if is_creator {
-            marks.annotations.push((
-                labels::CREATED_BY.to_owned(),
-                revision.placement_uid.clone(),
-            ));
+            marks
+                .annotations
+                .push((keys::CREATED_BY.to_owned(), revision.placement_uid.clone()));
         }
         if !is_moved
             && assessment

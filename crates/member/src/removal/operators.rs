@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use serde_json::Value;
 use windlass_render::deletion::{is_crd, is_pod_dependency};
 use windlass_render::manifest::ManifestId;
-use windlass_render::pods::pod_depends_on;
+use windlass_render::pods::{items, pod_depends_on};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
@@ -54,10 +54,6 @@ impl OperatorCandidate {
             && self.id.namespace == workload.id.namespace
             && selector.is_some_and(|it| it.iter().all(|(key, value)| labels[key] == *value))
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 fn defined_group(id: &ManifestId) -> Option<&str> {

@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, Propagation};
 use windlass_render::data::{AffectedVolumes, RetainedObject};
 use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
 use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_crd};
@@ -307,7 +307,7 @@ impl StageRemover<'_> {
     ) -> Result<ObjectRemovalState, ApiError> {
         let (id, kind, live) = (permit.id(), &object.kind, &object.live);
         let writer = &self.hand_over.connection.writer;
-        writer.delete(kind, permit).await?;
+        writer.delete(kind, permit, Propagation::Background).await?;
         self.examiner
             .task
             .intent

@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_render::manifest::ManifestId;
+use windlass_render::pods::items;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::marks::FIELD_MANAGER;
@@ -16,10 +17,6 @@ pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
 
 pub(crate) fn webhooks(object: &Value) -> impl Iterator<Item = &Value> {
     items(&object["webhooks"])
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 /// How managed fields name an item of a list that merges by names.

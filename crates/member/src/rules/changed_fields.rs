@@ -15,7 +15,6 @@ use std::collections::BTreeSet;
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::labels;
 use windlass_api::placement::PatchDetail;
 use windlass_api::registry::keys;
 use windlass_api::text::cut_counted;
@@ -35,10 +34,10 @@ pub(crate) const VALUE_BYTES: usize = 200;
 /// Labels and annotations that only tell the hub how to treat an object.
 const MARKS: [&str; 5] = [
     keys::KEPT_KEYS,
-    labels::PLACED,
-    labels::CREATED_BY,
-    labels::IGNORE_FIELDS,
-    labels::IGNORE_FIELD_MANAGERS,
+    keys::PLACED,
+    keys::CREATED_BY,
+    keys::IGNORE_FIELDS,
+    keys::IGNORE_FIELD_MANAGERS,
 ];
 
 /// Reduces the hub's or the cluster's version of an object to the parts that are compared.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use windlass_api::registry::keys;
 use windlass_api::{labels, text};
 use windlass_render::differences::FieldDiffs;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -14,7 +15,7 @@ use windlass_status::managed_fields::is_user_tool;
 
 use crate::rules::field_path::item_position;
 use crate::rules::marks::{FIELD_MANAGER, as_json, has_hash_of, has_watch_label};
-use crate::rules::subset::covers;
+use crate::rules::subset::differing_paths;
 
 /// How many fields a message names.
 const NAMED: usize = 3;
@@ -72,7 +73,7 @@ impl Dispute {
         paths.retain(|it| writers.is_empty() || !managers(it, indexed).is_empty());
         let pointers: BTreeSet<String> = paths.iter().map(|it| rule_pointer(it, indexed)).collect();
         if pointers.is_empty() && !has_watch_label(live) {
-            return Self::Mark(labels::PLACED.to_owned());
+            return Self::Mark(keys::PLACED.to_owned());
         }
         if pointers.is_empty() && !has_hash_of(live, sent) {
             return Self::Mark(labels::SPEC_HASH.to_owned());
@@ -177,11 +178,6 @@ impl DisputedFields {
             object.join(", ")
         )
     }
-}
-
-fn differing_paths(sent: &Manifest, live: &DynamicObject) -> Vec<String> {
-    let all = covers(sent, live).err().unwrap_or_default();
-    all.into_iter().map(|it| it.path).collect()
 }
 
 /// The pointer for an ignore rule. One for an item of a list would have no effect if the cluster deletes the item.

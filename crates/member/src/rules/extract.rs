@@ -16,10 +16,10 @@ use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_render::config::restart_mark;
 use windlass_render::fields::unannotate;
-use windlass_status::managed_fields::{is_user_tool, lookup, unite};
+use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::marks::{
-    FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent_annotation,
+    annotation, as_json, is_own_entry, is_subresource, is_unsent_annotation,
 };
 use crate::rules::ownership::owned_fields;
 use crate::rules::webhooks::restore_failure_policies;
@@ -28,20 +28,8 @@ use crate::rules::webhooks::restore_failure_policies;
 /// managedFields.
 #[must_use]
 pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
-    let entries = serde_json::to_value(live.metadata.managed_fields.as_ref()?).ok()?;
-    let (mut ours, mut theirs) = (Map::new(), Map::new());
-    for entry in entries.as_array()? {
-        let of_object = entry
-            .get("subresource")
-            .is_none_or(|subresource| subresource == "");
-        let Some(fields) = entry.get("fieldsV1").and_then(Value::as_object) else {
-            continue;
-        };
-        match entry["manager"] == FIELD_MANAGER && of_object {
-            true => unite(&mut ours, fields),
-            false => unite(&mut theirs, fields),
-        }
-    }
+    let ours = owned_fields(live, is_own_entry);
+    let theirs = owned_fields(live, |entry| !is_own_entry(entry));
     if ours.is_empty() {
         return None;
     }
@@ -93,8 +81,7 @@ fn extract_metadata(owned: &Value, live: &Value) -> Value {
         }
     }
     let is_mark = |key: &str| {
-        [labels::PLACED, keys::KEPT_KEYS, keys::HAD_PODS].contains(&key)
-            || is_unsent_annotation(key)
+        [keys::PLACED, keys::KEPT_KEYS, keys::HAD_PODS].contains(&key) || is_unsent_annotation(key)
     };
     for field in ["labels", "annotations"] {
         let mut map = owned.get(field).and_then(Value::as_object).cloned();
@@ -160,6 +147,7 @@ fn extract_owned_fields(
 )]
 mod tests {
     use super::*;
+    use crate::rules::marks::FIELD_MANAGER;
 
     fn entry(manager: &str, subresource: Option<&str>, fields: &Value) -> Value {
         json!({"manager": manager, "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1",

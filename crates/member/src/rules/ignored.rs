@@ -10,9 +10,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::division::DIVIDE_REPLICAS;
-use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
+use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::{autoscaler_target, covers, divided_field};
 use windlass_render::{ObjectId, ignore_rules};

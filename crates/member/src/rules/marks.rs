@@ -95,7 +95,7 @@ pub(crate) fn retention_patch(live: &DynamicObject, since: Option<Timestamp>) ->
 pub(crate) fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject> {
     let digest = manifest.digest.to_string();
     let marks = Marks {
-        labels: &[(labels::PLACED, labels::PLACED_VALUE)],
+        labels: &[(keys::PLACED, labels::PLACED_VALUE)],
         annotations: &[(labels::SPEC_HASH, &digest)],
         owner: Some(owner_reference(work)),
     };
@@ -206,7 +206,7 @@ pub(crate) fn is_outdated(live: &DynamicObject, manifest: &Manifest) -> bool {
 
 /// Whether an object has the label by which the hub watches it.
 pub(crate) fn has_watch_label(live: &DynamicObject) -> bool {
-    let value = live.labels().get(labels::PLACED);
+    let value = live.labels().get(keys::PLACED);
     value.is_some_and(|value| value == labels::PLACED_VALUE)
 }
 
@@ -254,7 +254,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
         owners.retain(|owner| owner.uid != work_uid);
     }
     if let Some(labels) = &mut metadata.labels {
-        labels.remove(labels::PLACED);
+        labels.remove(keys::PLACED);
         labels.remove(keys::RELEASED_BY);
     }
     if let Some(annotations) = &mut metadata.annotations {
@@ -265,9 +265,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
         annotations.remove(keys::APPLIED_VALUES);
     }
     if let Some(managers) = &mut metadata.managed_fields {
-        managers.retain(|entry| {
-            entry.manager.as_deref() != Some(FIELD_MANAGER) || is_subresource(entry)
-        });
+        managers.retain(|entry| !is_own_entry(entry));
         // For the server, an empty list means "unchanged", and one empty entry means "none".
         if managers.is_empty() {
             managers.push(ManagedFieldsEntry::default());
@@ -275,17 +273,16 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     }
 }
 
+/// Whether an entry has the fields that the hub has written to the object itself.
+pub(crate) fn is_own_entry(entry: &ManagedFieldsEntry) -> bool {
+    entry.manager.as_deref() == Some(FIELD_MANAGER) && !is_subresource(entry)
+}
+
 pub(crate) fn is_subresource(entry: &ManagedFieldsEntry) -> bool {
     entry
         .subresource
         .as_deref()
         .is_some_and(|subresource| !subresource.is_empty())
-}
-
-/// Whether only the hub, or nobody known, owns fields of an object. `live` has its managedFields.
-#[must_use]
-pub(crate) fn is_managed_by_us_only(live: &DynamicObject) -> bool {
-    is_managed_only_by(live, FIELD_MANAGER)
 }
 
 /// Whether somebody else may have created an object. A controller that only reports its status has not: another
@@ -297,7 +294,7 @@ pub(crate) fn is_written_by_others(live: &DynamicObject) -> bool {
     managers.any(|manager| manager != FIELD_MANAGER && manager != BEFORE_FIRST_APPLY)
 }
 
-/// As [`is_managed_by_us_only`], for another field manager.
+/// Whether only that field manager, or nobody known, owns fields of an object. `live` has its managedFields.
 #[must_use]
 pub(crate) fn is_managed_only_by(live: &DynamicObject, field_manager: &str) -> bool {
     let managers = live.metadata.managed_fields.iter().flatten();
@@ -390,7 +387,7 @@ mod tests {
         let mut live = prepared(&manifest, &work()).unwrap();
         let managers = json!([{"manager": "work-api-agent", "operation": "Apply"}]);
         live.metadata.managed_fields = serde_json::from_value(managers).unwrap();
-        assert!(is_managed_by_us_only(&live));
+        assert!(is_managed_only_by(&live, FIELD_MANAGER));
         release(&mut live, "u");
         assert_eq!(
             as_json(&live)["metadata"],
@@ -398,6 +395,6 @@ mod tests {
         );
         live.metadata.managed_fields =
             serde_json::from_value(json!([{"manager": "kubectl"}])).unwrap();
-        assert!(!is_managed_by_us_only(&live));
+        assert!(!is_managed_only_by(&live, FIELD_MANAGER));
     }
 }

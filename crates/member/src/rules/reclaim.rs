@@ -17,7 +17,8 @@ use windlass_status::digest::Digest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
 use crate::rules::marks::{
-    FIELD_MANAGER, annotation, has_watch_label, is_going, is_owned_by, is_subresource, release,
+    FIELD_MANAGER, annotation, has_watch_label, is_going, is_own_entry, is_owned_by,
+    is_subresource, release,
 };
 use crate::rules::ownership::{fields_applied_by, owned_fields};
 use crate::rules::released::{Lineage, ReleaseRecord, ReleasedKind};
@@ -119,10 +120,6 @@ fn write_record(object: &mut DynamicObject, mut record: ReleaseRecord) {
         fields_v1: Some(FieldsV1(marks)),
         ..ManagedFieldsEntry::default()
     });
-}
-
-fn is_own_entry(entry: &ManagedFieldsEntry) -> bool {
-    entry.manager.as_deref() == Some(FIELD_MANAGER) && !is_subresource(entry)
 }
 
 /// Changes when somebody takes an object over. Controllers also write labels, finalizers and statuses, so those don't

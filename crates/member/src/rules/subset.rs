@@ -20,38 +20,27 @@
 use k8s_openapi::ByteString;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
-use windlass_api::{labels, quantity};
+use windlass_api::quantity;
 use windlass_render::manifest::Manifest;
 use windlass_render::pointer;
 
-use crate::rules::marks::is_uncompared;
+use crate::rules::marks::{has_hash_of, is_uncompared};
 use crate::rules::schema::{Schema, identities, identity, is_empty};
 
 /// Maximum number of reported differences.
 pub(crate) const LIMIT: usize = 100;
 
-/// A field that is missing in the live object or has another value. It never contains the value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Difference {
-    /// JSON pointer into the manifest.
-    pub path: String,
-}
-
-/// Whether the live object contains everything in the manifest.
-///
-/// # Errors
-/// The differences in order, at most [`LIMIT`].
-pub fn covers(manifest: &Manifest, live: &DynamicObject) -> Result<(), Vec<Difference>> {
-    let found = differences(manifest, live, LIMIT);
-    if found.is_empty() { Ok(()) } else { Err(found) }
+/// The JSON pointers of the manifest's fields that the live object lacks or has another value in; in order, and at most
+/// [`LIMIT`].
+#[must_use]
+pub fn differing_paths(manifest: &Manifest, live: &DynamicObject) -> Vec<String> {
+    differences(manifest, live, LIMIT)
 }
 
 /// The first difference, if there is one.
 #[must_use]
 pub fn first_difference(manifest: &Manifest, live: &DynamicObject) -> Option<String> {
-    differences(manifest, live, 1)
-        .pop()
-        .map(|difference| difference.path)
+    differences(manifest, live, 1).pop()
 }
 
 /// The first difference among labels and annotations.
@@ -59,7 +48,7 @@ pub fn first_difference(manifest: &Manifest, live: &DynamicObject) -> Option<Str
 pub fn metadata_difference(manifest: &Manifest, live: &DynamicObject) -> Option<String> {
     let mut walk = SubsetComparer::new(manifest, 1);
     walk.compare_metadata(manifest.object.get("metadata"), live);
-    walk.found.pop().map(|difference| difference.path)
+    walk.found.pop()
 }
 
 /// Whether a CRD on the cluster defines everything that a manifest does. Labels name the release, so they don't count.
@@ -79,12 +68,7 @@ pub(crate) fn covers_spec(manifest: &Manifest, live: &DynamicObject) -> bool {
         )
         .is_some()
     };
-    let hash = live
-        .metadata
-        .annotations
-        .as_ref()
-        .and_then(|it| it.get(labels::SPEC_HASH));
-    hash.is_some_and(|hash| manifest.digest.is(hash)) || !differs()
+    has_hash_of(live, manifest) || !differs()
 }
 
 /// Whether a list is not exactly the same in both. The rules of this module accept additions and another order,
@@ -99,7 +83,7 @@ pub(crate) fn lists_differ(desired: &Value, live: &Value) -> bool {
     }
 }
 
-fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<Difference> {
+fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<String> {
     let mut walk = SubsetComparer::new(manifest, limit);
     walk.compare_metadata(manifest.object.get("metadata"), live);
     let empty = Map::new();
@@ -135,7 +119,7 @@ struct SubsetComparer<'a> {
     schema: Schema<'a>,
     limit: usize,
     path: String,
-    found: Vec<Difference>,
+    found: Vec<String>,
 }
 
 impl<'a> SubsetComparer<'a> {
@@ -150,9 +134,7 @@ impl<'a> SubsetComparer<'a> {
 
     fn record_difference(&mut self) {
         if self.found.len() < self.limit {
-            self.found.push(Difference {
-                path: self.path.clone(),
-            });
+            self.found.push(self.path.clone());
         }
     }
 

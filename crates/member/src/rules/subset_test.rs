@@ -181,11 +181,7 @@ fn all_differences_are_reported_in_order() {
         json!({"data": {"a": "1", "b": "2", "c": "3"}}),
     );
     let live = serde_json::from_value(json!({"data": {"a": "x", "b": "2"}})).unwrap();
-    let paths: Vec<String> = covers(&manifest, &live)
-        .unwrap_err()
-        .into_iter()
-        .map(|d| d.path)
-        .collect();
+    let paths = differing_paths(&manifest, &live);
     assert_eq!(paths, ["/data/a", "/data/c"]);
 }
 

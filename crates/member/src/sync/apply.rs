@@ -1,5 +1,6 @@
 //! Applies the objects that need it, wave by wave.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use futures::FutureExt;
@@ -171,8 +172,15 @@ impl WaveApplier<'_> {
                 overwrite(self.connection, item, &application).await,
             )?);
         };
-        let mut update = PendingUpdate::new(&self.connection.writer, kind, item, work, live);
-        (update.migration, update.is_disowned) = (basis.migration.as_ref(), basis.disowned);
+        let mut update = PendingUpdate {
+            writer: &self.connection.writer,
+            kind,
+            item,
+            work,
+            live: Cow::Borrowed(live),
+            migration: basis.migration.as_ref(),
+            is_disowned: basis.disowned,
+        };
         let object = &update.prepare().await?;
         let application = &Application {
             kind,
@@ -264,13 +272,11 @@ fn explain_with_recreate_hint(
     if quotes_a_secret(id, message) {
         return "the manifest does not match the schema of a Secret; its values must be base64-encoded strings".to_owned();
     }
-    match (error, &id.namespace) {
-        (ApiError::NotFound(_), Some(namespace)) if message.starts_with("namespaces ") => {
-            format!(
-                "namespace {namespace} does not exist on this cluster; place it too, or create it there"
-            )
+    match error {
+        ApiError::NotFound(_) if id.namespace.is_some() && message.starts_with("namespaces ") => {
+            format!("{message} on this cluster; place the Namespace too, or create it there")
         }
-        (ApiError::Conflict(_), _) => {
+        ApiError::Conflict(_) => {
             format!(
                 "{message}; set serverSideApplyConfig.force to take over the fields, or remove them from the \
                  manifest"
@@ -299,7 +305,7 @@ mod tests {
             (
                 "ConfigMap",
                 ApiError::NotFound("namespaces \"n\" not found".into()),
-                "namespace n does not exist on this cluster; place it too, or create it there",
+                "namespaces \"n\" not found on this cluster; place the Namespace too, or create it there",
             ),
             (
                 "Secret",

@@ -1,9 +1,9 @@
 //! Gathers the facts for a deletion that a sync judges without asking the hub: of an object that it replaces, of a
 //! hook that has ended, or in a preview.
 
+use crate::removal::wants::Assessment;
 use kube::core::DynamicObject;
 use windlass_cluster::clock;
-use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
@@ -33,12 +33,8 @@ impl SyncDeletion<'_> {
             protection: sync.wants.protection(),
             // The rules for replacements and hooks don't depend on other placements, a retention or the rollout.
             hub: HubFacts {
-                cause: self.cause,
-                wants: Vec::new(),
                 is_kept: self.is_kept_on_hub,
-                keeps_inherited: false,
-                retention: DataRetention::Off,
-                is_deleted_on_hub: false,
+                ..Assessment::new(self.cause).facts
             },
             owners: self.owners.clone(),
             survey,

@@ -11,6 +11,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crate::sync::update::malformed_metadata_error;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
@@ -269,8 +270,8 @@ async fn dry_run(
     force: bool,
 ) -> Result<Value, ApiError> {
     let live = subject.live;
-    let mut object = prepare_for_apply(manifest, &Marks::default())
-        .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
+    let mut object =
+        prepare_for_apply(manifest, &Marks::default()).ok_or_else(malformed_metadata_error)?;
     // The dry run must start from the same resourceVersion that its result is compared with.
     object
         .metadata

@@ -10,7 +10,7 @@ use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::is_going;
 use crate::rules::reclaim::is_untouched;
 use crate::rules::released::ReleaseRecord;
-use crate::rules::subset::{covers, metadata_difference};
+use crate::rules::subset::{differing_paths, metadata_difference};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::replicas::available_replicas;
@@ -156,7 +156,7 @@ fn changes_content(item: &SyncItem<'_>) -> bool {
     matches!(item.todo, ItemAction::Apply(_))
         && !item.is_namespace()
         && item.live.as_deref().is_none_or(|live| {
-            covers(&item.manifest_with_live_values(live), live)
-                .is_err_and(|all| all.iter().any(|it| is_content(&it.path)))
+            let paths = differing_paths(&item.manifest_with_live_values(live), live);
+            paths.iter().any(|it| is_content(it))
         })
 }

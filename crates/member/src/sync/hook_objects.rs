@@ -21,7 +21,7 @@ use windlass_api::placement::WhenToTakeOver;
 use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::discovery::KnownKind;
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::{ApiError, Propagation, clock};
 use windlass_render::availability::{Availability, assess};
 use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::facts::{OwnerFacts, SurveyFacts};
@@ -281,7 +281,7 @@ impl HookObjects<'_> {
             Verdict::Delete(permit) => {
                 self.connection
                     .writer
-                    .delete(&kind.resource, &permit)
+                    .delete(&kind.resource, &permit, Propagation::Background)
                     .await?;
                 Ok(None)
             }

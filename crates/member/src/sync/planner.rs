@@ -7,9 +7,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::labels;
 use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
+use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::deletion::{is_container, is_crd};
@@ -376,7 +376,7 @@ impl SyncPlanner<'_> {
         let mut apply = self.facts.apply;
         let mut origin = Origin::Adopted;
         // The placement created the object, and left it here: the cluster left the fleet, or the object had to stay.
-        let creator = annotation(live, labels::CREATED_BY);
+        let creator = annotation(live, keys::CREATED_BY);
         let placement = self
             .facts
             .revision

@@ -21,7 +21,7 @@ use crate::removal::examiner::owner_facts;
 use crate::removal::wants::SolePlacement;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only};
+use crate::rules::marks::{FIELD_MANAGER, OWNER_KIND, as_json, is_managed_only_by};
 use crate::sync::apply::explain_apply_error;
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::dry_run::{ComparisonBaseline, DriftComparer};
@@ -207,7 +207,7 @@ async fn preview_item(
         (Question::Delivery, ItemAction::Apply(basis)) => {
             object.is_takeover = basis.note == Some(Origin::Adopted);
             ComparisonBaseline::DryRun {
-                force: facts.forces_field_ownership() || is_managed_by_us_only(live),
+                force: facts.forces_field_ownership() || is_managed_only_by(live, FIELD_MANAGER),
             }
         }
         (Question::Delivery, _) => return object,

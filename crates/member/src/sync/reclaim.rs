@@ -72,7 +72,7 @@ impl Reclaimer<'_> {
                 .ok()
                 .map(|it| vec![it]);
             live.labels_mut()
-                .insert(labels::PLACED.to_owned(), labels::PLACED_VALUE.to_owned());
+                .insert(keys::PLACED.to_owned(), labels::PLACED_VALUE.to_owned());
             // The UID in the inventory is enough to prune the object, or to report why that fails.
             none_if_refused_or_missing(writer.replace_dyn(&kind, &live).await)?;
         }

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::registry::keys;
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, Propagation};
 use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Permit, Verdict, is_job};
 use windlass_render::fields::annotation;
@@ -89,10 +89,11 @@ impl RejectedUpdate<'_> {
             ));
         }
         let (writer, kind) = (&self.connection.writer, self.application.kind);
-        match self.adopts_pods() {
-            true => writer.delete_without_cascade(kind, &permit).await?,
-            false => writer.delete(kind, &permit).await?,
-        }
+        let propagation = match self.adopts_pods() {
+            true => Propagation::Orphan,
+            false => Propagation::Background,
+        };
+        writer.delete(kind, &permit, propagation).await?;
         self.facts.wants.deleted(&permit);
         Ok(Refusal::Raced.into())
     }

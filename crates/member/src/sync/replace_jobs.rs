@@ -15,7 +15,7 @@ use std::time::Duration;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, Propagation};
 use windlass_render::deletion::{Hold, Verdict, is_job};
 use windlass_render::immutable::is_immutable;
 use windlass_render::manifest::Manifest;
@@ -136,7 +136,10 @@ impl JobReplacer<'_> {
         let Some(permit) = permit else {
             return Ok(JobAction::Wait);
         };
-        self.connection.writer.delete(kind, &permit).await?;
+        self.connection
+            .writer
+            .delete(kind, &permit, Propagation::Background)
+            .await?;
         self.facts.wants.deleted(&permit);
         Ok(JobAction::Deleted)
     }

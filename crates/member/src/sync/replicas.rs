@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::binding::ReplicaConflict;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::division::DIVIDED_FIELD;
+use windlass_api::registry::keys::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
 use windlass_render::replicas::{ReplicaReport, RunningReplicas};
 

@@ -14,7 +14,7 @@ use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_api::gitops::is_tracking_mark;
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_status::digest::Digest;
@@ -62,7 +62,7 @@ impl NamespaceMetadata {
         let mut all = AddedMetadataKeys::default();
         self.annotations.retain(|key, text| {
             let record = key
-                .starts_with(labels::SHARED_BY)
+                .starts_with(keys::SHARED_BY_PREFIX)
                 .then(|| serde_json::from_str::<AddedMetadataKeys>(text).ok());
             let Some(added) = record.flatten().filter(|added| matches(&added.work)) else {
                 return true;
@@ -93,7 +93,7 @@ impl NamespaceMetadata {
         };
         if !added.labels.is_empty() || !added.annotations.is_empty() {
             let hash = Digest::of_bytes(work.as_bytes()).to_string();
-            let key = format!("{}{}", labels::SHARED_BY, &hash[..8]);
+            let key = format!("{}{}", keys::SHARED_BY_PREFIX, &hash[..8]);
             self.annotations.insert(key, json!(added).to_string());
         }
         self
@@ -163,7 +163,7 @@ impl SharedNamespaceUpdater<'_> {
         let has_additions = || {
             live.annotations()
                 .keys()
-                .any(|key| key.starts_with(labels::SHARED_BY))
+                .any(|key| key.starts_with(keys::SHARED_BY_PREFIX))
         };
         if !(item.is_shared || has_additions() && self.facts.owns(item.id(), &live)) {
             return Ok(());

@@ -37,10 +37,10 @@ const INGRESS_CLASS: &str = "ingressClassName";
 
 /// An update that is being prepared.
 pub(crate) struct PendingUpdate<'a> {
-    writer: &'a MemberWriter,
-    kind: &'a ApiResource,
-    item: &'a SyncItem<'a>,
-    work: &'a AppliedWork,
+    pub writer: &'a MemberWriter,
+    pub kind: &'a ApiResource,
+    pub item: &'a SyncItem<'a>,
+    pub work: &'a AppliedWork,
     /// The object on the cluster.
     pub live: Cow<'a, DynamicObject>,
     /// The patch of the field ownership that is still to be sent.
@@ -54,24 +54,6 @@ pub(crate) fn malformed_metadata_error() -> ApiError {
 }
 
 impl<'a> PendingUpdate<'a> {
-    pub(super) const fn new(
-        writer: &'a MemberWriter,
-        kind: &'a ApiResource,
-        item: &'a SyncItem<'a>,
-        work: &'a AppliedWork,
-        live: &'a DynamicObject,
-    ) -> Self {
-        Self {
-            writer,
-            kind,
-            item,
-            work,
-            live: Cow::Borrowed(live),
-            migration: None,
-            is_disowned: false,
-        }
-    }
-
     /// Returns the object to apply. Until then, only the ownership of fields and an Ingress's class may change.
     pub(super) async fn prepare(&mut self) -> Result<DynamicObject, Refusal> {
         let mut sent = self.object_to_send()?;

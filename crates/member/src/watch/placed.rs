@@ -69,7 +69,7 @@ impl Scope {
     #[must_use]
     pub fn placed() -> Self {
         Self {
-            selector: format!("{}={}", labels::PLACED, labels::PLACED_VALUE),
+            selector: format!("{}={}", keys::PLACED, labels::PLACED_VALUE),
             owners: Arc::new(|object| works_of(object).map(str::to_owned).collect()),
             stands_otherwise: |id, was, is| {
                 assess(id, was) != assess(id, is)

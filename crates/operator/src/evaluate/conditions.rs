@@ -2,9 +2,10 @@
 
 use windlass_api::conditions::Status::{self, False, True, Unknown};
 use windlass_api::text;
+use windlass_status::conditions::NewCondition;
 
 use super::deployment::ObservedDeployment;
-use super::{ConditionDraft, Failure, Pass, Row, View};
+use super::{Failure, Pass, Row, View};
 use crate::reasons::{Reason, Type};
 
 /// The conditions of a row, in the order of [`Type`].
@@ -12,13 +13,14 @@ pub(crate) fn conditions_for_row(
     row: Row,
     view: &View<'_>,
     observed: ObservedDeployment<'_>,
-) -> Vec<ConditionDraft> {
+) -> Vec<NewCondition<'static>> {
     let why = status_message(row, view, observed);
-    let draft = |type_, (status, reason): (Status, Reason), message: &str| ConditionDraft {
-        type_,
+    let draft = |type_: Type, (status, reason): (Status, Reason), message: &str| NewCondition {
+        type_: type_.as_str(),
         status,
-        reason,
+        reason: reason.as_str(),
         message: message.to_owned(),
+        observed_generation: view.runtime.metadata.generation,
     };
     let degraded = degraded_condition(row);
     let is_degraded = degraded.0 == True;

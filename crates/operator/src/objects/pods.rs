@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::quantity;
+use windlass_api::registry::keys;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
 
-use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, OwningRuntime};
+use super::{CONTAINER, Deadline, OwningRuntime};
 
 /// User and group that the pods run as.
 const USER: i64 = 10_001;
@@ -42,7 +43,7 @@ fn pod_metadata(parent: &OwningRuntime<'_>, spec: &RuntimeSpec, checksum: &str) 
     let mut labels = json_string_map(given.labels);
     labels.extend(parent.labels());
     let mut annotations = json_string_map(given.annotations);
-    annotations.insert(CONFIG_CHECKSUM.to_owned(), checksum.into());
+    annotations.insert(keys::RUNTIME_CONFIG_CHECKSUM.to_owned(), checksum.into());
     json!({ "labels": labels, "annotations": annotations })
 }
 

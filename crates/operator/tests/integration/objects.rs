@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
 use windlass_api::runtime::Runtime;
-use windlass_operator::objects::{APPLIED, CONFIG_CHECKSUM, Deadline, Kind, objects};
+use windlass_operator::objects::{Deadline, Kind, objects};
 
 fn runtime(spec: &Value) -> Runtime {
     let mut whole = json!({
@@ -55,11 +56,12 @@ fn objects_are_owned_labelled_and_in_apply_order() {
             "PodDisruptionBudget"
         ]
     );
-    for one in &all {
+    let api_versions = ["v1", "v1", "v1", "apps/v1", "policy/v1"];
+    for (one, api_version) in all.iter().zip(api_versions) {
         check(
             &one.manifest,
             &[
-                ("/apiVersion", json!(one.kind.api_version())),
+                ("/apiVersion", json!(api_version)),
                 ("/kind", json!(one.kind.as_str())),
                 ("/metadata/name", json!("chat")),
                 ("/metadata/namespace", json!("ai")),
@@ -298,7 +300,7 @@ fn pods_read_the_config_map_key_by_key() {
 fn spec_cannot_override_reserved_labels_and_annotations() {
     let spec = json!({"podMetadata": {
         "labels": {"team": "a", "app.kubernetes.io/name": "other", "app.kubernetes.io/managed-by": "me"},
-        "annotations": {"note": "b", CONFIG_CHECKSUM: "c"}}});
+        "annotations": {"note": "b", keys::RUNTIME_CONFIG_CHECKSUM: "c"}}});
     let ours = made(&json!({}), Kind::Deployment);
     let deployment = made(&spec, Kind::Deployment);
     let metadata = &deployment["spec"]["template"]["metadata"];
@@ -308,7 +310,7 @@ fn spec_cannot_override_reserved_labels_and_annotations() {
     assert_eq!(metadata["labels"], labels);
     assert_eq!(
         metadata["annotations"],
-        json!({"note": "b", CONFIG_CHECKSUM: plain["annotations"][CONFIG_CHECKSUM]})
+        json!({"note": "b", keys::RUNTIME_CONFIG_CHECKSUM: plain["annotations"][keys::RUNTIME_CONFIG_CHECKSUM]})
     );
     assert_eq!(
         deployment["spec"]["selector"], ours["spec"]["selector"],
@@ -319,7 +321,8 @@ fn spec_cannot_override_reserved_labels_and_annotations() {
 #[test]
 fn changed_environment_variables_restart_the_pods() {
     let checksum = |spec: &Value| {
-        made(spec, Kind::Deployment)["spec"]["template"]["metadata"]["annotations"][CONFIG_CHECKSUM]
+        made(spec, Kind::Deployment)["spec"]["template"]["metadata"]["annotations"]
+            [keys::RUNTIME_CONFIG_CHECKSUM]
             .clone()
     };
     let plain = checksum(&json!({}));
@@ -355,7 +358,7 @@ fn every_spec_change_changes_an_applied_digest() {
     let digests = |spec: &Value| -> Vec<Value> {
         let all = objects(&runtime(spec), Deadline::default());
         all.iter()
-            .map(|one| one.manifest["metadata"]["annotations"][APPLIED].clone())
+            .map(|one| one.manifest["metadata"]["annotations"][keys::RUNTIME_APPLIED].clone())
             .collect()
     };
     let mut seen: BTreeSet<String> = BTreeSet::new();

@@ -2,8 +2,9 @@
 //! `WorkloadFailing`. It never changes the status or the reason of another condition. But after a restart, a failing
 //! workload stays unavailable until its Pods are checked.
 
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::text::count;
 use windlass_render::availability::Availability;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
@@ -14,7 +15,7 @@ use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
 use super::report::Report;
-use crate::identifier::identifier_of;
+use crate::identifier::placed_identifier;
 
 impl Report<'_> {
     /// As [`Self::compared`], with the causes of workloads that are not available.
@@ -83,8 +84,7 @@ impl Report<'_> {
 
     /// The previous status's message about the availability of this generation of an object.
     fn previous_message(&self, object: &ManifestOutcome) -> Option<String> {
-        let mut identifier = identifier_of(&object.id);
-        identifier.envelope = object.envelope.as_deref().cloned();
+        let identifier = placed_identifier(&object.id, object.envelope.as_deref());
         let mut entries = self.previous_failures().iter();
         let old = &entries.find(|it| it.identifier == identifier)?.condition;
         let is_current = old.type_ == Stage::Available.as_str()

@@ -1,5 +1,6 @@
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_render::cause::Source;
 use windlass_status::digest::Digest;

@@ -49,13 +49,6 @@ impl<'a> About<'a> {
     }
 }
 
-/// What has happened to the version on a cluster, as far as the hub knows.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum VersionOnCluster {
-    Delivered,
-    Unchanged,
-}
-
 /// The inputs for checking whether a binding has timed out.
 pub struct Terms {
     /// How long the cluster may take to become ready; `None` means no limit.
@@ -74,12 +67,11 @@ impl Terms {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> (BindingStatus, Wake) {
-        let status = refused::filled(binding, about.observed_version(), self.now, fill);
-        let cluster = match about {
-            About::Given(..) => VersionOnCluster::Delivered,
-            _ => VersionOnCluster::Unchanged,
-        };
-        self.complete_status(binding, about, cluster, status)
+        let mut status = refused::filled(binding, about.observed_version(), self.now, fill);
+        if !matches!(about, About::Given(..)) {
+            kept::carry_over(binding, &mut status);
+        }
+        self.complete_status(binding, about, status)
     }
 
     /// As [`Self::status`], while the Windlass agent has not answered. Its last report still holds.
@@ -91,13 +83,14 @@ impl Terms {
         about: About<'_>,
         reading: Reading,
     ) -> (BindingStatus, Wake) {
-        let status = refused::filled(binding, about.observed_version(), self.now, |report| {
+        let mut status = refused::filled(binding, about.observed_version(), self.now, |report| {
             report.reading(reading, &[]);
             report.keep_rules();
             report.keep_replicas();
             report.keep_serving();
         });
-        self.complete_status(binding, about, VersionOnCluster::Unchanged, status)
+        kept::carry_over(binding, &mut status);
+        self.complete_status(binding, about, status)
     }
 
     /// The status after a delivery that failed for a temporary reason; none if the status stays as it is.
@@ -127,6 +120,8 @@ impl Terms {
         health_rules::keep_health_rules_record(binding, &mut synced);
         self.add_processing_clock(binding, about.digest_in_progress(), &mut synced);
         if has_timed_out(&synced) {
+            // The cluster still runs what it last reported.
+            synced.running = status.running;
             return Some(synced);
         }
         status.processing_since = synced.processing_since;
@@ -140,12 +135,8 @@ impl Terms {
         binding: &Binding,
 
         about: About<'_>,
-        cluster: VersionOnCluster,
         mut status: BindingStatus,
     ) -> (BindingStatus, Wake) {
-        if cluster == VersionOnCluster::Unchanged {
-            kept::carry_over(binding, &mut status);
-        }
         health_rules::keep_health_rules_record(binding, &mut status);
         proven::record_past_availability(binding, &mut status, self.now);
         let wake = self.add_processing_clock(binding, about.digest_in_progress(), &mut status);

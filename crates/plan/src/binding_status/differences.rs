@@ -13,7 +13,7 @@ use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::time;
 
-use crate::identifier::identifier_of;
+use crate::identifier::placed_identifier;
 use crate::works::read::{Reading, diffs_message};
 
 /// Builds the DiffReported condition.
@@ -77,10 +77,7 @@ pub(super) fn keep_uncompared_entries(
         ) = reason
             && found.iter().all(|it| it.id != manifest.id)
         {
-            let id = ResourceIdentifier {
-                envelope: manifest.envelope.as_deref().cloned(),
-                ..identifier_of(&manifest.id)
-            };
+            let id = placed_identifier(&manifest.id, manifest.envelope.as_deref());
             let mut drifted = before.drifted_placements.iter().flatten();
             let mut diffed = before.diffed_placements.iter().flatten();
             reading
@@ -105,10 +102,7 @@ pub(super) fn add_differences(
         .iter()
         .filter(|object| !object.fields.is_empty())
     {
-        let identifier = ResourceIdentifier {
-            envelope: object.envelope.as_deref().cloned(),
-            ..identifier_of(&object.id)
-        };
+        let identifier = placed_identifier(&object.id, object.envelope.as_deref());
         let first = before.and_then(|before| first_observed_time(before, object.kind, &identifier));
         let first = first.unwrap_or(&now).clone();
         let fields = Some(object.fields.listed.clone());

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use windlass_api::Condition;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::condition_types::STATUS_PENDING;
@@ -13,6 +13,7 @@ use windlass_render::deletion::is_crd;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::{find, time};
 use windlass_status::defaults::EffectiveRolling;
+use windlass_status::duration::saturating_add;
 use windlass_status::ready::is_untrackable;
 
 use super::report::Report;
@@ -75,7 +76,7 @@ impl Report<'_> {
             None => time(self.now).0,
         };
         let period = period_of(placement);
-        let until = since.checked_add(period).unwrap_or(Timestamp::MAX);
+        let until = saturating_add(since, period);
         if until <= self.now {
             return None;
         }
@@ -122,7 +123,7 @@ mod tests {
             ("a status of any form", 121, "c", UNTRACKED, None, None),
         ] {
             let about = Some((Digest::of_bytes(version.as_bytes()), version));
-            let (now, mut left) = (Timestamp::from_second(second).unwrap(), None);
+            let (now, mut left) = (jiff::Timestamp::from_second(second).unwrap(), None);
             binding.status = Some(filled(&binding, about, now, |report| {
                 report.add_stage_condition(Stage::Available, Status::True, reason, "");
                 left = report.await_status(awaited, &Placement::default());

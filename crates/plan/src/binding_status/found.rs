@@ -47,10 +47,8 @@ pub fn is_provisional(binding: &Binding) -> bool {
 
 /// After the first delivery, another copy can only come from a later binding that a restore has lost.
 fn is_undelivered_replacement(binding: &Binding) -> bool {
-    let status = binding.status.as_ref();
-    let conditions = status.and_then(|it| it.conditions.as_deref());
     replacement_of(binding).is_some_and(|it| !it.was_available)
-        && !is_true(conditions.unwrap_or_default(), Stage::Applied.as_str())
+        && !is_true(binding.conditions(), Stage::Applied.as_str())
 }
 
 /// Which copies a binding's content may change that the binding has not placed.
@@ -69,10 +67,7 @@ pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
 }
 
 pub(crate) fn copy_found_condition(binding: &Binding) -> Option<&Condition> {
-    find(
-        binding.status.as_ref()?.conditions.as_deref()?,
-        condition_types::COPY_FOUND,
-    )
+    find(binding.conditions(), condition_types::COPY_FOUND)
 }
 
 /// The copy on the cluster of a binding that has no version, or whose version the cluster has declined.

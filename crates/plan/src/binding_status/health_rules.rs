@@ -10,7 +10,8 @@
 use windlass_api::binding::BindingStatus;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
-use windlass_api::registry::reasons;
+use windlass_api::registry::reasons::{RULES_EVALUATED, RULES_UNKNOWN};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_render::availability::{Availability, HealthRules};
 use windlass_render::manifest::ManifestId;
@@ -18,17 +19,16 @@ use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
-use windlass_status::health_rules::{
-    AGENT_CANNOT_EVALUATE, APPLIED, FAILED, RULES_EVALUATED, RULES_UNKNOWN, condition,
-};
+use windlass_status::health_rules::condition;
 
 use super::report::Report;
-use crate::identifier::identifier_of;
+use crate::identifier::placed_identifier;
 
 /// Whether the status of a binding depends on health rules.
 #[must_use]
 pub fn has_used_rules(binding: &Binding) -> bool {
-    condition(binding, APPLIED).is_some_and(|it| status(it) != Status::False)
+    condition(binding, condition_types::HEALTH_RULES_APPLIED)
+        .is_some_and(|it| status(it) != Status::False)
 }
 
 /// Keeps the record that rules were used while nothing is sent to the cluster.
@@ -36,9 +36,9 @@ pub(super) fn keep_health_rules_record(binding: &Binding, new: &mut BindingStatu
     if has_used_rules(binding)
         && let Some(list) = &mut new.conditions
         && !is_true(list, Stage::WorkSynchronized.as_str())
-        && find(list, APPLIED).is_none()
+        && find(list, condition_types::HEALTH_RULES_APPLIED).is_none()
     {
-        list.extend(condition(binding, APPLIED).cloned());
+        list.extend(condition(binding, condition_types::HEALTH_RULES_APPLIED).cloned());
     }
 }
 
@@ -62,8 +62,7 @@ pub fn hold(binding: &Binding, digest: Digest, class: &str, manifests: &mut [Man
         "the health rules of PlacementClass {class} are unknown; see the placement's condition ClassReady"
     );
     for manifest in manifests {
-        let mut identifier = identifier_of(&manifest.id);
-        identifier.envelope = manifest.envelope.as_deref().cloned();
+        let identifier = placed_identifier(&manifest.id, manifest.envelope.as_deref());
         let entry = listed.iter().find(|it| it.identifier == identifier);
         let has_failed =
             entry.is_some_and(|it| it.condition.reason == ManifestReason::Failed.as_str());
@@ -91,7 +90,12 @@ impl Report<'_> {
             return;
         }
         let message = format!("The health rules of PlacementClass {class} apply");
-        self.add_condition(APPLIED, Status::True, RULES_EVALUATED, message);
+        self.add_condition(
+            condition_types::HEALTH_RULES_APPLIED,
+            Status::True,
+            RULES_EVALUATED,
+            message,
+        );
         let failed = covered().filter_map(|it| match &it.available {
             Some(Availability::Failed(why)) => Some((&it.id, why)),
             _ => None,
@@ -102,15 +106,26 @@ impl Report<'_> {
                 true => reasons::FINAL_FAILURE,
                 false => Cause::ObjectFailed.as_str(),
             };
-            self.add_condition(FAILED, Status::True, reason, format!("{id}: {why}"));
+            self.add_condition(
+                condition_types::HEALTH_RULE_FAILED,
+                Status::True,
+                reason,
+                format!("{id}: {why}"),
+            );
         }
     }
 
     /// Keeps the record that rules were used, while the hub waits for the Windlass agent.
     pub(crate) fn keep_rules(&mut self) {
-        if let Some(old) = condition(self.binding, APPLIED).filter(|_| has_used_rules(self.binding))
+        if let Some(old) = condition(self.binding, condition_types::HEALTH_RULES_APPLIED)
+            .filter(|_| has_used_rules(self.binding))
         {
-            self.add_condition(APPLIED, status(old), &old.reason, old.message.clone());
+            self.add_condition(
+                condition_types::HEALTH_RULES_APPLIED,
+                status(old),
+                &old.reason,
+                old.message.clone(),
+            );
         }
     }
 
@@ -121,7 +136,12 @@ impl Report<'_> {
                 "The hub can't use PlacementClass {class}, so no object becomes available; see the placement's \
                  condition ClassReady"
             );
-            self.add_condition(APPLIED, Status::Unknown, RULES_UNKNOWN, message);
+            self.add_condition(
+                condition_types::HEALTH_RULES_APPLIED,
+                Status::Unknown,
+                RULES_UNKNOWN,
+                message,
+            );
         }
     }
 
@@ -140,7 +160,12 @@ impl Report<'_> {
                  own rules decide for {id}; to use the class's rules, switch to the Windlass agent, or run windlass \
                  migrate {cluster} --to push --member-context CONTEXT"
             );
-            self.add_condition(APPLIED, Status::False, AGENT_CANNOT_EVALUATE, message);
+            self.add_condition(
+                condition_types::HEALTH_RULES_APPLIED,
+                Status::False,
+                reasons::AGENT_CANNOT_EVALUATE_RULES,
+                message,
+            );
         }
     }
 

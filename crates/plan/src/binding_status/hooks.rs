@@ -5,13 +5,15 @@
 //! | pre | False | absent | the earlier one |
 //! | post | True | False | the new one |
 
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_render::hooks::{HookReport, State};
 use windlass_status::conditions::{find, status};
 
 use super::report::Report;
+use crate::conditions::conditions_in;
 use crate::identifier::id_of;
 
 impl Report<'_> {
@@ -51,11 +53,7 @@ impl Report<'_> {
             reason,
             message.clone(),
         );
-        let is_named = find(
-            self.status.conditions.as_deref().unwrap_or_default(),
-            WORKLOAD_FAILING,
-        )
-        .is_some();
+        let is_named = find(conditions_in(&self.status), WORKLOAD_FAILING).is_some();
         // A workload that finds no node starts a failover, but the earlier version still serves.
         let finding = report
             .finding

@@ -15,10 +15,6 @@ use super::report::Report;
 
 use crate::record::REPLACE_VERSION;
 
-/// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
-/// the cluster records about that version.
-pub const VERSION_KEPT: &str = condition_types::VERSION_KEPT;
-
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
@@ -27,10 +23,7 @@ pub fn kept_record(binding: &Binding) -> Option<&str> {
 }
 
 fn version_kept_condition(binding: &Binding) -> Option<&Condition> {
-    find(
-        binding.status.as_ref()?.conditions.as_deref()?,
-        VERSION_KEPT,
-    )
+    find(binding.conditions(), condition_types::VERSION_KEPT)
 }
 
 /// How a rollout counts a binding whose cluster keeps a version that the hub does not know.
@@ -56,7 +49,7 @@ pub(crate) fn readiness(binding: &Binding, found: Readiness) -> Readiness {
 pub(crate) fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     let conditions = status.conditions.get_or_insert_default();
     if let Some(kept) = version_kept_condition(binding)
-        && find(conditions, VERSION_KEPT).is_none()
+        && find(conditions, condition_types::VERSION_KEPT).is_none()
     {
         conditions.push(kept.clone());
         status.kept_version = kept_record(binding).map(str::to_owned);
@@ -123,7 +116,12 @@ impl Report<'_> {
         self.sync_kept(message);
         self.status.kept_version = Some(kept.record.clone());
         let message = format!("The cluster keeps what it records as {}", kept.record);
-        self.add_condition(VERSION_KEPT, Status::True, reason_of(kept.why), message);
+        self.add_condition(
+            condition_types::VERSION_KEPT,
+            Status::True,
+            reason_of(kept.why),
+            message,
+        );
     }
 }
 
@@ -135,7 +133,7 @@ mod tests {
 
     #[test]
     fn kept_version_is_carried_over() {
-        let status = json!({"keptVersion": "d/u/5/h", "conditions": [{"type": VERSION_KEPT, "status": "True",
+        let status = json!({"keptVersion": "d/u/5/h", "conditions": [{"type": condition_types::VERSION_KEPT, "status": "True",
                 "reason": "UnknownVersion", "message": "", "lastTransitionTime": Timestamp::UNIX_EPOCH}]});
         let binding = Binding {
             status: serde_json::from_value(status).unwrap(),

@@ -2,7 +2,6 @@
 //! the version is not, and a failover must still tell it from one that has never worked.
 
 use jiff::Timestamp;
-use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::condition_types;
@@ -10,25 +9,19 @@ use windlass_api::scoped::Binding;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
 
 use super::replicas::Reported;
+use crate::conditions::conditions_in;
 use crate::record::LAST_AVAILABLE;
-
-fn conditions(status: &BindingStatus) -> &[Condition] {
-    status.conditions.as_deref().unwrap_or_default()
-}
 
 /// Whether the version that a binding asks for has been available, although it is not now.
 pub(crate) fn was_available(binding: &Binding) -> bool {
-    let found = binding
-        .status
-        .as_ref()
-        .and_then(|it| find(conditions(it), condition_types::WAS_AVAILABLE));
+    let found = find(binding.conditions(), condition_types::WAS_AVAILABLE);
     found.is_some_and(|it| it.observed_generation == binding.metadata.generation)
 }
 
 /// The last resource snapshot that has been available on a binding's cluster.
 #[must_use]
 pub fn last_available_snapshot(binding: &Binding) -> Option<String> {
-    let all = binding.status.as_ref().map(conditions).unwrap_or_default();
+    let all = binding.conditions();
     let is_available = find(all, Stage::Available.as_str()).is_some_and(|it| {
         status(it) == Status::True && it.observed_generation == binding.metadata.generation
     });
@@ -50,16 +43,16 @@ pub(super) fn record_past_availability(
     let Some(before) = binding
         .status
         .as_ref()
-        .filter(|_| !is_true(conditions(next), available))
+        .filter(|_| !is_true(conditions_in(next), available))
     else {
         return;
     };
     let is_idle = || Reported::of(binding).is_some_and(|it| it.has_idle_workload());
-    let proof =
-        find(conditions(before), available).filter(|it| status(it) == Status::True && !is_idle());
+    let proof = find(conditions_in(before), available)
+        .filter(|it| status(it) == Status::True && !is_idle());
     let has_digest =
         next.observed_digest.is_some() && next.observed_digest == before.observed_digest;
-    let proof = proof.or_else(|| find(conditions(before), condition_types::WAS_AVAILABLE));
+    let proof = proof.or_else(|| find(conditions_in(before), condition_types::WAS_AVAILABLE));
     if proof.is_some_and(|it| has_digest || it.observed_generation == generation) {
         let new = NewCondition {
             type_: condition_types::WAS_AVAILABLE,
@@ -68,7 +61,7 @@ pub(super) fn record_past_availability(
             message: "This version has been available on the cluster".to_owned(),
             observed_generation: generation,
         };
-        let built = new.build(conditions(before), now);
+        let built = new.build(conditions_in(before), now);
         next.conditions.get_or_insert_default().push(built);
     }
 }

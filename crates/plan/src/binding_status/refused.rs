@@ -2,9 +2,9 @@
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::registry::condition_types;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
@@ -33,9 +33,8 @@ pub(super) fn retract_previous_availability(status: &mut BindingStatus) {
 
 /// Why the cluster does not run what the binding asks for now, according to the binding's status.
 pub fn why(binding: &Binding) -> Option<&str> {
-    let conditions = binding.status.as_ref()?.conditions.as_deref()?;
     let failed = |stage: Stage| {
-        find(conditions, stage.as_str()).filter(|condition| {
+        find(binding.conditions(), stage.as_str()).filter(|condition| {
             status_of(condition) == Status::False
                 && condition.observed_generation == binding.metadata.generation
         })

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload, ReplicaConflict};
-use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::cause::Cause;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
-use windlass_api::{Condition, text};
+use windlass_api::text;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
 use windlass_render::replicas::{ReplicaReport, RunningReplicas, divided_field};
@@ -24,83 +25,25 @@ use crate::shares::key_of;
 /// Maximum number of workloads that the message names.
 const NAMED: usize = 5;
 
-/// A divided workload on a cluster.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct WorkloadReplicaStatus {
-    /// What the cluster runs.
-    pub running: RunningReplicas,
-    /// A Pod has found no node since all replicas were last available.
-    pub is_unschedulable: bool,
-    /// While containers keep restarting: the fewest replicas that were available since they began.
-    pub steady: Option<u32>,
-}
-
-impl WorkloadReplicaStatus {
-    /// Whether some replicas are known not to be available, or only now and then.
-    #[must_use]
-    pub(crate) fn has_unavailable_replicas(self) -> bool {
-        self.steady.is_some()
-            || self
-                .running
-                .available
-                .is_some_and(|it| it < self.running.replicas)
-    }
-
-    /// The replicas that are available, and not only now and then.
-    pub(crate) fn serving_replicas(self) -> Option<u32> {
-        self.steady.or(self.running.available)
-    }
-
-    fn of(stored: &ObservedWorkload) -> Self {
-        Self {
-            running: RunningReplicas {
-                replicas: stored.replicas,
-                available: stored.available,
-                rival: stored.conflict,
-                is_between_crashes: false,
-            },
-            is_unschedulable: stored.unschedulable,
-            steady: stored.steady,
-        }
-    }
-
-    fn to_observed_workload(self, key: &str) -> ObservedWorkload {
-        ObservedWorkload {
-            key: key.to_owned(),
-            replicas: self.running.replicas,
-            available: self.running.available,
-            steady: self.steady,
-            unschedulable: self.is_unschedulable,
-            conflict: self.running.rival,
-        }
-    }
-}
-
 /// The last report of a binding's cluster. It may be about earlier counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
     /// By key.
-    divided: BTreeMap<String, WorkloadReplicaStatus>,
+    divided: BTreeMap<String, ObservedWorkload>,
     others_serve: Option<bool>,
     /// Since when some replicas have not been available.
     pub short_since: Option<Timestamp>,
-}
-
-fn find_condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
-    find(binding.status.as_ref()?.conditions.as_deref()?, type_)
 }
 
 impl Reported {
     /// None if the status has no report.
     #[must_use]
     pub fn of(binding: &Binding) -> Option<Self> {
-        let condition = find_condition(binding, condition_types::REPLICAS_AVAILABLE)?;
+        let condition = find(binding.conditions(), condition_types::REPLICAS_AVAILABLE)?;
         let observed = binding.status.as_ref()?.observed_replicas.as_ref()?;
         let divided = observed.divided.iter();
         Some(Self {
-            divided: divided
-                .map(|it| (it.key.clone(), WorkloadReplicaStatus::of(it)))
-                .collect_map(),
+            divided: divided.map(|it| (it.key.clone(), it.clone())).collect_map(),
             others_serve: observed.undivided_serving,
             short_since: (status(condition) == Status::False)
                 .then_some(condition.last_transition_time.0),
@@ -109,8 +52,8 @@ impl Reported {
 
     /// The workload with this key.
     #[must_use]
-    pub fn get(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
-        self.divided.get(workload).copied()
+    pub fn get(&self, workload: &str) -> Option<&ObservedWorkload> {
+        self.divided.get(workload)
     }
 
     /// Whether any Pod is available; none if the report does not say.
@@ -127,13 +70,13 @@ impl Reported {
     }
 
     pub(super) fn has_idle_workload(&self) -> bool {
-        self.divided.values().any(|it| it.running.replicas == 0)
+        self.divided.values().any(|it| it.replicas == 0)
     }
 }
 
 /// Whether a Pod finds no node on a binding's cluster.
 pub(crate) fn is_unschedulable(binding: &Binding) -> bool {
-    find_condition(binding, WORKLOAD_FAILING)
+    find(binding.conditions(), WORKLOAD_FAILING)
         .is_some_and(|it| it.reason == Cause::Unschedulable.as_str())
 }
 
@@ -157,7 +100,7 @@ fn workload_replica_statuses(
     manifests: &[Arc<Manifest>],
     report: &ReplicaReport,
     diagnoses: &Diagnoses,
-) -> Vec<(String, WorkloadReplicaStatus)> {
+) -> Vec<ObservedWorkload> {
     let divided = manifests.iter().filter_map(|manifest| {
         let (object, key) = (&manifest.object, key_of(&manifest.id));
         let share = u32::try_from(object.pointer(divided_field(object)?)?.as_u64()?).ok()?;
@@ -169,11 +112,10 @@ fn workload_replica_statuses(
         let overridden = (object["metadata"]["annotations"][keys::COUNT_OVERRIDDEN] == "true")
             .then_some(ReplicaConflict::Override);
         // KubeFleet's agent reports no numbers.
-        let mut running = found.or(overridden.map(|_| RunningReplicas {
+        let running = found.or(overridden.map(|_| RunningReplicas {
             replicas: share,
             ..RunningReplicas::default()
         }))?;
-        running.rival = running.rival.or(overridden);
         let (finding, last) = (
             diagnoses.get(&manifest.id).and_then(Diagnosis::finding),
             before.and_then(|it| it.get(&key)),
@@ -187,19 +129,22 @@ fn workload_replica_statuses(
             .filter(|_| is_restarting)
             .map(|it| it.min(fewest));
         // A new count or a restart makes the cause unknown for a moment, and the replicas must not move back then.
-        let has_no_node = finding.map_or(last.is_some_and(|it| it.is_unschedulable), |it| {
+        let has_no_node = finding.map_or(last.is_some_and(|it| it.unschedulable), |it| {
             it.cause == Cause::Unschedulable
         });
-        let mut observed = WorkloadReplicaStatus {
-            running,
-            is_unschedulable: false,
+        let mut observed = ObservedWorkload {
+            key,
+            replicas: running.replicas,
+            available: running.available,
+            conflict: running.rival.or(overridden),
+            unschedulable: false,
             steady: steady.filter(|it| *it < running.replicas),
         };
-        observed.is_unschedulable = has_no_node && observed.has_unavailable_replicas();
-        Some((key, observed))
+        observed.unschedulable = has_no_node && observed.has_unavailable_replicas();
+        Some(observed)
     });
     let mut all = Vec::from_iter(divided);
-    all.stable_sort_by_key(|(_, it)| (it.running.rival.is_none(), !it.has_unavailable_replicas()));
+    all.stable_sort_by_key(|it| (it.conflict.is_none(), !it.has_unavailable_replicas()));
     all
 }
 
@@ -220,20 +165,16 @@ impl Report<'_> {
         if all.is_empty() && report.others_serve.is_none() {
             return;
         }
-        let listed = all.iter().take(MAX_WORKLOADS);
         let stored = ObservedReplicas {
-            divided: listed
-                .map(|(key, it)| it.to_observed_workload(key))
-                .collect(),
+            divided: all.iter().take(MAX_WORKLOADS).cloned().collect(),
             undivided_serving: report.others_serve,
         };
 
-        let counts = all.iter().map(|(key, it)| {
+        let counts = all.iter().map(|it| {
             let available = it
-                .running
                 .available
                 .map_or("an unknown number".to_owned(), |it| it.to_string());
-            format!("{key} has {available} of {}", it.running.replicas)
+            format!("{} has {available} of {}", it.key, it.replicas)
         });
         let others = report.others_serve.map(|serves| match serves {
             true => "the undivided workloads have some".to_owned(),
@@ -243,7 +184,7 @@ impl Report<'_> {
             "Available replicas: {}",
             text::some_of(counts.chain(others), NAMED)
         );
-        let is_short = all.iter().any(|(_, it)| it.has_unavailable_replicas()) || all.is_empty();
+        let is_short = all.iter().any(ObservedWorkload::has_unavailable_replicas) || all.is_empty();
         let status = if is_short {
             Status::False
         } else {
@@ -260,7 +201,11 @@ impl Report<'_> {
 
     /// Keeps the last report while the hub waits for the Windlass agent.
     pub(super) fn keep_replicas(&mut self) {
-        let last = find_condition(self.binding, condition_types::REPLICAS_AVAILABLE).cloned();
+        let last = find(
+            self.binding.conditions(),
+            condition_types::REPLICAS_AVAILABLE,
+        )
+        .cloned();
         self.status.conditions.get_or_insert_default().extend(last);
         let last = self.binding.status.as_ref();
         self.status.observed_replicas = last.and_then(|it| it.observed_replicas.clone());

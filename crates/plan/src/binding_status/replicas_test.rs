@@ -1,8 +1,8 @@
 use serde_json::{Value, json};
-use windlass_api::division::DIVIDED_FIELD;
 
 use super::*;
 use crate::binding_status::refused::filled;
+use windlass_api::registry::keys::DIVIDED_FIELD;
 
 const NOW: Timestamp = Timestamp::constant(100, 0);
 const RUNNING: RunningReplicas = RunningReplicas {
@@ -51,7 +51,11 @@ fn replicas_are_a_field_and_the_reason_is_one_word() {
     let field = json!({"divided": [{"key": key(0), "replicas": 6, "available": 4}]});
     assert_eq!(status["observedReplicas"], field);
     assert_eq!(status["conditions"][0]["reason"], "Reported");
-    assert_eq!(reported(status).get(&key(0)).unwrap().running, RUNNING);
+    let read = reported(status).get(&key(0)).cloned().unwrap();
+    assert_eq!(
+        (read.replicas, read.available, read.conflict),
+        (RUNNING.replicas, RUNNING.available, RUNNING.rival)
+    );
 }
 
 #[test]

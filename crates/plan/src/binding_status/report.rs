@@ -1,10 +1,10 @@
 //! A binding's status, filled stage by stage.
 
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{
-    BindingReason, REMOVAL_IN_PROGRESS, STATUS_REPORTED_BACK, Stage, Status,
-};
+use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::placement::IgnoredDifferences;
+use windlass_api::registry::condition_types::STATUS_REPORTED_BACK;
+use windlass_api::registry::reasons::REMOVAL_IN_PROGRESS;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, names, text};
@@ -291,10 +291,9 @@ impl Report<'_> {
             reading.keep_times(before);
         }
         self.set_work_synchronized();
-        let some = |empty: bool| (!empty).then_some(());
-        self.status.failed_placements = some(reading.failed.is_empty()).map(|()| reading.failed);
-        self.status.drifted_placements = some(reading.drifted.is_empty()).map(|()| reading.drifted);
-        self.status.diffed_placements = some(reading.diffed.is_empty()).map(|()| reading.diffed);
+        self.status.failed_placements = Some(reading.failed).filter(|it| !it.is_empty());
+        self.status.drifted_placements = Some(reading.drifted).filter(|it| !it.is_empty());
+        self.status.diffed_placements = Some(reading.diffed).filter(|it| !it.is_empty());
         for (stage, status, reason, message) in reading.conditions {
             self.add_stage_condition(stage, status, reason, message);
         }

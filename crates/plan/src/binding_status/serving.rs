@@ -2,14 +2,14 @@
 //! an app with a busy autoscaler would never pass a bake time.
 
 use windlass_api::Condition;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::registry::condition_types::STILL_SERVING;
+use windlass_api::registry::condition_types::{STILL_SERVING, WORKLOAD_FAILING};
 use windlass_render::replicas::ReplicaReport;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
 
 use super::replicas::Reported;
 use super::report::Report;
+use crate::conditions::conditions_in;
 use crate::record::REPLICAS;
 
 /// The condition whose time says since when the version has served; none if it doesn't.
@@ -21,7 +21,7 @@ pub(crate) fn serving_condition(all: &[Condition]) -> Option<&Condition> {
 impl Report<'_> {
     /// Keeps the time if the cluster still serves. Call it after the objects' results.
     pub fn set_serving(&mut self, replicas: &ReplicaReport) {
-        let all = self.status.conditions.as_deref().unwrap_or_default();
+        let all = conditions_in(&self.status);
         if is_true(all, Stage::Available.as_str())
             || replicas.only_lacks_pods && !is_true(all, WORKLOAD_FAILING)
         {
@@ -51,7 +51,7 @@ impl Report<'_> {
     /// A new count changes the digest, but not the generation. Time without replicas proves nothing.
     fn serving_with_earlier_counts(&self) -> Option<&Condition> {
         let binding = self.binding;
-        let before = serving_condition(binding.status.as_ref()?.conditions.as_deref()?)?;
+        let before = serving_condition(binding.conditions())?;
         let is_scaled = before.observed_generation == binding.metadata.generation
             && REPLICAS.raw_value(binding).is_some()
             && !Reported::of(binding)?.has_idle_workload();

@@ -19,17 +19,18 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingStatus, EarlierVersion, RunningStatus, RunningVersion};
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::Stage;
 use windlass_api::registry::condition_types;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
-use windlass_api::{Condition, labels, names};
+use windlass_api::{labels, names};
 use windlass_render::data::is_only_retaining_data;
 use windlass_render::deletion::is_workload;
 use windlass_status::conditions::{find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 
 use super::report::{Report, apply_or_diff_condition};
+use crate::conditions::conditions_in;
 use crate::identifier::id_of;
 use crate::record::LAST_AVAILABLE;
 
@@ -46,10 +47,6 @@ impl Report<'_> {
     }
 }
 
-fn conditions(status: &BindingStatus) -> &[Condition] {
-    status.conditions.as_deref().unwrap_or_default()
-}
-
 fn snapshot_index(binding: &Binding, snapshot: &str) -> Option<u64> {
     names::master_snapshot_index(binding.labels().get(labels::PARENT_PLACEMENT)?, snapshot)
 }
@@ -64,7 +61,7 @@ fn only_compares(binding: &Binding) -> bool {
 }
 
 fn has_started(status: &BindingStatus) -> bool {
-    let all = conditions(status);
+    let all = conditions_in(status);
     let is_available = is_true(all, Stage::Available.as_str())
         // A Job counts as available even if its Pods can't run.
         && !is_true(all, WORKLOAD_FAILING)
@@ -73,12 +70,12 @@ fn has_started(status: &BindingStatus) -> bool {
 }
 
 fn has_outdated_pods(status: &BindingStatus) -> bool {
-    find(conditions(status), condition_types::PODS_OUTDATED).is_some()
+    find(conditions_in(status), condition_types::PODS_OUTDATED).is_some()
 }
 
 fn may_have_dropped_workloads(status: &BindingStatus) -> bool {
     let mut leftovers = status.leftover_placements.iter().flatten();
-    is_true(conditions(status), condition_types::PRUNING)
+    is_true(conditions_in(status), condition_types::PRUNING)
         || leftovers.any(|it| is_workload(&id_of(&it.identifier)))
 }
 
@@ -98,14 +95,14 @@ pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
         .as_ref()
         .filter(|_| !is_only_retaining_data(binding))?;
     let stored = status.running.as_ref().map(Cow::Borrowed);
-    let was_compared = find(conditions(status), Stage::DiffReported.as_str()).is_some();
+    let was_compared = find(conditions_in(status), Stage::DiffReported.as_str()).is_some();
     if was_compared || only_compares(binding) {
         return stored;
     }
     let index = reported_index(binding, status)?;
     stored.filter(|it| it.version.index == index).or_else(|| {
         let started =
-            has_started(status) || is_true(conditions(status), condition_types::WAS_AVAILABLE);
+            has_started(status) || is_true(conditions_in(status), condition_types::WAS_AVAILABLE);
         let before = LAST_AVAILABLE
             .get(binding)
             .and_then(|it| it.resource_snapshot_name);
@@ -128,7 +125,7 @@ pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
 #[must_use]
 pub fn may_run_more(binding: &Binding) -> bool {
     binding.status.as_ref().is_some_and(|status| {
-        let is_sent = is_true(conditions(status), Stage::WorkSynchronized.as_str());
+        let is_sent = is_true(conditions_in(status), Stage::WorkSynchronized.as_str());
         let is_arriving =
             is_sent && !only_compares(binding) && apply_or_diff_condition(status).is_none();
         let mut earlier = status.running.iter().flat_map(|it| &it.earlier);

@@ -89,8 +89,7 @@ pub(super) fn created(object: &ObjectMeta) -> Timestamp {
 }
 
 pub(super) fn digest(parts: &[&str]) -> String {
-    let digest = Digest::of_json(&serde_json::json!(parts)).to_string();
-    text::start(&digest, 12).to_owned()
+    Digest::of_json(&serde_json::json!(parts)).short(12)
 }
 
 pub(super) fn uid_digest(object: &ObjectMeta) -> String {

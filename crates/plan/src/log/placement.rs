@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::ResourceExt;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::decisions::{
-    RollbackTarget, SKIP_ENDED, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_reason,
+    SKIP_ENDED, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_reason,
 };
 use windlass_api::log::LogAction;
 use windlass_api::moves::MoveReason;
@@ -21,6 +21,7 @@ use windlass_status::defaults::rollout_type;
 
 use super::fact::{Fact, GuardRail, Novelty, Sighting, annotation, created, digest};
 use crate::move_plan::{Phase, Step};
+use crate::planner::rollback::rollback_target_of;
 use crate::snapshots::index_of;
 
 /// The number of clusters that an entry names.
@@ -38,23 +39,17 @@ pub fn facts(placement: &Placement, reported: Option<u64>, seen: Sighting) -> Ve
         return vec![deleted.saying("Deleted the placement")];
     }
     let skips = SkippableGate::ALL.map(|gate| skip(of, gate, seen));
-    let all = [pause(of, seen), arrival(placement, reported, seen)];
+    let all = [pause(placement, seen), arrival(placement, reported, seen)];
     skips.into_iter().chain(all).flatten().collect()
 }
 
-/// The version that a rolling update is asked to go back to.
-#[must_use]
-pub fn rollback_target(of: &ObjectMeta) -> Option<RollbackTarget> {
-    let target = serde_json::from_str(annotation(of, keys::ROLLBACK_TO)).ok();
-    target.filter(|_| is_pausing_value(annotation(of, keys::PAUSE)))
-}
-
 /// A tool that has dropped the annotations decides nothing, because the hub puts them back.
-fn pause(of: &ObjectMeta, seen: Sighting) -> Option<Fact> {
+fn pause(placement: &Placement, seen: Sighting) -> Option<Fact> {
+    let of = &placement.metadata;
     let is_paused = is_pausing_value(of.annotations.as_ref()?.get(keys::PAUSE)?);
     let [user, reason, target] =
         [keys::PAUSE_BY, keys::PAUSE_REASON, keys::ROLLBACK_TO].map(|key| annotation(of, key));
-    let index = rollback_target(of).map(|it| it.index);
+    let index = rollback_target_of(placement).map(|it| it.index);
     let (action, message) = match index {
         Some(index) => (
             LogAction::RolledBack,
@@ -113,7 +108,7 @@ fn arrival(placement: &Placement, reported: Option<u64>, seen: Sighting) -> Opti
     if rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External {
         return None;
     }
-    let (index, done, have) = match rollback_target(of) {
+    let (index, done, have) = match rollback_target_of(placement) {
         Some(target) => {
             let back = current(condition_types::ROLLBACK_COMPLETE);
             (

@@ -30,7 +30,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use kube_core::ResourceExt;
-    use windlass_api::labels;
+    use windlass_api::registry::keys;
 
     use super::*;
 
@@ -67,7 +67,7 @@ mod tests {
     fn invalid_permission_annotation_is_ignored() {
         let mut binding = Binding::default();
         let annotations = binding.annotations_mut();
-        annotations.insert(labels::OVERRIDES_MAY.to_owned(), "x".to_owned());
+        annotations.insert(keys::OVERRIDES_MAY.to_owned(), "x".to_owned());
         assert_eq!(granted(&binding), None);
     }
 }

@@ -105,20 +105,18 @@ impl Lists {
     }
 
     pub(crate) fn from_versions<'a>(named: impl IntoIterator<Item = &'a Version>) -> Self {
+        Self::from_keys(named.into_iter().map(Version::key))
+    }
+
+    /// The lists that name the override snapshots with these keys, in this order.
+    pub(crate) fn from_keys(keys: impl IntoIterator<Item = ObjectKey>) -> Self {
         let mut lists = Self::default();
-        for version in named {
-            let key = version.key();
-            match version {
-                Version::Cluster(_) => lists.cluster.get_or_insert_default().push(key.name),
-                Version::Namespaced(_) => {
-                    lists
-                        .namespaced
-                        .get_or_insert_default()
-                        .push(NamespacedName {
-                            name: key.name,
-                            namespace: key.namespace,
-                        });
-                }
+        for ObjectKey { namespace, name } in keys {
+            if namespace.is_empty() {
+                lists.cluster.get_or_insert_default().push(name);
+            } else {
+                let namespaced = lists.namespaced.get_or_insert_default();
+                namespaced.push(NamespacedName { name, namespace });
             }
         }
         lists
@@ -365,12 +363,8 @@ impl Resolved {
     }
 
     pub(crate) fn effect_with_labels(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
-        let (cluster, overrides) = (&spec.target_cluster, OverrideSnapshots::from(spec));
-        let found = Vec::from_iter(overrides.keys().map(|key| self.version(key)));
-        let (tables, name) = (
-            self.cluster_rules(&spec.resource_snapshot_name),
-            cluster.as_str(),
-        );
+        let (name, found) = (&spec.target_cluster, self.versions(spec));
+        let tables = self.cluster_rules(&spec.resource_snapshot_name);
         effect_on_cluster(
             self.placement.as_ref()?,
             &found,
@@ -441,7 +435,7 @@ pub(crate) fn effect_on_cluster(
     cluster: Cluster<'_>,
 ) -> Option<Effect> {
     (!versions.is_empty() || !tables.is_empty()).then(|| {
-        let mut all = effects_of(placement, versions, cluster.name, cluster.labels);
+        let mut all = effects_of(placement, versions, cluster);
         for rules in tables {
             rules.add_effect(placement_key(placement), cluster, &mut all);
         }
@@ -454,18 +448,13 @@ pub(crate) fn effect_on_cluster(
 pub(crate) fn effects_of(
     placement: &ObjectKey,
     versions: &[Result<Version, Missing>],
-    cluster: &str,
-    labels: &BTreeMap<String, String>,
+    cluster: Cluster<'_>,
 ) -> BTreeMap<String, String> {
     let overrides: Vec<Override<'_>> = versions
         .iter()
         .flatten()
         .map(Version::as_override)
         .collect();
-    let cluster = Cluster {
-        name: cluster,
-        labels,
-    };
     let mut all = effects(&overrides, placement_key(placement), cluster);
     for missing in versions.iter().filter_map(|version| version.as_ref().err()) {
         all.insert(format!("missing {}", missing.key), String::new());

@@ -102,10 +102,11 @@ fn admit_created_run(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bo
 }
 
 fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
-    draft.auto_run_record = Some(json!(passed_stages::with_stages(context, record)).to_string());
-    draft.due.clone_from(&context.observed.due);
-    draft.report.kept.push(GateCondition::AutoRun);
-    draft.report.auto_run = context
+    draft.plan.auto_run_record =
+        Some(json!(passed_stages::with_stages(context, record)).to_string());
+    draft.plan.due.clone_from(&context.observed.due);
+    draft.plan.report.kept.push(GateCondition::AutoRun);
+    draft.plan.report.auto_run = context
         .observed
         .gate_write_error
         .as_deref()
@@ -125,12 +126,7 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
     else {
         return;
     };
-    let facts = &RunFacts::decided(
-        observed,
-        &draft.schedule,
-        context.policy_snapshot,
-        context.latest,
-    );
+    let facts = &RunFacts::decided(context, &draft.plan.schedule);
     let lasting = unresolved(&observed.overrides, &facts.selected, &observed.bindings);
     let lasting = lasting.or_else(|| observed.refused.clone());
     let is_changing = observed.snapshot_waits
@@ -138,15 +134,15 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
         || observed.writes != Writes::Expected
         || draft.clusters.iter().any(|it| it.stored.is_none());
     if lasting.is_some() || is_changing {
-        draft.report.auto_run = lasting.as_deref().map(run_not_started_note);
-        draft.report.kept.push(GateCondition::AutoRun);
+        draft.plan.report.auto_run = lasting.as_deref().map(run_not_started_note);
+        draft.plan.report.kept.push(GateCondition::AutoRun);
         return;
     }
     let auto = AutoRunPlanner {
         context,
         facts,
         settings,
-        progress: AutoRunProgress::of(context, &draft.runs),
+        progress: AutoRunProgress::of(context, &draft.plan.runs),
         succeeded: LastSucceededVersion::of(context),
     };
     let mut record = auto.progress.updated_record();
@@ -157,14 +153,14 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
     if record != context.auto_runs {
         return write_record(&record, context, draft);
     }
-    draft.expired_runs = auto.progress.expired_runs();
+    draft.plan.expired_runs = auto.progress.expired_runs();
     let mut next = NextAutoRun::default();
-    draft.report.auto_run = Some(auto.plan_next_run(catch_up, &mut next));
-    draft.report.newer = next.newer.or(draft.report.newer.take());
-    draft.recheck_at = sooner(draft.recheck_at, next.starts_at);
-    (draft.due, draft.auto_run) = (next.due, next.run);
+    draft.plan.report.auto_run = Some(auto.plan_next_run(catch_up, &mut next));
+    draft.plan.report.newer = next.newer.or(draft.plan.report.newer.take());
+    draft.plan.recheck_at = sooner(draft.plan.recheck_at, next.starts_at);
+    (draft.plan.due, draft.plan.auto_run) = (next.due, next.run);
     if let Some(succeeded) = &auto.succeeded {
-        start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
+        start_new_clusters(context, succeeded, &draft.plan.runs, &mut draft.clusters);
         if auto.progress.active_run().is_none() {
             adopt_succeeded_snapshots(context, succeeded, &mut draft.clusters);
         }
@@ -262,11 +258,7 @@ impl AutoRunPlanner<'_> {
             catch_up,
         };
         let (active, is_behind) = (self.progress.active_run(), catch_up.is_some());
-        let is_held = is_new
-            && !self
-                .context
-                .observed
-                .allows_change(RolloutChange::NewTarget);
+        let is_held = is_new && !observed.allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
             _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)
@@ -279,7 +271,7 @@ impl AutoRunPlanner<'_> {
             }
             _ => None,
         };
-        let known = self.context.observed.due.as_ref();
+        let known = observed.due.as_ref();
         plan.due = next
             .as_ref()
             .map(|it| Due::for_digest(known, digest(&json!(it)), observed.now));
@@ -432,7 +424,7 @@ impl AutoRunPlanner<'_> {
             return Some(why);
         }
         let planner = RunPlanner::new(self.context, self.facts);
-        match planner.initialize(run, Some(strategy), &self.context.observed.overrides) {
+        match planner.initialize(run, Some(strategy), &observed.overrides) {
             Init::Status(status) if is_initialized_by(&status) => None,
             other => {
                 let status = other.into_status();
@@ -449,13 +441,7 @@ impl AutoRunPlanner<'_> {
             let end = format!("-{index}-{}", &suffix[..5]);
             let start = text::start(&key.name, LONGEST_NAME - end.len());
             let name = format!("{}{end}", start.trim_end_matches(['-', '.']));
-            if self
-                .context
-                .observed
-                .all_runs
-                .iter()
-                .all(|run| run.name_any() != name)
-            {
+            if observed.all_runs.iter().all(|run| run.name_any() != name) {
                 break name;
             }
             suffix = digest(&json!(suffix));

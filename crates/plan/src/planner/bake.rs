@@ -20,9 +20,9 @@ mod pods;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
 use windlass_rollout::run::MAX_BAKE_TIME;

@@ -103,17 +103,6 @@ pub fn of_leaving(existing: &[Arc<Binding>], members: &BTreeSet<String>) -> Vec<
         .collect()
 }
 
-/// Digest of what a binding asks for; none if its snapshot does not exist or is incomplete.
-#[must_use]
-pub fn digest_of(
-    binding: &Binding,
-    groups: &Groups,
-    latest: &LatestSnapshot,
-    overrides: &Resolved,
-) -> Option<Digest> {
-    Digests::default().of(binding, groups, latest, overrides)
-}
-
 /// Digests of what the bindings of a placement ask for. Most clusters ask for the same, and computing a digest takes
 /// longer than any other decision about a cluster, so each is computed once.
 #[derive(Debug, Default)]
@@ -126,7 +115,7 @@ pub struct Digests {
 type ApplyStrategyDigest = (EffectiveApply, Digest);
 
 impl Digests {
-    /// As [`digest_of`], but cached.
+    /// Digest of what a binding asks for; none if its snapshot does not exist or is incomplete.
     pub fn of(
         &mut self,
         binding: &Binding,
@@ -160,7 +149,7 @@ impl Digests {
     ) -> Option<Digest> {
         let hash = match version.snapshot == latest.name {
             true => &latest.hash,
-            false => groups.by_name(version.snapshot)?.1.hash()?,
+            false => groups.hash_of(version.snapshot)?,
         };
         let effect = effect.unwrap_or(Effect::Nothing);
         let known = self.known.entry((hash.to_owned(), effect)).or_default();

@@ -5,7 +5,6 @@ use windlass_api::placement::{
     PlacementPolicy, PreferredClusterSelector, TopologySpreadConstraint,
 };
 use windlass_api::scoped::Binding;
-use windlass_api::text;
 use windlass_status::kubefleet::policy_hash;
 
 use super::observed_state::ObservedState;
@@ -35,11 +34,12 @@ pub(super) struct CurrentPolicy<'a> {
 impl<'a> CurrentPolicy<'a> {
     pub(super) fn of(observed: &'a ObservedState, snapshot: &str) -> Self {
         let policy = observed.policy();
-        let number = policy.filter(|_| is_pick_n(observed));
-        let number = number.and_then(|it| usize::try_from(it.number_of_clusters?).ok());
+        let number = observed
+            .number_of_clusters()
+            .filter(|_| is_pick_n(observed));
         let choice = Choice {
             snapshot: snapshot.to_owned(),
-            hash: text::start(&policy_hash(policy).to_string(), HASH_LENGTH).to_owned(),
+            hash: policy_hash(policy).short(HASH_LENGTH),
             placement: number.map(|_| observed.uid()),
             number,
             surplus: false,

@@ -23,6 +23,7 @@ use crate::record::{BindingRecord, Labels};
 use crate::removal::{can_be_called_off, removes_objects};
 
 /// Everything that a plan knows and decides about one cluster.
+#[derive(Default)]
 pub(super) struct ClusterPlan<'a> {
     pub name: String,
     /// Name of its binding.
@@ -48,9 +49,10 @@ pub(super) struct ClusterPlan<'a> {
 }
 
 /// The part that a cluster has in the placement.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub(super) enum RoleInPlacement {
     /// Its binding is being deleted, or the selection is unknown.
+    #[default]
     Undecided,
     /// An eviction was interrupted after it had marked this cluster's binding. The eviction checks its budget again,
     /// and then deletes the binding or gives it back. No rollout or move may do so first.
@@ -124,14 +126,8 @@ impl<'a> ClusterPlan<'a> {
             name: stored.cluster.to_owned(),
             binding_name: stored.name.to_owned(),
             stored: Some(stored),
-            role: RoleInPlacement::Undecided,
-            decision: None,
-            update: None,
-            found_version: None,
-            missed_version: None,
             record: stored.record.clone(),
-            holds: Vec::new(),
-            waits_for: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -173,19 +169,14 @@ impl<'a> ClusterPlan<'a> {
         Some(Self {
             name,
             binding_name,
-            stored: None,
             role: RoleInPlacement::Selected,
             decision: Some(decision),
-            update: None,
-            found_version: None,
-            missed_version: None,
             record: BindingRecord {
                 chosen_by: Some(context.policy.choice.clone()),
                 stopped_removal,
                 ..BindingRecord::default()
             },
-            holds: Vec::new(),
-            waits_for: Vec::new(),
+            ..Self::default()
         })
     }
 

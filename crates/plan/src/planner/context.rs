@@ -32,7 +32,6 @@ use super::stored::StoredBinding;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::kept::kept_record;
 use crate::binding_status::serving::serving_condition;
-use crate::cluster::is_push;
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -70,7 +69,7 @@ impl<'a> PlanContext<'a> {
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        let versions = VersionResolver::new(active, latest, &active.earlier_overrides);
+        let versions = VersionResolver::new(active, latest);
         let read = |binding: &'a Arc<Binding>| StoredBinding::of(active, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
@@ -125,7 +124,7 @@ impl<'a> PlanContext<'a> {
         let available = serving_condition(stored.conditions())?;
         let member = self.member(stored.cluster);
         // After the hub's start, the report of an agent may be from before an outage. Other clusters are asked again.
-        let has_agent = member.is_some_and(|it| !is_push(it));
+        let has_agent = member.is_some_and(|it| !it.is_push());
         let started = self.observed.brake.since.filter(|_| has_agent);
         let heard = member.and_then(reachable_since).max(started);
         heard.max(Some(available.last_transition_time.0))

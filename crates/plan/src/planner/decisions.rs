@@ -76,11 +76,11 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         .0
         .into_iter()
         .filter(|(key, value)| stored.get(*key) != Some(value));
-    draft.annotations = changed.collect();
-    draft.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
+    draft.plan.annotations = changed.collect();
+    draft.plan.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
     let is_held = |it: &ClusterPlan<'_>| it.waits_for.contains(&RolloutHold::Paused);
     if context.observed.decided.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
-        draft.report.newer = Some(newer_version_message(context));
+        draft.plan.report.newer = Some(newer_version_message(context));
     }
 }
 
@@ -94,8 +94,7 @@ fn gate_skip_after_plan(
         context.observed,
         context.observed.decided.get(gate.skip_annotation())?,
     );
-    if let Some(rollback) = context
-        .observed
+    if let Some(rollback) = observed
         .decided
         .rollback_digest()
         .filter(|_| !observed.is_external())
@@ -178,7 +177,7 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     };
     is_about_to_begin
         && !is_automatic(run)
-        && is_rollback(run, &context.observed.bindings)
+        && is_rollback(run, &observed.bindings)
         && (is_paused_for_other_target(context, run)
             || rolls_forward
                 && observed.allows_change(RolloutChange::NewTarget)

@@ -29,10 +29,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use windlass_api::class::{CLASS, class_of};
+use windlass_api::class::class_of;
 use windlass_api::collections::CollectMap;
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, Share, Shares, workload_key};
+use windlass_api::division::{DEFAULT_PATH, Share, Shares, workload_key};
 use windlass_api::gitops::LASTING_HINT;
+use windlass_api::registry::keys::{CLASS, DIVIDE_REPLICAS};
 use windlass_render::placed;
 use windlass_scheduler::division::Rules;
 
@@ -60,10 +61,10 @@ pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     let has_counts = context.stored.iter().any(|it| it.record.replicas.is_some());
     let workloads =
-        replicas::workloads_to_divide(context.observed).filter(|_| observed.unselected.is_none());
-    draft.report.division = if replicas.is_none() && !has_counts {
+        replicas::workloads_to_divide(observed).filter(|_| observed.unselected.is_none());
+    draft.plan.report.division = if replicas.is_none() && !has_counts {
         report_missing_rules(context)
-    } else if context.observed.class.is_none() && class_of(&*observed.placement).is_some() {
+    } else if observed.class.is_none() && class_of(&*observed.placement).is_some() {
         // The user of a command may not read the class. That does not end the division.
         DivisionReport::default()
     } else if let Some(workloads) = workloads {
@@ -72,7 +73,7 @@ pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         divide_workloads(context, draft, workloads, rules.as_ref())
     } else {
         hold_clusters_without_count(context, draft);
-        let why = match context.observed.class_problem() {
+        let why = match observed.class_problem() {
             Some(_) => "The replica counts stay until the class can be used; see ClassReady",
             None => "The replica counts stay until the hub knows the selected workloads",
         };
@@ -89,7 +90,7 @@ fn report_unwritten_counts(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>)
             .stored
             .is_some_and(|it| serial(&it.record) != serial(&cluster.record))
     };
-    let report = &mut draft.report.division;
+    let report = &mut draft.plan.report.division;
     if context.observed.writes != Writes::Expected
         && report.allows_ready()
         && draft.clusters.iter().any(changes)
@@ -200,7 +201,7 @@ fn divide_workloads(
         cluster.record.replicas = record.map(Ok);
     }
     draft.request_snapshot_content(missing);
-    draft.recheck_at = sooner(draft.recheck_at, available_at);
+    draft.plan.recheck_at = sooner(draft.plan.recheck_at, available_at);
     draft.continues |= !former.is_empty() || report.reason() == Some(Reason::Moving);
     report
 }
@@ -344,7 +345,7 @@ impl<'a> ReplicaDivision<'a> {
                 facts
                     .available
                     .push(party.available_replicas(self.context, key));
-                let conflict = party.reported_replicas(key).and_then(|it| it.running.rival);
+                let conflict = party.reported_replicas(key).and_then(|it| it.conflict);
                 facts
                     .conflicts
                     .extend(conflict.map(|it| (it, party.cluster())));

@@ -9,7 +9,6 @@ use windlass_aggregator::Scheduling;
 use windlass_aggregator::readiness::Readiness;
 use windlass_aggregator::summary::Summary;
 use windlass_api::placement::PlacementStatus;
-use windlass_rollout::EvictionPlan;
 use windlass_scheduler::Schedule;
 
 use super::bindings::BindingPlan;
@@ -72,43 +71,14 @@ pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) 
     }
     holds::report_blocking_gates(&context, &mut draft);
     let bindings = writes::plan_binding_writes(&context, &draft);
-    let PlanDraft {
-        schedule,
-        runs,
-        auto_run_record,
-        annotations,
-        lag,
-        auto_run,
-        checks,
-        expired_runs,
-        due,
-        recheck_at,
-        moves,
-        report,
-        missing,
-        ..
-    } = draft;
-    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &schedule));
+    let plan = draft.plan;
+    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &plan.schedule));
     PlacementPlan {
         snapshots,
         latest,
         policy,
-        schedule,
-        runs,
         bindings,
-        auto_run_record,
-        annotations,
-        lag,
-        auto_run,
-        checks,
-        expired_runs,
-        due,
-        recheck_at,
-        moves,
-        report,
-        status: None,
-        evictions: EvictionPlan::default(),
-        missing,
+        ..plan
     }
 }
 

@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::Stage;
-use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::names;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::scoped::Binding;
 use windlass_render::data::DataRecord;
 use windlass_rollout::{
@@ -196,7 +196,7 @@ fn held_drains<'a>(context: &'a PlanContext<'a>, verdicts: &[Verdict]) -> Vec<He
 /// doesn't: the replacement would lack their data, and the eviction would delete it.
 fn can_replacement_satisfy_budget(observed: &ObservedState, stored: &StoredBinding<'_>) -> bool {
     let minimum = observed.evictions.budget.as_ref().and_then(|budget| {
-        let wanted = usize::try_from(observed.policy()?.number_of_clusters?).ok()?;
+        let wanted = observed.number_of_clusters()?;
         Some(resolve(Some(budget.spec.min_available.as_ref()?), wanted))
     });
     minimum == Some(1)

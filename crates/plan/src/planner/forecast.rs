@@ -11,9 +11,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::Serialize;
-use windlass_api::class::{AUTO_RUN_RECORD, GateReason, class_of};
+use windlass_api::class::{GateReason, class_of};
 use windlass_api::collections::StableSort;
-use windlass_api::moves::REBALANCE;
+use windlass_api::registry::keys::{AUTO_RUN_RECORD, REBALANCE};
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, names, text};
 use windlass_gates::Problem;
@@ -117,8 +117,8 @@ pub struct NewClusters {
 
 /// A placement whose snapshots, bindings and record are written, and the plan that follows.
 pub struct Settled {
-    observed: ObservedState,
-    plan: PlacementPlan,
+    pub observed: ObservedState,
+    pub plan: PlacementPlan,
 }
 
 /// Whether a placement can move or divides replicas, or has done so.
@@ -187,18 +187,6 @@ pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
 }
 
 impl Settled {
-    /// The observed state that the plan is for.
-    #[must_use]
-    pub const fn observed(&self) -> &ObservedState {
-        &self.observed
-    }
-
-    /// The plan, with the next step of each update run.
-    #[must_use]
-    pub const fn plan(&self) -> &PlacementPlan {
-        &self.plan
-    }
-
     /// What the gates do in this plan.
     #[must_use]
     pub fn forecast(&self) -> Forecast {
@@ -222,7 +210,7 @@ impl Settled {
             }),
             problems: problems
                 .map(Notice::of_problem)
-                .chain(report.pause_note().map(Notice::of_note))
+                .chain(report.pause.as_ref().map(Notice::of_note))
                 .collect(),
             closed_window: self.closed_window(context).map(|closed| ClosedWindow {
                 opens_at: closed.opens_at.map(Time),
@@ -333,7 +321,7 @@ impl Settled {
 
 impl Notice {
     fn of_problem(problem: &Problem) -> Self {
-        Self::of_note(&GateNote::new(problem.reason, &problem.message))
+        Self::of_note(&GateNote::of_problem(problem))
     }
 
     fn of_note(note: &GateNote) -> Self {

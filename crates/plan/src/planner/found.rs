@@ -108,11 +108,7 @@ fn identify_version(
     revision: &Revision,
     known: &[ClusterVersionRef<'_>],
 ) -> Option<ResolvedVersion> {
-    let (_, group) = context
-        .observed
-        .groups
-        .iter()
-        .find(|(index, _)| **index == revision.index)?;
+    let group = context.observed.groups.get(revision.index)?;
     let has_hash = group.is_complete() && group.hash()?.starts_with(&revision.hash);
     let snapshot = group.name().filter(|_| has_hash)?;
     let current = context

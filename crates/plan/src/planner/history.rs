@@ -1,6 +1,7 @@
 //! Which overrides clusters ran with which resource snapshot, according to a placement's update runs.
 //!
-//! A rollback names a run in [`OVERRIDES_BEFORE`], and the hub looks up the overrides here. It can't name override
+//! A rollback names a run in [`keys::OVERRIDES_BEFORE`], and the hub looks up the overrides here. It can't name
+//! override
 //! snapshots itself. So a user who may create runs can only restore what a cluster has run for the same placement. For
 //! a ResourcePlacement, only ResourceOverrides count. Otherwise a tenant could undo an administrator's
 //! ClusterResourceOverride, or the labels by which it selects clusters.
@@ -12,7 +13,8 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::registry::keys;
-use windlass_api::run::{ClusterStatus, ClusterVersion};
+use windlass_api::registry::keys::OVERRIDES_BEFORE;
+use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, names};
 use windlass_status::assignment::OverrideSnapshots;
@@ -20,6 +22,7 @@ use windlass_status::runs::{self, clusters, index_used};
 
 use super::bindings::on;
 use super::gates::auto_run_record::is_catch_up;
+use super::gates::runs::write_order;
 use super::observed_state::ObservedState;
 use super::rollback::snapshot_sort_key;
 use super::runs::{grace, named_index};
@@ -29,9 +32,6 @@ use crate::overrides::version::Version;
 use crate::owner::{parent_of_named, placement_of_run};
 use crate::record::{Labels, UPDATE_RUN};
 use crate::removal::is_selected;
-
-/// Annotation on an update run that names another run. Clusters get the overrides that they had before the named run.
-pub const OVERRIDES_BEFORE: &str = keys::OVERRIDES_BEFORE;
 
 /// A version that a cluster has run.
 #[derive(Clone, Debug)]
@@ -168,7 +168,7 @@ impl<'a> History<'a> {
         let Some(index) = index_used(run) else { return };
         let mut recorded = pinned::run_pinned_labels(run);
         for cluster in
-            clusters(run).filter(|cluster| is_condition_true(cluster, RunCondition::Started))
+            clusters(run).filter(|cluster| runs::is(&cluster.conditions, RunCondition::Started))
         {
             let name = cluster.cluster_name.as_str();
             let moved = bindings
@@ -195,7 +195,7 @@ impl<'a> History<'a> {
             if let Some(previous) = previous {
                 timeline.add_observed_version(previous.restrict_to_scope(self.scope));
             }
-            if is_condition_true(cluster, RunCondition::Succeeded) && !has_rolled_back(run) {
+            if runs::is(&cluster.conditions, RunCondition::Succeeded) && !has_rolled_back(run) {
                 timeline.good.push(given.clone());
             }
             timeline.last = Some(given);
@@ -233,10 +233,10 @@ impl<'a> History<'a> {
         while let Some(position) = end.checked_sub(1) {
             end = position;
             let run = self.runs.get(position)?;
-            if let Some(undone) = run.annotations().get(OVERRIDES_BEFORE) {
+            if let Some(undone) = run.annotations().get(keys::OVERRIDES_BEFORE) {
                 if clusters(run).all(|it| {
-                    is_condition_true(it, RunCondition::Started)
-                        || is_condition_true(it, RunCondition::Skipped)
+                    runs::is(&it.conditions, RunCondition::Started)
+                        || runs::is(&it.conditions, RunCondition::Skipped)
                 }) && clusters(run).next().is_some()
                 {
                     end = self.run_position(undone)?.min(position);
@@ -306,8 +306,8 @@ impl<'a> History<'a> {
     }
 }
 
-/// The overrides for a new run: the current ones, unless it is a retry or has the annotation [`OVERRIDES_BEFORE`].
-/// `runs` are all runs of its placement, and `find` looks up a snapshot.
+/// The overrides for a new run: the current ones, unless it is a retry or has the annotation
+/// [`keys::OVERRIDES_BEFORE`]. `runs` are all runs of its placement, and `find` looks up a snapshot.
 #[must_use]
 pub fn overrides_for(
     observed: &ObservedState,
@@ -323,7 +323,7 @@ pub fn overrides_for(
     if let Some(first) = runs.iter().find(is_retried).filter(|_| retried.is_some()) {
         return overrides_of_retry(observed, first, current, find);
     }
-    let Some((before, index)) = run.annotations().get(OVERRIDES_BEFORE).zip(index) else {
+    let Some((before, index)) = run.annotations().get(keys::OVERRIDES_BEFORE).zip(index) else {
         return current;
     };
     let mut overrides =
@@ -438,19 +438,13 @@ fn run_sort_key(run: &UpdateRun) -> impl Ord + use<> {
     let starts =
         clusters(run).filter_map(|cluster| runs::find(&cluster.conditions, RunCondition::Started));
     let start = starts.map(|started| started.last_transition_time.0).min();
-    let written = run
-        .resource_version()
-        .and_then(|version| version.parse::<u64>().ok());
+    let written = write_order(run);
     (
         start.is_none(),
         start,
         run.creation_timestamp().map(|time| time.0),
         written,
     )
-}
-
-fn is_condition_true(cluster: &ClusterStatus, type_: RunCondition) -> bool {
-    runs::is(&cluster.conditions, type_)
 }
 
 fn has_rolled_back(run: &UpdateRun) -> bool {

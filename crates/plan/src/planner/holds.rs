@@ -29,7 +29,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
         ),
     };
     let is_resuming = is_resuming(context, draft);
-    draft.report.keeps_pause = is_resuming;
+    draft.plan.report.keeps_pause = is_resuming;
     for cluster in draft.clusters.iter_mut() {
         let has_version = cluster.version_before_plan().is_some();
         cluster.holds = context.cluster_holds(&cluster.name, has_version);
@@ -45,7 +45,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
-    if context.observed.has_windows() || context.observed.auto_run_settings().is_some() {
+    if observed.has_windows() || observed.auto_run_settings().is_some() {
         mark_lost_binding_successors(context, &mut draft.clusters);
     }
 }
@@ -72,16 +72,14 @@ fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
 /// Whether the API server confirms that the hub has seen all changes. If not, the hub asks, or asks again.
 pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let observed = context.observed;
-    let is_current = observed
-        .is_current
-        .or(context.observed.skips_delay.then_some(true));
+    let is_current = observed.is_current.or(observed.skips_delay.then_some(true));
     match is_current {
         Some(true) => {}
         Some(false) => {
             let again = observed.now.checked_add(LAG_RETRY).ok();
-            draft.recheck_at = sooner(draft.recheck_at, again);
+            draft.plan.recheck_at = sooner(draft.plan.recheck_at, again);
         }
-        None => drop(draft.missing.get_or_insert(Missing::Current)),
+        None => drop(draft.plan.missing.get_or_insert(Missing::Current)),
     }
     is_current == Some(true)
 }
@@ -112,8 +110,8 @@ fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -
         now,
     );
     let end = due.settle_deadline(SETTLE_TIME).filter(|end| *end > now);
-    draft.due = Some(due);
-    draft.recheck_at = sooner(draft.recheck_at, end);
+    draft.plan.due = Some(due);
+    draft.plan.recheck_at = sooner(draft.plan.recheck_at, end);
     end.is_some()
 }
 
@@ -169,7 +167,7 @@ pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanD
         }
     }
     if held.by_window.is_some() || !context.observed.runs.is_empty() {
-        draft.recheck_at = sooner(draft.recheck_at, context.windows.next_change());
+        draft.plan.recheck_at = sooner(draft.plan.recheck_at, context.windows.next_change());
     }
-    draft.report.add_gate_notes(context.observed, held);
+    draft.plan.report.add_gate_notes(context.observed, held);
 }

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::ObjectKey;
-use windlass_api::placement::NamespacedName;
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs;
@@ -119,7 +118,7 @@ pub(super) fn with_earlier_overrides(
         .into_iter()
         .filter_map(|key| last_free_snapshot(context, key, &is_held))
         .filter(|key| has_rule_for_cluster(context, key, cluster) != Some(false));
-    let (lists, mut assignment) = (lists_of(free.collect()), version.assignment());
+    let (lists, mut assignment) = (Lists::from_keys(free), version.assignment());
     assignment.overrides = lists.as_snapshots();
     context
         .versions
@@ -149,19 +148,6 @@ fn last_free_snapshot(
         }
     }
     None
-}
-
-fn lists_of(keys: Vec<ObjectKey>) -> Lists {
-    let mut lists = Lists::default();
-    for ObjectKey { namespace, name } in keys {
-        if namespace.is_empty() {
-            lists.cluster.get_or_insert_default().push(name);
-        } else {
-            let namespaced = lists.namespaced.get_or_insert_default();
-            namespaced.push(NamespacedName { name, namespace });
-        }
-    }
-    lists
 }
 
 /// Whether an override snapshot is newer than a resource snapshot, was written since a cluster's windows closed, and
@@ -268,7 +254,7 @@ impl OverrideTranslator<'_> {
         }
         let applies =
             |key: &ObjectKey| has_rule_for_cluster(self.context, key, self.target) != Some(false);
-        lists_of(chosen.into_values().flatten().filter(applies).collect())
+        Lists::from_keys(chosen.into_values().flatten().filter(applies))
     }
 }
 

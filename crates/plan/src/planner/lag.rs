@@ -21,7 +21,7 @@ pub(super) fn report_lag_to_dependents<'a>(
     draft: &mut PlanDraft<'a>,
 ) {
     let observed = context.observed;
-    if !context.observed.has_dependents {
+    if !observed.has_dependents {
         return;
     }
     let lag = match context.is_latest_known() {
@@ -46,7 +46,7 @@ pub(super) fn report_lag_to_dependents<'a>(
                 .iter()
                 .filter(|it| it.role.is_selected())
                 .filter(|it| is_unproven || lacks_it(it));
-            let unverified = runs::unverified_clusters(context, &draft.runs);
+            let unverified = runs::unverified_clusters(context, &draft.plan.runs);
             RolloutLag {
                 is_unknown: false,
                 clusters: behind
@@ -58,13 +58,13 @@ pub(super) fn report_lag_to_dependents<'a>(
             }
         }
     };
-    draft.lag = Some(lag);
+    draft.plan.lag = Some(lag);
 }
 
 /// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
 fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let (observed, record) = (context.observed, &context.auto_runs);
-    if context.observed.auto_run_settings().is_none() {
+    if observed.auto_run_settings().is_none() {
         return observed.is_external() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
@@ -92,7 +92,7 @@ fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
                 .any(|it| is_broken(it) && context.has_latest_content(it));
     }
     if observed.auto_run_settings().is_some() {
-        let note = draft.report.auto_run.as_ref();
+        let note = draft.plan.report.auto_run.as_ref();
         return note.is_some_and(|it| it.reason == GateReason::VersionNotRolledOut);
     }
     let own = observed

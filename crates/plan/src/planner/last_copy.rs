@@ -48,7 +48,12 @@ pub(super) fn hold_last_copy<'a>(context: &'a PlanContext<'a>, draft: &mut PlanD
     {
         return;
     }
-    let selected = draft.schedule.selected.iter().map(|it| &*it.cluster_name);
+    let selected = draft
+        .plan
+        .schedule
+        .selected
+        .iter()
+        .map(|it| &*it.cluster_name);
     if let Some(last) = LastCopy::among_deselected(context, &selected.collect()) {
         let way_out = match context.observed.is_external() {
             true => "delete its binding",
@@ -153,7 +158,7 @@ impl<'a> LastCopy<'a> {
     pub(super) fn report(&self, message: String, draft: &mut PlanDraft<'_>) {
         draft.wake_at = sooner(draft.wake_at, self.next_period_end());
         let cluster = self.stored.cluster.to_owned();
-        let note = &mut draft.report.last_copy;
+        let note = &mut draft.plan.report.last_copy;
         note.get_or_insert(LastCopyNote { cluster, message });
     }
 

@@ -34,17 +34,19 @@ use std::cell::OnceCell;
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
-use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Route};
+use windlass_api::moves::{MoveCondition, MoveState, Route};
 use windlass_api::names::master_snapshot;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_rollout::run::holder;
 use windlass_scheduler::Schedule;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::duration;
+use windlass_status::duration::saturating_add;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::index_used;
 
 pub(super) use self::result::verify_failovers;
-use self::scheduled_copy::{ClusterCopy, ScheduledCopy, saturating_add_duration};
+use self::scheduled_copy::{ClusterCopy, ScheduledCopy};
 pub(super) use self::volumes::manifests_have_volumes;
 pub(super) use self::working::version_for_vacancy;
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
@@ -151,7 +153,7 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
         None => advance_moves(
             context,
             &mut scheduled_copies,
-            &mut draft.schedule,
+            &mut draft.plan.schedule,
             &mut moves,
         ),
     }
@@ -168,15 +170,15 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
             .failover_settings()
             .filter(|_| !moves.report.has_condition(MoveCondition::Failover))
         {
-            let after = duration::show(settings.after());
+            let after = duration::show(settings.after);
             let sentence =
                 format!("No failover is needed. An unhealthy cluster fails over after {after}");
             moves.report_failover(MoveState::NotNeeded, sentence);
         }
     }
     draft.request_snapshot_content(moves.missing);
-    draft.recheck_at = sooner(draft.recheck_at, moves.wake_at);
-    (draft.moves, draft.report.moves) = (moves.plan, moves.report);
+    draft.plan.recheck_at = sooner(draft.plan.recheck_at, moves.wake_at);
+    (draft.plan.moves, draft.plan.report.moves) = (moves.plan, moves.report);
 }
 
 fn advance_moves(
@@ -255,9 +257,9 @@ struct MoveBlocker {
 
 fn find_move_blocker(context: &PlanContext<'_>) -> Option<MoveBlocker> {
     let (observed, mut state) = (context.observed, MoveState::Blocked);
-    let why = if let Some(problem) = context.observed.problem_blocking_moves() {
+    let why = if let Some(problem) = observed.problem_blocking_moves() {
         problem.message.clone()
-    } else if class_of(&*observed.placement).is_some() && context.observed.class().is_none() {
+    } else if class_of(&*observed.placement).is_some() && observed.class().is_none() {
         "the placement's class is not known".to_owned()
     } else if let Some(why) = &observed.unselected {
         format!("can't determine what the placement selects: {why}")
@@ -373,6 +375,6 @@ fn first_attempt_deadline(
         _ => false,
     };
     let until = attempts::availability_deadline(context, copy)
-        .unwrap_or_else(|| saturating_add_duration(created, FIRST_TRY));
+        .unwrap_or_else(|| saturating_add(created, FIRST_TRY));
     (is_trying && is_older && until > observed.now).then_some(until)
 }

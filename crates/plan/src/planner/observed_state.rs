@@ -14,7 +14,8 @@ use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
-    ApplyStrategy, ImageSet, PlacementPolicy, RolloutStrategy, RolloutStrategyType,
+    ApplyStrategy, ImageSet, PlacementPolicy, PlacementStatus, RollingUpdateConfig,
+    RolloutStrategy, RolloutStrategyType,
 };
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, UpdateRun, UpdateStrategy,
@@ -23,7 +24,7 @@ use windlass_api::version::AddonRenderName;
 use windlass_gates::{Class, Problem};
 use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
-use windlass_status::defaults::{EffectiveRolling, rollout_type};
+use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
@@ -32,7 +33,9 @@ pub(crate) use self::dependency::Dependency;
 pub use self::dependency::RolloutLag;
 pub use self::remembered::{ClusterShortage, Due, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
+use crate::binding_status::first_status::period_of;
 use crate::brake::Brake;
+use crate::conditions::PlacementConditions;
 use crate::content::Content;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
@@ -45,7 +48,7 @@ use crate::workloads::Workloads;
 const DEFAULT_HISTORY: i32 = 10;
 
 /// The input of all decisions about a placement. The hub reads it once per reconcile, `windlass plan` once per call.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ObservedState {
     /// The placement to plan for.
     pub placement: Arc<Placement>,
@@ -188,57 +191,21 @@ impl ObservedState {
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {
         Self {
             placement,
-            unselected: None,
-            manifests: Vec::new(),
             hash: Digest::of_bytes(b""),
-            idle: Vec::new(),
-            kept: None,
-            is_current: None,
-            places: Places::new(),
-            snapshot_waits: false,
-            refused: None,
-            contents: BTreeMap::new(),
-            groups: Groups::default(),
-            addon_names: Vec::new(),
-            policies: Vec::new(),
-            bindings: Vec::new(),
-            clusters: Vec::new(),
-            unreadable: BTreeSet::new(),
-            heartbeats: BTreeMap::new(),
-            unreachable: BTreeSet::new(),
-            unanswered: BTreeSet::new(),
-            overrides: Resolved::default(),
-            pinned: BTreeSet::new(),
-            brought: BTreeSet::new(),
-            runs: Vec::new(),
-            evictions: OpenEvictions::default(),
-            writes: Writes::default(),
-            status_waits: false,
-            status_form: StatusForm::default(),
             now,
-            is_edit_held: false,
-            other_clusters: None,
-            class: None,
-            last_valid_class: None,
-            decided: Decided::default(),
-            image_sets: Vec::new(),
-            has_dependents: false,
-            dependents: BTreeMap::new(),
-            earlier_overrides: BTreeMap::new(),
-            dependencies: None,
-            checks: Vec::new(),
-            all_runs: Vec::new(),
-            auto_run_strategy: None,
-            succeeded_overrides: BTreeMap::new(),
-            orphans: BTreeSet::new(),
-            due: None,
-            skips_delay: false,
-            gate_write_error: None,
-            workloads: None,
-            brake: Brake::default(),
-            confirmed_failovers: BTreeSet::new(),
-            omits_evictions: false,
-            evicting: BTreeSet::new(),
+            ..Self::default()
+        }
+    }
+
+    /// The conditions in `status`, for changing them.
+    pub(super) fn conditions<'a>(
+        &'a self,
+        status: &'a mut PlacementStatus,
+    ) -> PlacementConditions<'a> {
+        PlacementConditions {
+            placement: &self.placement,
+            list: status.conditions.get_or_insert_default(),
+            now: self.now,
         }
     }
 
@@ -296,6 +263,15 @@ impl ObservedState {
         self.strategy()?.apply_strategy.as_ref()
     }
 
+    pub(super) fn rolling_update(&self) -> Option<&RollingUpdateConfig> {
+        self.strategy()?.rolling_update.as_ref()
+    }
+
+    /// The policy's `numberOfClusters`.
+    pub(super) fn number_of_clusters(&self) -> Option<usize> {
+        usize::try_from(self.policy()?.number_of_clusters?).ok()
+    }
+
     /// Whether the present state of a cluster is unknown.
     #[must_use]
     pub fn is_unknown(&self, cluster: &str) -> bool {
@@ -308,12 +284,11 @@ impl ObservedState {
         binding: &Binding,
         desired_digest: Option<Digest>,
     ) -> Readiness {
-        let rolling = self.strategy().and_then(|all| all.rolling_update.as_ref());
         let facts = Facts {
             binding,
             desired_digest,
             unreachable: self.is_unknown(&binding.spec.target_cluster),
-            unavailable_period: EffectiveRolling::of(rolling).unavailable_period,
+            unavailable_period: period_of(&self.placement),
         };
         classify(&facts, self.now)
     }

@@ -10,7 +10,7 @@ use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
 use windlass_api::health::unhealthy_state;
-use windlass_api::moves::REBALANCE;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::Binding;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
@@ -78,12 +78,6 @@ impl OtherClusters {
         let needs_original =
             !observed.runs.is_empty() && observed.active_bindings().any(|it| STAGE_OF.is_set(it));
         (has_runs_clusters && !needs_original).then_some(bound)
-    }
-
-    /// The clusters that the placement may select later.
-    #[must_use]
-    pub const fn ineligible(&self) -> &BTreeSet<String> {
-        &self.ineligible
     }
 
     /// Adds the unselected clusters to a schedule that was computed only for the bound clusters.

@@ -18,7 +18,7 @@ use crate::move_plan::MovePlan;
 use crate::snapshots::LatestSnapshot;
 
 /// The writes for a placement, in order. Each prefix of the writes is a valid state.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct PlacementPlan {
     /// Resource snapshots; none while a new one must wait.
     pub snapshots: Option<SnapshotPlan>,
@@ -32,7 +32,7 @@ pub struct PlacementPlan {
     pub runs: RunsPlan,
     /// Bindings, with the changes of update runs.
     pub bindings: BindingPlan,
-    /// A new value of the placement's annotation [`windlass_api::class::AUTO_RUN_RECORD`].
+    /// A new value of the placement's annotation `keys::AUTO_RUN_RECORD`.
     pub auto_run_record: Option<String>,
     /// Other annotations of the placement to set, for the decisions of users.
     pub annotations: Vec<(&'static str, String)>,

@@ -50,10 +50,6 @@ struct ResolvedRollbackTarget {
     only_back: bool,
 }
 
-fn index_of(observed: &ObservedState, snapshot: &str) -> Option<u64> {
-    observed.groups.by_name(snapshot).map(|(index, _)| index)
-}
-
 /// The override snapshots of each version that a cluster has, or had before.
 fn known_overrides(context: &PlanContext<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
     let mut known = BTreeSet::new();
@@ -101,7 +97,7 @@ impl ResolvedRollbackTarget {
             .filter(|key| is_own(key) && was_without(key));
         let snapshot = rollback_snapshot_name(observed, &target)?;
         Some(Self {
-            index: index_of(observed, &snapshot),
+            index: observed.groups.index_of(&snapshot),
             snapshot,
             changed: restored
                 .iter()
@@ -156,8 +152,12 @@ impl<'a> PausedRollout<'a> {
         if context.observed.allows_change(RolloutChange::NewTarget) {
             return None;
         }
-        let index =
-            |it: &StoredBinding<'_>| index_of(context.observed, &it.version.as_ref()?.snapshot);
+        let index = |it: &StoredBinding<'_>| {
+            context
+                .observed
+                .groups
+                .index_of(&it.version.as_ref()?.snapshot)
+        };
         let is_latest = |it: &StoredBinding<'_>| context.has_latest_content(it);
         // During a rollout, the oldest version is the one that has worked. That of a paused cluster may be much older.
         let versioned = context.stored.iter().filter(|it| index(it).is_some());
@@ -177,12 +177,16 @@ impl<'a> PausedRollout<'a> {
 
     /// Whether a cluster has what a user's rollback leaves it with; none if its target doesn't exist.
     pub(super) fn is_rolled_back(&self, cluster: &str, has: &ResolvedVersion) -> Option<bool> {
+        Some(self.rolled_back(cluster, has)?.matches_ignoring_labels(has))
+    }
+
+    /// The version that the rollback wants for a cluster. None without a rollback.
+    fn rolled_back(&self, cluster: &str, has: &ResolvedVersion) -> Option<ResolvedVersion> {
         let target = self.target.as_ref()?;
-        if target.only_back && target.is_later_than(self.context.observed, has) {
-            return Some(true);
+        match target.only_back && target.is_later_than(self.context.observed, has) {
+            true => Some(has.clone()),
+            false => Some(target.version_for_cluster(self.context, cluster, has)),
         }
-        let wanted = target.version_for_cluster(self.context, cluster, has);
-        Some(wanted.matches_ignoring_labels(has))
     }
 
     pub(crate) const fn has_rollback_target(&self) -> bool {
@@ -190,7 +194,7 @@ impl<'a> PausedRollout<'a> {
     }
 
     fn is_before_target(&self, has: &ResolvedVersion) -> bool {
-        let own = index_of(self.context.observed, &has.snapshot);
+        let own = self.context.observed.groups.index_of(&has.snapshot);
         own < self.target.as_ref().and_then(|it| it.index)
     }
 
@@ -203,13 +207,6 @@ impl<'a> PausedRollout<'a> {
         is_revert: bool,
     ) -> Option<(ResolvedVersion, RolloutChange)> {
         let (context, name) = (self.context, &cluster.name);
-        let rolled_back = |has: &ResolvedVersion| {
-            let target = self.target.as_ref()?;
-            match target.only_back && target.is_later_than(context.observed, has) {
-                true => Some(has.clone()),
-                false => Some(target.version_for_cluster(context, name, has)),
-            }
-        };
         let (version, change) = match cluster.version_after_plan() {
             None if cluster.has_found_copy() => {
                 let (runs, target) = (
@@ -228,9 +225,12 @@ impl<'a> PausedRollout<'a> {
             }
             None => {
                 let same = inherited_version(context, self.model?, name, None)?;
-                (rolled_back(&same).unwrap_or(same), RolloutChange::CatchUp)
+                (
+                    self.rolled_back(name, &same).unwrap_or(same),
+                    RolloutChange::CatchUp,
+                )
             }
-            Some(has) => match rolled_back(has) {
+            Some(has) => match self.rolled_back(name, has) {
                 Some(target) if self.is_before_target(has) => (target, RolloutChange::CatchUp),
                 Some(target) => (target, RolloutChange::Rollback),
                 None if is_revert && self.is_latest_running => {

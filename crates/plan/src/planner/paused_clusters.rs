@@ -31,8 +31,9 @@ use super::draft::PlanDraft;
 use super::evidence::{Evidence, has_skipped_gates};
 use super::gates::auto_run_record::StageId;
 use super::gates::hold::{RolloutChange, RolloutHold};
+use super::gates::runs::write_order;
 use super::runs::to_run_binding;
-use super::stages::{StageSelectors, configured_stages};
+use super::stages::{StageSelectors, configured_stages, rollback_clusters};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::pinned::run_pinned_labels;
@@ -58,7 +59,7 @@ pub(super) fn catch_up_after_pause<'a>(context: &'a PlanContext<'a>, draft: &mut
         }
         draft.continues |= cluster.record.paused_since != before;
     }
-    draft.report.is_catching_up = catch_up.has_work;
+    draft.plan.report.is_catching_up = catch_up.has_work;
 }
 
 fn report_if_behind(context: &PlanContext<'_>, cluster: &mut ClusterPlan<'_>) {
@@ -106,11 +107,7 @@ impl<'a> FinishedRun<'a> {
             };
             stage.clusters.iter().map(seat)
         });
-        let back = run
-            .status
-            .iter()
-            .flat_map(|it| it.rollback_status.iter().flatten());
-        let back = back.flat_map(|it| &it.clusters);
+        let back = rollback_clusters(run);
         Self {
             run,
             labels: run_pinned_labels(run),
@@ -175,10 +172,7 @@ impl<'a> CatchUp<'a> {
         let mut ended = Vec::from_iter(ended.map(|run| FinishedRun::of(run)));
         ended.stable_sort_by_key(|it| {
             // Times have whole seconds.
-            let written = it
-                .run
-                .resource_version()
-                .and_then(|it| it.parse::<u64>().ok());
+            let written = write_order(it.run);
             (end_of(it.run), it.run.creation_timestamp(), written)
         });
         ended.reverse();
@@ -326,11 +320,7 @@ fn end_of(run: &UpdateRun) -> Option<Timestamp> {
 }
 
 fn has_passed_over(run: &UpdateRun, cluster: &str) -> bool {
-    let back = run
-        .status
-        .iter()
-        .flat_map(|it| it.rollback_status.iter().flatten());
-    let mut entries = runs::clusters(run).chain(back.flat_map(|it| &it.clusters));
+    let mut entries = runs::clusters(run).chain(rollback_clusters(run));
     entries.any(|it| it.cluster_name == cluster && runs::is_skipped_for_pause(it))
 }
 

@@ -1,4 +1,4 @@
-//! Protection from deletion: the annotation [`labels::DELETION_PROTECTION`] on a placement.
+//! Protection from deletion: the annotation [`keys::DELETION_PROTECTION`] on a placement.
 //!
 //! | on the hub | on the clusters |
 //! |---|---|
@@ -16,8 +16,8 @@ use std::sync::Arc;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
-use windlass_api::labels;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
 use windlass_render::fields::app_of;
@@ -81,7 +81,7 @@ pub(super) fn held_clusters_message(
             "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
              resources there with all their data, set the annotation {} to true {LASTING_HINT}",
             format_first_names(held.into_iter()),
-            labels::DELETION_PROTECTION
+            keys::DELETION_PROTECTION
         )
     })
 }
@@ -178,10 +178,10 @@ fn envelope_owner(manifest: &Manifest) -> Option<EnvelopeOwner<'_>> {
         return Some(EnvelopeOwner::App(app));
     }
     let metadata = manifest.object.get("metadata")?;
-    metadata.get("annotations")?.get(labels::ADDON_VOUCHED)?;
+    metadata.get("annotations")?.get(keys::ADDON_VOUCHED)?;
     metadata
         .get("labels")?
-        .get(labels::ADDON)?
+        .get(keys::ADDON)?
         .as_str()
         .map(EnvelopeOwner::Addon)
 }
@@ -197,7 +197,7 @@ fn kept_objects_message<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>)
         "deleted or no longer selected on the hub, but kept on the clusters: {}. Create or select them again, \
          or remove the annotation {} to delete them on the clusters, with any data in them",
         format_first_names(kept),
-        labels::DELETION_PROTECTION
+        keys::DELETION_PROTECTION
     )
 }
 
@@ -205,6 +205,7 @@ fn kept_objects_message<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>)
 mod tests {
     use kube_core::ResourceExt;
     use serde_json::{Value, json};
+    use windlass_api::registry::keys::{ADDON, ADDON_VOUCHED};
 
     use super::*;
 
@@ -217,8 +218,8 @@ mod tests {
     fn envelope(name: &str, addon: &str) -> Arc<Manifest> {
         Arc::new(Manifest::of_snapshot(json!({
             "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourceEnvelope",
-            "metadata": {"name": name, "labels": {labels::ADDON: addon},
-                         "annotations": {labels::ADDON_VOUCHED: "d"}},
+            "metadata": {"name": name, "labels": {ADDON: addon},
+                         "annotations": {ADDON_VOUCHED: "d"}},
         })))
     }
 
@@ -319,7 +320,7 @@ mod tests {
         let kept = Protected::of(selection(Vec::new()), &stored).kept;
         let kept = kept.unwrap_or_default();
         assert!(kept.contains("ConfigMap c4 and 2 more"), "{kept}");
-        assert!(kept.contains(labels::DELETION_PROTECTION), "{kept}");
+        assert!(kept.contains(keys::DELETION_PROTECTION), "{kept}");
     }
 
     #[test]
@@ -333,7 +334,7 @@ mod tests {
             (Some(""), true),
         ] {
             let mut placement = Placement::new("web", Default::default());
-            let key = labels::DELETION_PROTECTION.to_owned();
+            let key = keys::DELETION_PROTECTION.to_owned();
             let annotation = value.map(|value| (key, value.to_owned()));
             placement.annotations_mut().extend(annotation);
             assert_eq!(is_protected(&placement), expected, "{value:?}");

@@ -1,9 +1,9 @@
 //! The one reader of an [`ObservedState`], for the hub and for previews.
 //!
 //! [`read`] takes the stored objects from a source. The selection costs requests that depend on them, so
-//! [`add_selection`] follows. [`ObservedState::read_gates`] comes last, before each plan.
+//! the caller adds it. [`ObservedState::read_gates`] comes last, before each plan.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -19,16 +19,12 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
-use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 use windlass_status::conditions::is_true;
-use windlass_status::digest::Digest;
 use windlass_status::runs::{clusters, index_used, is};
 
 use super::observed_state::{ObservedState, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
-use crate::overrides::resolved::Resolved;
-use crate::packing::Places;
 use crate::replaced::discard_outdated_reports;
 use crate::snapshots::Groups;
 
@@ -69,19 +65,6 @@ pub trait ObservedStateSource {
     fn status_waits(&mut self, placement: &Placement) -> bool;
     /// The value of [`ObservedState::status_form`].
     fn status_form(&self) -> StatusForm;
-}
-
-/// What a known selection adds to an observed state. Each field is that of [`ObservedState`].
-pub struct SelectionInput {
-    pub manifests: Vec<Arc<Manifest>>,
-    pub hash: Digest,
-    pub idle: Vec<String>,
-    pub kept: Option<String>,
-    pub places: Places,
-    pub overrides: Resolved,
-    pub heartbeats: BTreeMap<String, Timestamp>,
-    pub snapshot_waits: bool,
-    pub refused: Option<String>,
 }
 
 /// Reads an observed state without its selection and its gates.
@@ -127,21 +110,6 @@ pub fn refresh_observed_state(observed: &mut ObservedState, source: &impl Observ
     observed.unreachable = source.unreachable(&observed.bindings);
     observed.unanswered = source.unanswered(&observed.bindings);
     add_snapshots_of_runs(observed, source.runs());
-}
-
-/// Completes an observed state whose selection is known.
-pub fn add_selection(observed: &mut ObservedState, selection: SelectionInput) {
-    SelectionInput {
-        manifests: observed.manifests,
-        hash: observed.hash,
-        idle: observed.idle,
-        kept: observed.kept,
-        places: observed.places,
-        overrides: observed.overrides,
-        heartbeats: observed.heartbeats,
-        snapshot_waits: observed.snapshot_waits,
-        refused: observed.refused,
-    } = selection;
 }
 
 fn read_open_evictions(

@@ -27,19 +27,18 @@ mod paused_clusters;
 mod rollback;
 pub mod run_wait;
 
-use std::collections::BTreeSet;
-
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_aggregator::readiness::{Readiness, State, clear};
-use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE, Summary};
+use windlass_aggregator::summary::Summary;
+use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::registry::reasons::{PROGRESSING, READY_WHERE_REACHABLE};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{Condition, labels};
 use windlass_status::conditions::{self, find};
 
 use self::paused_clusters::PausedClusters;
@@ -47,15 +46,12 @@ use super::gates::division_report;
 use super::gates::report::Report;
 use super::gates::report::target::TargetKind;
 use super::observed_state::{ClusterShortage, ObservedState, Writes};
-use super::output::{PlacementPlan, RunsPlan};
+use super::output::PlacementPlan;
 use super::removals::removals_by_runs_message;
 use super::summary;
 
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
-
-/// The reason if the API server refuses to store the selected resources.
-pub const SNAPSHOT_REJECTED: &str = reasons::SNAPSHOT_REJECTED;
 
 /// The readiness of a plan's status. The observed state includes the plan's writes.
 pub(super) fn readiness_of_plan(
@@ -64,14 +60,7 @@ pub(super) fn readiness_of_plan(
     status: &PlacementStatus,
 ) -> Readiness {
     let gates = &plan.report;
-    let mut readiness = compute_readiness(
-        observed,
-        &plan.latest,
-        &plan.bindings.held,
-        &plan.runs,
-        gates,
-        status,
-    );
+    let mut readiness = compute_readiness(observed, plan, status);
     if let Some(shortage) = cluster_shortage(gates, &readiness) {
         let message = match &*readiness.reason {
             reasons::NO_CLUSTER_SELECTED => shortage.message.clone(),
@@ -96,7 +85,7 @@ pub(super) fn readiness_of_plan(
 fn addon_of(placement: &Placement) -> Option<&str> {
     let selectors = placement.spec.resource_selectors.iter();
     let mut selected = selectors.filter_map(|it| it.label_selector.as_ref()?.match_labels.as_ref());
-    selected.find_map(|it| it.get(labels::ADDON).map(String::as_str))
+    selected.find_map(|it| it.get(keys::ADDON).map(String::as_str))
 }
 
 /// Why clusters are missing, if that is what the placement waits for.
@@ -108,14 +97,12 @@ fn cluster_shortage<'a>(gates: &'a Report, readiness: &Readiness) -> Option<&'a 
 
 fn compute_readiness(
     observed: &ObservedState,
-    latest: &LatestSnapshot,
-    held: &BTreeSet<String>,
-    runs: &RunsPlan,
-    gates: &Report,
+    plan: &PlacementPlan,
     status: &PlacementStatus,
 ) -> Readiness {
+    let (latest, runs, gates) = (&plan.latest, &plan.runs, &plan.report);
     let reported = Readiness::of(&observed.placement, status);
-    let outdated = summary::outdated_clusters(observed, latest, held);
+    let outdated = summary::outdated_clusters(observed, latest, &plan.bindings.held);
     let summary = summary::summarize_selected_clusters(observed, latest, &outdated);
     let towards = summary_towards_target(observed, latest, gates).filter(|_| !outdated.is_empty());
     let shown = towards.as_ref().unwrap_or(&summary);
@@ -139,7 +126,7 @@ fn compute_readiness(
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
-    let pause = why_no_run_progresses(observed, latest, runs, gates)
+    let pause = why_no_run_progresses(observed, plan)
         .filter(|_| observed.is_external() && !outdated.is_empty() && !is_done);
     let gate = match is_done {
         true => gates.readiness_blocker(),
@@ -245,7 +232,7 @@ fn selection_hold(observed: &ObservedState, reported: &Readiness) -> Option<Read
             (reasons::NO_RESOURCE_SELECTED, why)
         }
         Some(_) => return Some(reported.clone()),
-        None => (SNAPSHOT_REJECTED, observed.refused.as_ref()?),
+        None => (reasons::SNAPSHOT_REJECTED, observed.refused.as_ref()?),
     };
     Some(Readiness::new(State::Stalled, reason, why))
 }
@@ -285,12 +272,8 @@ fn pending_selection_readiness(observed: &ObservedState) -> Option<Readiness> {
 }
 
 /// Under External, why no update run moves the clusters that lack the latest version.
-fn why_no_run_progresses(
-    observed: &ObservedState,
-    latest: &LatestSnapshot,
-    runs: &RunsPlan,
-    gates: &Report,
-) -> Option<String> {
+fn why_no_run_progresses(observed: &ObservedState, plan: &PlacementPlan) -> Option<String> {
+    let (latest, runs, gates) = (&plan.latest, &plan.runs, &plan.report);
     let Some(name) = &runs.rolling else {
         let automatic = gates.auto_run.as_ref();
         if let Some(note) = automatic.filter(|note| note.reason == GateReason::RunInProgress) {
@@ -315,26 +298,21 @@ fn why_no_run_progresses(
 /// one.
 fn report_failed_index(
     observed: &ObservedState,
-    latest: &LatestSnapshot,
-    gates: &Report,
+    plan: &PlacementPlan,
     status: &mut PlacementStatus,
 ) {
+    let (latest, gates) = (&plan.latest, &plan.report);
     let failed = condition_types::VERSION_NOT_ROLLED_OUT;
 
-    let list = status.conditions.get_or_insert_default();
-    if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
-        conditions::remove(list, failed);
+    let mut conditions = observed.conditions(status);
+    if find(conditions.list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
+        conditions.remove(failed);
         status.failed_resource_index = None;
     } else if gates.auto_run.is_some() {
-        let new = conditions::NewCondition {
-            type_: failed,
-            status: Status::True,
-            reason: GateReason::VersionNotRolledOut.as_str(),
-            message: format!("The condition AutoRun is about version {}", latest.index),
-            observed_generation: observed.placement.metadata.generation,
-        };
-        conditions::set(list, new, observed.now);
-        windlass_aggregator::order(Scope::of(&*observed.placement), list);
+        let reason = GateReason::VersionNotRolledOut.as_str();
+        let message = format!("The condition AutoRun is about version {}", latest.index);
+        conditions.put(failed, Status::True, reason, &message);
+        conditions.sort();
         status.failed_resource_index = Some(latest.index);
     } else {
         let stored = observed.placement.status.as_ref();
@@ -350,7 +328,7 @@ pub(super) fn add_gate_and_ready_conditions(
 ) {
     let gates = &plan.report;
     gates.write_to(observed, status);
-    report_failed_index(observed, &plan.latest, gates, status);
+    report_failed_index(observed, plan, status);
     rollback::report_rollback(observed, &plan.latest, gates, status);
 
     gates.division.write_to(observed, status);

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube_core::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::decisions::Pause;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
+use windlass_api::text;
 use windlass_api::work::RemovalMode;
-use windlass_api::{labels, text};
 use windlass_status::runs::{emptied_clusters, has_started_rollback};
 
 use super::observed_state::ObservedState;
@@ -125,7 +126,7 @@ fn removal_progress_message(observed: &ObservedState, binding: &Binding) -> Stri
 
 /// Why a removal has not begun.
 fn why_removal_not_started(observed: &ObservedState, cluster: &str) -> String {
-    let protection = labels::DELETION_PROTECTION;
+    let protection = keys::DELETION_PROTECTION;
     if protects_all(&observed.placement) {
         format!("held by the annotation {protection}")
     } else if let Some(pause) = cluster_pause(observed, cluster) {
@@ -255,7 +256,7 @@ mod tests {
     #[test]
     fn removal_note_names_the_protection_annotation() {
         let mut observed = observed_state(vec![unscheduled("east")]);
-        let all = (labels::DELETION_PROTECTION.to_owned(), "all".to_owned());
+        let all = (keys::DELETION_PROTECTION.to_owned(), "all".to_owned());
         let placement = Arc::make_mut(&mut observed.placement);
         placement.annotations_mut().extend([all]);
         let note = removal_messages(&observed).concat();

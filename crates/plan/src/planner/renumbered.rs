@@ -20,10 +20,8 @@ fn has_kubefleet_agent(observed: &ObservedState, binding: &Binding) -> bool {
 pub(super) fn names_other_content(observed: &ObservedState, binding: &Binding) -> bool {
     let differs = || {
         let recorded = snapshot_hash_of(binding)?;
-        let (_, group) = observed
-            .groups
-            .by_name(&binding.spec.resource_snapshot_name)?;
-        Some(!recorded.matches(group.hash()?))
+        let name = &binding.spec.resource_snapshot_name;
+        Some(!recorded.matches(observed.groups.hash_of(name)?))
     };
     differs() == Some(true) && has_kubefleet_agent(observed, binding)
 }

@@ -149,7 +149,7 @@ pub fn plan(observed: &ObservedState) -> SnapshotPlan {
         }
         if let Some(master) = &group.master
             && named.rolled_out.contains(&master.name_any())
-            && annotation(master, labels::ROLLED_OUT).is_none()
+            && annotation(master, keys::ROLLED_OUT).is_none()
         {
             plan.rolled_out.push(Arc::clone(master));
         }
@@ -182,7 +182,7 @@ fn expired_snapshots(
     let was_rolled_out = |group: &Group| {
         let master = group.master.as_deref();
         master.is_some_and(|master| {
-            annotation(master, labels::ROLLED_OUT).is_some()
+            annotation(master, keys::ROLLED_OUT).is_some()
                 || named.rolled_out.contains(&master.name_any())
         })
     };
@@ -212,7 +212,7 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
         let (name, annotations) = if position == 0 {
             let mut annotations = BTreeMap::from([
                 (labels::RESOURCE_HASH.to_owned(), hash.to_owned()),
-                (labels::SELECTION_RULES.to_owned(), RULES.to_owned()),
+                (keys::SELECTION_RULES.to_owned(), RULES.to_owned()),
                 (
                     labels::NUMBER_OF_RESOURCE_SNAPSHOTS.to_owned(),
                     count.to_string(),
@@ -223,7 +223,7 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
                 ),
             ]);
             let renders = renders::named(observed.manifests.iter().map(|manifest| &**manifest));
-            annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
+            annotations.extend(renders.map(|named| (keys::ADDON_RENDERS.to_owned(), named)));
             let tables = Some(ClusterRules::find_in_envelopes(&observed.manifests))
                 .filter(|it| !it.is_empty());
             annotations.extend(
@@ -260,15 +260,14 @@ pub(super) fn version_name(
     latest: &LatestSnapshot,
     index: u64,
 ) -> VersionName {
-    let mut groups = observed.groups.iter();
-    let stored = groups.find_map(|(at, group)| group.master.as_ref().filter(|_| *at == index));
+    let stored = observed.groups.get(index).and_then(|it| it.master.as_ref());
     let annotations = match stored {
         Some(master) => return VersionName::from_annotations(master.annotations()),
         None if index == latest.index => {
             let renders = renders::named(observed.manifests.iter().map(|it| &**it));
             let mut content =
                 BTreeMap::from([(labels::RESOURCE_HASH.to_owned(), latest.hash.clone())]);
-            content.extend(renders.map(|it| (labels::ADDON_RENDERS.to_owned(), it)));
+            content.extend(renders.map(|it| (keys::ADDON_RENDERS.to_owned(), it)));
             naming::name_of_new_version(observed, &content)
         }
         None => BTreeMap::new(),
@@ -319,7 +318,7 @@ fn build_snapshot(
         .map(|manifest| manifest.source.as_ref().map_or("", |source| &source.uid));
     let uids = uids.collect::<Vec<_>>().join(" ");
     if !uids.trim().is_empty() {
-        annotations.insert(labels::SOURCE_UIDS.to_owned(), uids);
+        annotations.insert(keys::SOURCE_UIDS.to_owned(), uids);
     }
     object.metadata.annotations = Some(annotations);
     object.metadata.owner_references =

@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{Status, placement_data_retained};
+use windlass_api::conditions::placement_data_retained;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
 use windlass_render::data::{DataRecord, RetainedObject, deadline_text, retention_advice};
 use windlass_render::manifest::ManifestId;
-use windlass_status::conditions::{NewCondition, remove, set};
+
+use crate::conditions::PlacementConditions;
 
 /// How many objects the condition names.
 const OBJECTS: usize = 10;
@@ -100,15 +101,10 @@ pub fn report(
     now: Timestamp,
 ) -> bool {
     let type_ = placement_data_retained(Scope::of(placement));
-    let Some(message) = message else {
-        return remove(list, type_);
+    let mut list = PlacementConditions {
+        placement,
+        list,
+        now,
     };
-    let condition = NewCondition {
-        type_,
-        status: Status::True,
-        reason: reasons::DELETION_SCHEDULED,
-        message,
-        observed_generation: placement.metadata.generation,
-    };
-    set(list, condition, now)
+    list.notice(type_, reasons::DELETION_SCHEDULED, message)
 }

@@ -18,7 +18,9 @@ use windlass_status::runs::{self, index_used};
 
 use super::gates::auto_run_record::{RecordedVersion, digest, is_automatic, is_catch_up};
 use super::gates::is_rollback;
+use super::gates::runs::{end_condition, write_order};
 use super::observed_state::ObservedState;
+use crate::conditions::conditions_in;
 use crate::owner::placement_of;
 use crate::snapshots::LatestSnapshot;
 
@@ -64,9 +66,8 @@ pub fn deciding_run<'a>(
     // Times have whole seconds, and a run can end in the second in which it has taken over.
     let end = |run: &&UpdateRun| {
         let list = &run.status.as_ref()?.conditions;
-        let end = runs::find(list, RunCondition::Succeeded)
-            .or_else(|| runs::find(list, RunCondition::Initialized))?;
-        let written = run.resource_version().and_then(|it| it.parse::<u64>().ok());
+        let end = end_condition(run)?;
+        let written = write_order(run);
         let is_last = !runs::is(list, RunCondition::Superseded);
         Some((
             end.last_transition_time.0,
@@ -106,10 +107,7 @@ pub fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
 pub(super) fn reported_index(binding: &Binding) -> Option<u64> {
     let status = binding.status.as_ref()?;
     // KubeFleet's statuses name no snapshot.
-    let is_applied = is_true(
-        status.conditions.as_deref().unwrap_or_default(),
-        Stage::Applied.as_str(),
-    );
+    let is_applied = is_true(conditions_in(status), Stage::Applied.as_str());
     let applied = is_applied.then_some(&binding.spec.resource_snapshot_name);
     let snapshot = status
         .observed_resource_snapshot_name

@@ -45,7 +45,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         RoleInPlacement::Deselected => !is_kept(context, cluster),
         _ => true,
     };
-    let last_copy = draft.report.last_copy.as_ref();
+    let last_copy = draft.plan.report.last_copy.as_ref();
     let last_copy = last_copy.map(|it| it.cluster.clone());
     let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
@@ -60,9 +60,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     }
     let candidates = Vec::from_iter(turns.iter().map(UpdateCandidate::to_bake_candidate));
     let mut bake = hold_for_bake_time(context, &candidates, &mut plan);
-    draft.report.baking = bake.message;
+    draft.plan.report.baking = bake.message;
     let waiting = turns.iter().map(UpdateCandidate::to_turn_candidate);
-    draft.report.turn = TurnWait::of(observed, waiting, &plan);
+    draft.plan.report.turn = TurnWait::of(observed, waiting, &plan);
     draft.wake_at = sooner(draft.wake_at, plan.wake_at);
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -363,7 +363,7 @@ fn is_revert(
         // The binding got its version before the class had windows.
         None => {
             let groups = &context.observed.groups;
-            let index = groups.by_name(&has.snapshot).map(|(index, _)| index);
+            let index = groups.index_of(&has.snapshot);
             let earlier = groups
                 .iter()
                 .filter(|(at, _)| index.is_some_and(|it| **at < it));
@@ -426,8 +426,7 @@ fn plan_within_budget(
     let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
     // PickN may keep more copies than it asks for, and must not update them all at once.
     let wanted = target_count(policy, &bindings).max(with_role(RoleInPlacement::Selected));
-    let strategy = context.observed.strategy();
-    let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
+    let config = context.observed.rolling_update();
     let target = (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted);
     let max_unavailable = config.and_then(|config| config.max_unavailable.as_ref());
     let paused = bindings

@@ -15,12 +15,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube_core::{Resource, ResourceExt};
+use kube_core::ResourceExt;
 use windlass_api::labels;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
-use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
+use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::runs::{clusters_in, find_custom_condition};
@@ -43,6 +42,7 @@ use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
 use crate::overrides::pinned;
 use crate::overrides::resolved::Resolved;
+use crate::owner::run_reference;
 use crate::selection::error::SelectError;
 
 /// Why a copy of an automatic run doesn't start.
@@ -83,25 +83,21 @@ pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
     }
     let plan =
         |facts: RunFacts<'_>| plan_run_steps(&RunPlanner::new(context, &facts), &draft.clusters);
-    draft.runs = match &observed.unselected {
-        None => plan(RunFacts::decided(
-            observed,
-            &draft.schedule,
-            context.policy_snapshot,
-            latest,
-        )),
+    draft.plan.runs = match &observed.unselected {
+        None => plan(RunFacts::decided(context, &draft.plan.schedule)),
         Some(why) => {
             RunFacts::undecided(observed, why, latest).map_or_else(|| hold(observed, why), plan)
         }
     };
-    for step in &draft.runs.steps {
+    for step in &draft.plan.runs.steps {
         apply_step_to_clusters(context, step, &mut draft.clusters);
-        let (status, report) = (&step.plan.status, &mut draft.report);
+        let (status, report) = (&step.plan.status, &mut draft.plan.report);
         let gated = GatedRun::of(context, &step.run);
         draft
+            .plan
             .checks
             .extend(gated.iter().flat_map(|it| it.missing_checks(status)));
-        if step.run.metadata.name != draft.runs.rolling {
+        if step.run.metadata.name != draft.plan.runs.rolling {
             continue;
         }
         report.is_going_back = gated.as_ref().is_none_or(GatedRun::asks_for_rollback)
@@ -112,13 +108,14 @@ pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
         }
     }
     let missing = draft
+        .plan
         .runs
         .steps
         .iter()
         .find_map(|it| fallback::missing_content(context, it));
     draft.request_snapshot_content(missing);
-    if draft.runs.needs_current {
-        draft.missing.get_or_insert(Missing::Current);
+    if draft.plan.runs.needs_current {
+        draft.plan.missing.get_or_insert(Missing::Current);
     }
 }
 
@@ -374,14 +371,7 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
     let notes = Vec::from_iter(notes.into_iter().flatten()).join(". ");
     request.metadata.annotations =
         (!notes.is_empty()).then(|| [(keys::CHANGES.to_owned(), notes)].into());
-    let scope = Scope::of(run);
-    request.metadata.owner_references = Some(vec![OwnerReference {
-        api_version: UpdateRun::api_version(&scope).into_owned(),
-        kind: UpdateRun::kind(&scope).into_owned(),
-        name,
-        uid: run.uid().unwrap_or_default(),
-        ..OwnerReference::default()
-    }]);
+    request.metadata.owner_references = Some(vec![run_reference(run)]);
     request
 }
 

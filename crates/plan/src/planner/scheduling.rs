@@ -35,11 +35,11 @@ pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
             &context.policy,
             &context.observed.orphans,
         );
-        draft.schedule = chosen.schedule;
+        draft.plan.schedule = chosen.schedule;
         if let Some(others) = &context.observed.other_clusters {
-            others.add_to_schedule(&mut draft.schedule);
+            others.add_to_schedule(&mut draft.plan.schedule);
         }
-        set_roles_from_schedule(context, &draft.schedule.selected, &mut draft.clusters);
+        set_roles_from_schedule(context, &draft.plan.schedule.selected, &mut draft.clusters);
         return record_choices(&context.policy, chosen.has_surplus, &mut draft.clusters);
     }
     for cluster in draft.clusters.iter_mut() {

@@ -1,7 +1,7 @@
 //! Which stage a cluster is in.
 
 use kube_core::ResourceExt;
-use windlass_api::run::{StageConfig, StageStatus};
+use windlass_api::run::{ClusterStatus, StageConfig, StageStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_scheduler::selector::Selector;
 
@@ -69,4 +69,10 @@ pub(super) fn configured_stages(
         let configs = status.strategy_snapshot.iter().flat_map(|it| &it.stages);
         configs.zip(status.stages_status.iter().flatten())
     })
+}
+
+/// The entries of the clusters in a run's rollback.
+pub(super) fn rollback_clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
+    let stages = run.status.iter().flat_map(|it| &it.rollback_status);
+    stages.flatten().flat_map(|it| &it.clusters)
 }

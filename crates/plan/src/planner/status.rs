@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use windlass_aggregator::{Aggregate, Scheduling, StatusForm};
-use windlass_api::conditions::SCHEDULED;
 use windlass_api::placement::{PlacementStatus, PlacementType, ResourceIdentifier};
+use windlass_api::registry::condition_types::SCHEDULED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_scheduler::{Schedule, with_short_reason};
@@ -233,7 +233,7 @@ impl<'a> SnapshotResourceLookup<'a> {
         if known.is_none() {
             self.missing = Some(snapshot.to_owned());
         }
-        Some(known?.as_ref()?.identifiers())
+        Some(known?.as_ref()?.selected.clone())
     }
 
     /// Under External, all selected clusters may share a snapshot that is not the latest. The status then shows its

@@ -1,7 +1,7 @@
 //! Where the copy of a status is stored: `statusReportingScope: NamespaceAccessible`.
 
-use windlass_api::conditions::STATUS_SYNCED;
 use windlass_api::placement::{PlacementStatus, ResourceSelectorTerm, StatusReportingScope};
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Placement, Scope};
 
 /// Where a status is copied to.
@@ -71,7 +71,9 @@ pub fn problem(placement: &Placement, copied: Option<&str>) -> Option<String> {
 pub fn content(status: &PlacementStatus) -> PlacementStatus {
     let mut content = status.clone();
     if let Some(list) = &mut content.conditions {
-        list.retain(|condition| condition.type_ != STATUS_SYNCED);
+        list.retain(|condition| {
+            condition.type_ != condition_types::CLUSTER_RESOURCE_PLACEMENT_STATUS_SYNCED
+        });
     }
     content
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 use windlass_api::Condition;
+use windlass_api::binding::ObservedWorkload;
 use windlass_api::conditions::Stage;
 use windlass_api::division::Share;
 use windlass_api::scoped::{Binding, UpdateRun};
@@ -17,7 +18,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::found::waiting_copy;
-use crate::binding_status::replicas::{Reported, WorkloadReplicaStatus};
+use crate::binding_status::replicas::Reported;
 use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{proven, refused};
 use crate::overrides::resolved::Lists;
@@ -223,7 +224,7 @@ impl<'a> StoredBinding<'a> {
         })
     }
 
-    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<&ObservedWorkload> {
         self.reported.as_ref()?.get(workload)
     }
 
@@ -236,7 +237,7 @@ impl<'a> StoredBinding<'a> {
         let share = self.record.shares()?.workloads.get(workload)?.count;
         match self
             .reported_replicas(workload)
-            .and_then(WorkloadReplicaStatus::serving_replicas)
+            .and_then(ObservedWorkload::serving_replicas)
         {
             Some(available) => Some(available.min(share)),
             None => (share == 0 || self.was_last_available(observed)).then_some(share),
@@ -276,10 +277,7 @@ impl<'a> StoredBinding<'a> {
     }
 
     pub(crate) fn conditions(&self) -> &'a [Condition] {
-        let status = self.binding.status.as_ref();
-        status
-            .and_then(|it| it.conditions.as_deref())
-            .unwrap_or_default()
+        self.binding.conditions()
     }
 
     pub(crate) fn is_deleting(&self) -> bool {

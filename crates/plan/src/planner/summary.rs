@@ -117,8 +117,6 @@ fn summarize_bindings<'a>(
             Report::of(binding, desired).progress(!outdated.contains(name), since),
         )
     });
-    let apply = observed
-        .strategy()
-        .and_then(|all| all.apply_strategy.as_ref());
+    let apply = observed.apply_strategy();
     summarize(Mode::of(apply), rollout_type(observed.strategy()), clusters)
 }

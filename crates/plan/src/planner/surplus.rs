@@ -44,10 +44,7 @@ enum Seniority {
 impl Seniority {
     fn of(binding: &Binding, current: &Choice) -> Self {
         let since = |stage: Stage| {
-            let found = find(
-                binding.status.as_ref()?.conditions.as_deref()?,
-                stage.as_str(),
-            )?;
+            let found = find(binding.conditions(), stage.as_str())?;
             (status(found) == Status::True).then_some(found.last_transition_time.0)
         };
         let is_restored = CHOSEN_BY.get(binding).and_then(|it| it.placement) != current.placement;

@@ -52,9 +52,7 @@ impl TurnWait {
 }
 
 fn has_no_budget(observed: &ObservedState) -> bool {
-    let rolling = observed
-        .strategy()
-        .and_then(|it| it.rolling_update.as_ref());
+    let rolling = observed.rolling_update();
     let limit = rolling.and_then(|it| it.max_unavailable.as_ref());
     resolve(limit, observed.bindings.len().max(1)) == 0
 }

@@ -2,7 +2,6 @@
 //! planner reads each of them into a [`ResolvedVersion`].
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
@@ -63,19 +62,12 @@ impl ResolvedVersion {
 pub(crate) struct VersionResolver<'a> {
     observed: &'a ObservedState,
     latest: &'a LatestSnapshot,
-    /// Override snapshots that the observed state may lack.
-    earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
     digests: RefCell<Digests>,
 }
 
 impl<'a> VersionResolver<'a> {
-    pub(crate) fn new(
-        observed: &'a ObservedState,
-        latest: &'a LatestSnapshot,
-        earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
-    ) -> Self {
+    pub(crate) fn new(observed: &'a ObservedState, latest: &'a LatestSnapshot) -> Self {
         Self {
-            earlier,
             observed,
             latest,
             digests: RefCell::default(),
@@ -102,7 +94,7 @@ impl<'a> VersionResolver<'a> {
     pub(crate) fn snapshot_hash(&self, name: &str) -> Option<SnapshotHash> {
         let hash = match name == self.latest.name {
             true => self.latest.hash.as_str(),
-            false => self.observed.groups.by_name(name)?.1.hash()?,
+            false => self.observed.groups.hash_of(name)?,
         };
         SnapshotHash::new(name, hash)
     }
@@ -155,9 +147,10 @@ impl<'a> VersionResolver<'a> {
         labels: &Labels,
     ) -> ResolvedVersion {
         let overrides = &self.observed.overrides;
+        let earlier = &self.observed.earlier_overrides;
         let found = assignment.overrides.keys().map(|key| {
             let known = overrides.version(key);
-            known.or_else(|missing| self.earlier.get(&missing.key).cloned().ok_or(missing))
+            known.or_else(|missing| earlier.get(&missing.key).cloned().ok_or(missing))
         });
         let found = Vec::from_iter(found);
         let tables = overrides.cluster_rules(assignment.snapshot);
@@ -190,7 +183,7 @@ impl<'a> VersionResolver<'a> {
 
     pub(crate) fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
         let known = self.observed.overrides.version(key.clone()).ok();
-        known.or_else(|| self.earlier.get(key).cloned())
+        known.or_else(|| self.observed.earlier_overrides.get(key).cloned())
     }
 
     fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> ResolvedVersion {

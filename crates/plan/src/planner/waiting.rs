@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::collections::CollectMap;
-use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
-use windlass_api::registry::reasons;
+use windlass_api::conditions::{Stage, Status, placement_deleting};
+use windlass_api::registry::reasons::{DELETION_PROTECTED, REMOVAL_IN_PROGRESS};
+use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::{Condition, labels, text};
+use windlass_api::{Condition, text};
 use windlass_status::conditions::{NewCondition, find};
-use windlass_status::transitions::{DELETION_IN_PROGRESS, DELETION_PROTECTED};
 
 use super::protection::{holds_deletion, is_protected};
 use crate::removal;
@@ -27,14 +27,14 @@ fn deletion_held_message(placement: &Placement, bindings: &[Arc<Binding>]) -> St
         return format!(
             "Protected: the placed resources stay on {clusters}. To finish the deletion, remove the annotation {}. \
              The resources then keep running without a placement",
-            labels::DELETION_PROTECTION
+            keys::DELETION_PROTECTION
         );
     }
     format!(
         "Protected: the placed resources stay on {clusters}. To delete them there, with any data in them, remove \
          the annotation {}. To keep them running without a placement, first set \
          spec.strategy.deleteStrategy.propagationPolicy to Abandon",
-        labels::DELETION_PROTECTION
+        keys::DELETION_PROTECTION
     )
 }
 
@@ -81,7 +81,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         .iter()
         .all(|binding| is_removal_progressing(binding))
     {
-        DELETION_IN_PROGRESS
+        reasons::REMOVING
     } else {
         reasons::WAITING_FOR_CLUSTERS
     };
@@ -99,8 +99,8 @@ pub fn wait_reason(binding: &Binding) -> Option<&str> {
 }
 
 fn removal_condition(binding: &Binding) -> Option<&Condition> {
-    let list = binding.status.as_ref()?.conditions.as_deref()?;
-    find(list, Stage::WorkSynchronized.as_str()).filter(|condition| condition.status == "False")
+    find(binding.conditions(), Stage::WorkSynchronized.as_str())
+        .filter(|condition| condition.status == "False")
 }
 
 #[cfg(test)]
@@ -115,12 +115,12 @@ mod tests {
     fn deleting_condition_explains_that_the_placement_is_protected() {
         let mut placement = Placement::new("web", Default::default());
         let bindings = [Arc::new(Binding::new("web-east", Default::default()))];
-        assert_eq!(waiting(&placement, &bindings).reason, DELETION_IN_PROGRESS);
-        let protection = (labels::DELETION_PROTECTION.to_owned(), "true".to_owned());
+        assert_eq!(waiting(&placement, &bindings).reason, reasons::REMOVING);
+        let protection = (keys::DELETION_PROTECTION.to_owned(), "true".to_owned());
         placement.annotations_mut().extend([protection]);
         let reported = waiting(&placement, &bindings);
         assert_eq!(reported.reason, DELETION_PROTECTED);
-        for part in ["1 cluster", labels::DELETION_PROTECTION, "Abandon"] {
+        for part in ["1 cluster", keys::DELETION_PROTECTION, "Abandon"] {
             assert!(reported.message.contains(part), "{}", reported.message);
         }
     }
@@ -141,11 +141,8 @@ mod tests {
         let (routine, blocked) = (waits(RemovalWait::Routine), waits(RemovalWait::Blocked));
         let placement = Placement::new("web", Default::default());
         for (bindings, expected) in [
-            (vec![unreported()], DELETION_IN_PROGRESS),
-            (
-                vec![Arc::clone(&routine), unreported()],
-                DELETION_IN_PROGRESS,
-            ),
+            (vec![unreported()], reasons::REMOVING),
+            (vec![Arc::clone(&routine), unreported()], reasons::REMOVING),
             (vec![routine, blocked], "WaitingForClusters"),
         ] {
             assert_eq!(waiting(&placement, &bindings).reason, expected);

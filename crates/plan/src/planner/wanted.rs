@@ -142,7 +142,7 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
     if has_successor(context, run) {
         return RunDisposition::Replaced;
     }
-    if is_catch_up(run) && !context.observed.allows_change(RolloutChange::NewTarget) {
+    if is_catch_up(run) && !observed.allows_change(RolloutChange::NewTarget) {
         return RunDisposition::Finishes;
     }
     let is_replaceable = || {

@@ -243,13 +243,7 @@ impl<'a> NextBinding<'a> {
 
     /// Whether the gates call an update a rollback. A copy that follows another one to an earlier index shares its.
     fn is_rollback(&self, update: &VersionUpdate) -> bool {
-        let index = |snapshot: &str| {
-            self.context
-                .observed
-                .groups
-                .by_name(snapshot)
-                .map(|(index, _)| index)
-        };
+        let index = |snapshot: &str| self.context.observed.groups.index_of(snapshot);
         match (&update.origin, self.cluster.version_before_plan()) {
             (VersionOrigin::Adopted, _) | (VersionOrigin::Inherited, None) => false,
             (VersionOrigin::RollingUpdate(change), _) => *change == RolloutChange::Rollback,

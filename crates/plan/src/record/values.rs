@@ -171,9 +171,7 @@ impl ContentHistory {
     const DIGITS: usize = 16;
 
     fn entry(content: Digest) -> String {
-        let mut text = content.to_string();
-        text.truncate(Self::DIGITS);
-        text
+        content.short(Self::DIGITS)
     }
 
     pub(crate) fn contains(&self, content: Digest) -> bool {
@@ -422,9 +420,7 @@ impl PinnedLabels {
 
     fn version_key(version: Assignment<'_>) -> String {
         let overrides = Vec::from_iter(version.overrides.keys().map(|key| key.to_string()));
-        let mut text = Digest::of_json(&json!([version.snapshot, overrides])).to_string();
-        text.truncate(8);
-        text
+        Digest::of_json(&json!([version.snapshot, overrides])).short(8)
     }
 }
 

@@ -131,9 +131,7 @@ fn listed_hashes(snapshot: &SnapshotMeta) -> impl Iterator<Item = &str> {
 }
 
 pub(crate) fn short_hash(id: &ManifestId) -> String {
-    let mut hash = Digest::of_json(&json!([id.group, id.kind, id.namespace, id.name])).to_string();
-    hash.truncate(HASH_DIGITS);
-    hash
+    Digest::of_json(&json!([id.group, id.kind, id.namespace, id.name])).short(HASH_DIGITS)
 }
 
 #[cfg(test)]

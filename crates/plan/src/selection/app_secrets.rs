@@ -14,9 +14,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
+use windlass_api::division::DEFAULT_PATH;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_render::fields::{annotation, app_of, is_secret, label};
 use windlass_render::manifest::Manifest;
 use windlass_render::manifests_or_self;
@@ -43,16 +44,12 @@ pub fn redundant_namespace(selected: &[Arc<Manifest>]) -> Option<usize> {
 /// The value of [`keys::SECRET_SOURCE`] for the Secret with this name.
 #[must_use]
 pub fn source_label(secret: &str, source: &Value) -> String {
-    format!(
-        "{}{:.20}",
-        label_prefix(secret),
-        Digest::of_json(source).to_string()
-    )
+    label_prefix(secret) + &Digest::of_json(source).short(20)
 }
 
 /// A name can be too long for a label.
 fn label_prefix(secret: &str) -> String {
-    format!("{:.12}-", Digest::of_bytes(secret.as_bytes()).to_string())
+    Digest::of_bytes(secret.as_bytes()).short(12) + "-"
 }
 
 fn secrets(all: &[Arc<Manifest>]) -> impl Iterator<Item = &Arc<Manifest>> {

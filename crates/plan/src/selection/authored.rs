@@ -17,6 +17,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 use windlass_api::PLACEMENT_GROUP;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pods::items;
 
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
@@ -163,10 +164,6 @@ fn envelope_manifests(envelope: &Manifest) -> impl Iterator<Item = &Value> {
 
 fn id_of(object: &Value) -> ManifestId {
     Manifest::of_snapshot(object.clone()).id
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 fn is_core(object: &Value, kind: &str) -> bool {

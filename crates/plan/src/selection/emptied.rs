@@ -14,13 +14,13 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::gitops::LASTING_HINT;
-use windlass_api::labels::DELETION_PROTECTION;
+use windlass_api::registry::keys::{DELETE_HELD, DELETION_PROTECTION};
 use windlass_api::scoped::Placement;
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
-use super::held::{DELETE_HELD, Judge, Sighting, format_first_names};
+use super::held::{Judge, Sighting, format_first_names};
 
 /// Whether what a placement no longer selects still exists on the hub.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,9 +67,7 @@ impl EmptySelectionEdit<'_> {
     fn confirmation_code(&self) -> String {
         let selectors = &self.placement.spec.resource_selectors;
         let basis = json!([self.placement.uid(), self.snapshot, selectors]);
-        let mut code = Digest::of_json(&basis).to_string();
-        code.truncate(8);
-        code
+        Digest::of_json(&basis).short(8)
     }
 
     /// Whether somebody has confirmed the edit.
@@ -109,7 +107,7 @@ impl EmptySelectionEdit<'_> {
 mod tests {
     use serde_json::Value;
     use windlass_api::ObjectKey;
-    use windlass_api::labels::{ADDON, ADDON_VOUCHED};
+    use windlass_api::registry::keys::{ADDON, ADDON_VOUCHED};
 
     use super::*;
     use crate::selection::matcher;

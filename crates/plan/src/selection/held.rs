@@ -21,6 +21,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::placement::{ResourceIdentifier, SelectionScope};
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DELETE_HELD;
 use windlass_api::scoped::{Placement, Snapshot};
 use windlass_api::{ObjectKey, text};
 use windlass_render::fields::app_of;
@@ -32,9 +33,8 @@ use super::chosen::Meta;
 use super::matcher::Term;
 use super::rules::ApiFilter;
 use crate::identifier::{id_of, identifier_in};
+use crate::snapshots::per_object;
 
-/// Annotation on a placement: with the value that its status names, the held objects are deleted on the clusters.
-pub const DELETE_HELD: &str = keys::DELETE_HELD;
 /// Stands for a CRD that was gone before the hub could record its UID. It matches no CRD.
 pub const LOST_DEFINITION: &str = "-";
 /// How many objects a message names for each reason.
@@ -279,17 +279,7 @@ pub fn record_definitions<'a>(part: &mut Snapshot, of: impl Fn(&ManifestId) -> O
 /// The recorded CRD of each object of a part. An annotation that does not match the part is ignored.
 #[must_use]
 pub fn definitions_of(part: &Snapshot) -> Vec<Option<String>> {
-    let count = part.spec.selected_resources.len();
-    let text = part.annotations().get(keys::DEFINITION_UIDS);
-    let uids = text.into_iter().flat_map(|text| text.split(' '));
-    let uids: Vec<_> = uids
-        .map(|uid| (!uid.is_empty()).then(|| uid.to_owned()))
-        .collect();
-    if uids.len() == count {
-        uids
-    } else {
-        vec![None; count]
-    }
+    per_object(part, keys::DEFINITION_UIDS, str::to_owned)
 }
 
 /// The message about held objects; none if there are none, or if somebody has confirmed their deletion. The
@@ -305,9 +295,8 @@ pub fn message(
         .map(|(id, _)| format!("{} {id}", id.group))
         .collect();
     names.sort_unstable();
-    let mut code = Digest::of_json(&json!([placement.uid(), snapshot, names])).to_string();
-    code.truncate(8);
-    let is_confirmed = placement.annotations().get(DELETE_HELD) == Some(&code);
+    let code = Digest::of_json(&json!([placement.uid(), snapshot, names])).short(8);
+    let is_confirmed = placement.annotations().get(keys::DELETE_HELD) == Some(&code);
     (!held.is_empty() && !is_confirmed).then(|| {
         format!(
             "{}. To delete them on the clusters, with all their data, annotate the placement {LASTING_HINT} with \

@@ -6,12 +6,13 @@ use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::placement::ResourceSelectorTerm;
+use windlass_api::registry::keys::{ADDON_VOUCHED, DELETE_HELD};
 use windlass_api::scoped::Placement;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::held::Verdict::{AskDefinition, Goes, Stays};
 use super::held::{
-    DELETE_HELD, Judge, Sighting, Verdict, Why, message, message_while_stuck, went_with_definition,
+    Judge, Sighting, Verdict, Why, message, message_while_stuck, went_with_definition,
 };
 use super::matcher;
 use super::rules::ApiFilter;
@@ -146,7 +147,7 @@ fn envelope_that_an_addon_no_longer_lists_is_dropped() {
     let mut envelope = object(api_version, "ResourceEnvelope", "shop");
     let verdict = |envelope: &Manifest| Case::whole().verdict(envelope, &present("shop"));
     assert_eq!(verdict(&envelope), Stays(Why::Rule));
-    envelope.object["metadata"]["annotations"] = json!({windlass_api::labels::ADDON_VOUCHED: "d"});
+    envelope.object["metadata"]["annotations"] = json!({ADDON_VOUCHED: "d"});
     assert_eq!(verdict(&envelope), Goes);
 }
 

@@ -17,7 +17,8 @@ use serde_json::{Value, json};
 use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
-use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
+use windlass_api::registry::keys::ADDON_VOUCHED;
+use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_render::fields::{annotation, app_of};
 use windlass_render::manifest::Manifest;
 use windlass_render::{ObjectId, manifests_or_self};
@@ -103,9 +104,7 @@ pub fn digest(envelope: &Value) -> String {
         envelope["metadata"]["name"],
         without_nulls(&envelope["data"])
     ]);
-    let mut text = Digest::of_json(&basis).to_string();
-    text.truncate(20);
-    text
+    Digest::of_json(&basis).short(20)
 }
 
 /// Replaces the listed envelopes by the form in which they are placed, and removes the others.
@@ -197,7 +196,7 @@ fn normalize_envelope(envelope: &Manifest, app: &str) -> Manifest {
     match &envelope.id.namespace {
         Some(namespace) => object["metadata"]["namespace"] = namespace.as_str().into(),
         // Whoever may write such an envelope can already grant every right on the clusters.
-        None => object["metadata"]["annotations"] = json!({labels::ADDON_VOUCHED: ""}),
+        None => object["metadata"]["annotations"] = json!({ADDON_VOUCHED: ""}),
     }
     Manifest::of_snapshot(object).made_from(envelope.source.clone())
 }

@@ -16,6 +16,7 @@ use windlass_render::added::{self, AutoCreatedObject};
 use windlass_status::kubefleet::is_namespace;
 
 use super::chosen::{Chosen, Meta};
+use super::sanitise::remove_keys;
 use super::written::{Written, take_off};
 
 /// Annotations that request a CA certificate from a controller. Each cluster has its own CA.
@@ -33,8 +34,6 @@ const RANCHER: [&str; 3] = [
     "lifecycle.cattle.io/",
     "cattle.io/status",
 ];
-/// Annotation on the Secret of a Certificate: the Certificate's name.
-pub const CERTIFICATE: &str = added::CERTIFICATE;
 
 /// Whether an object may contain cluster-specific data from cert-manager, OpenShift or Rancher.
 pub(crate) fn has_any(object: &Value, written: &Written) -> bool {
@@ -50,22 +49,11 @@ pub(crate) fn forget(object: &mut Value, written: &Written) {
     if let Some(map) = object.as_object_mut() {
         take_off(map, &written.by_others);
     }
-    if is_namespace(object) {
-        for field in ["labels", "annotations"] {
-            strip_rancher_metadata(object, field);
-        }
-    }
-}
-
-fn strip_rancher_metadata(object: &mut Value, field: &str) {
-    let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) else {
-        return;
-    };
-    if let Some(names) = metadata.get_mut(field).and_then(Value::as_object_mut) {
-        names.retain(|name, _| !is_rancher_key(name));
-        if names.is_empty() {
-            metadata.remove(field);
-        }
+    if is_namespace(object)
+        && let Some(Value::Object(metadata)) = object.get_mut("metadata")
+    {
+        remove_keys(metadata, "labels", is_rancher_key);
+        remove_keys(metadata, "annotations", is_rancher_key);
     }
 }
 
@@ -131,7 +119,7 @@ impl Certificates {
             Some(AutoCreatedObject::WithLocalTrust) => true,
             Some(AutoCreatedObject::FromSource) => meta
                 .annotations()
-                .get(CERTIFICATE)
+                .get(added::CERTIFICATE)
                 .is_some_and(|name| self.0.contains(&(meta.namespace(), name.clone()))),
             _ => false,
         }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use kube_core::{ApiResource, DynamicObject, GroupVersionKind, ResourceExt};
-use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_render::manifest::ManifestId;
 
@@ -61,7 +60,7 @@ impl ProposedObjects {
 /// Whether an object can come from files at all.
 #[must_use]
 pub fn is_prunable(meta: &Meta) -> bool {
-    ![labels::ADDON, keys::APP]
+    ![keys::ADDON, keys::APP]
         .iter()
         .any(|it| meta.labels().contains_key(*it))
 }

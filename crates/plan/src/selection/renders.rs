@@ -21,7 +21,7 @@ use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::registry::keys;
-use windlass_api::{ObjectKey, finalizers, labels, text};
+use windlass_api::{ObjectKey, finalizers, text};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -29,8 +29,6 @@ use super::error::SelectError;
 
 /// Finalizer of an object that is deleted only after the objects it owns.
 const FOREGROUND: &str = "foregroundDeletion";
-/// Annotation on an envelope from when it is read until it is checked: an Addon owns it.
-pub(crate) const OWNED: &str = keys::ADDON_OWNED;
 
 /// What the status of an Addon lists about its render.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -244,7 +242,7 @@ fn incomplete_render(addon: &str, expected: usize, missing: &[&RenderedEnvelope]
         "Addon {addon}: {} of its {expected} envelopes are selected and up to date; until all are, the placed \
          resources stay as they are. Select them by the label {}{where_}",
         expected - missing.len(),
-        labels::ADDON
+        keys::ADDON
     ))
 }
 
@@ -264,7 +262,7 @@ fn addon_of(manifest: &Manifest) -> Option<&str> {
         .object
         .pointer("/metadata/labels")
         .filter(|_| is_envelope)?;
-    labels.get(labels::ADDON)?.as_str()
+    labels.get(keys::ADDON)?.as_str()
 }
 
 /// Marks an object that was just read if an Addon owns it. Only the metadata shows that.
@@ -273,13 +271,13 @@ pub fn note_owner(object: &mut Value, owners: &[OwnerReference]) {
     let is_addon =
         |owner: &OwnerReference| owner.kind == "Addon" && owner.api_version.starts_with(&group);
     if owners.iter().any(is_addon) {
-        object["metadata"]["annotations"][OWNED] = "true".into();
+        object["metadata"]["annotations"][keys::ADDON_OWNED] = "true".into();
     }
 }
 
 fn is_owned(manifest: &Manifest) -> bool {
     let annotations = manifest.object.pointer("/metadata/annotations");
-    annotations.is_some_and(|annotations| annotations.get(OWNED).is_some())
+    annotations.is_some_and(|annotations| annotations.get(keys::ADDON_OWNED).is_some())
 }
 
 /// The envelope with only the rendered content: labels and annotations that somebody adds, or that change with each
@@ -288,8 +286,8 @@ fn normalize_rendered_envelope(manifest: &Manifest, addon: &str, identity: &Dige
     let mut object = manifest.object.clone();
     object["metadata"] = json!({
         "name": manifest.id.name,
-        "labels": { labels::ADDON: addon },
-        "annotations": { labels::ADDON_VOUCHED: identity.to_string() },
+        "labels": { keys::ADDON: addon },
+        "annotations": { keys::ADDON_VOUCHED: identity.to_string() },
     });
     if let Some(namespace) = &manifest.id.namespace {
         object["metadata"]["namespace"] = namespace.as_str().into();
@@ -304,7 +302,7 @@ pub(crate) fn named<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> Option
     let renders: BTreeSet<String> = manifests
         .filter_map(|manifest| {
             let annotations = manifest.object.pointer("/metadata/annotations")?;
-            let render = annotations.get(labels::ADDON_VOUCHED)?.as_str()?;
+            let render = annotations.get(keys::ADDON_VOUCHED)?.as_str()?;
             Some(format!("{}={render}", addon_of(manifest)?))
         })
         .collect();
@@ -315,6 +313,7 @@ pub(crate) fn named<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> Option
 #[cfg(test)]
 mod tests {
     use super::*;
+    use windlass_api::registry::keys::{ADDON, ADDON_RENDER};
 
     fn envelope(name: &str, addon: Option<&str>, holds: &str) -> Arc<Manifest> {
         let mut object = json!({
@@ -323,7 +322,7 @@ mod tests {
             "data": {"a": holds},
         });
         if let Some(addon) = addon {
-            object["metadata"]["labels"] = json!({labels::ADDON: addon});
+            object["metadata"]["labels"] = json!({ADDON: addon});
             note_owner(&mut object, &[owner("Addon")]);
         }
         Arc::new(Manifest::of_snapshot(object))
@@ -340,7 +339,7 @@ mod tests {
     /// An envelope that has an Addon's label but is not owned by it.
     fn labelled(name: &str, addon: &str) -> Arc<Manifest> {
         let mut object = envelope(name, None, "x").object.clone();
-        object["metadata"]["labels"] = json!({labels::ADDON: addon});
+        object["metadata"]["labels"] = json!({ADDON: addon});
         note_owner(&mut object, &[owner("Something")]);
         Arc::new(Manifest::of_snapshot(object))
     }
@@ -481,7 +480,7 @@ mod tests {
     #[test]
     fn forged_render_annotation_does_not_block_a_placement() {
         let mut object = labelled("planted", "web").object.clone();
-        object["metadata"]["annotations"] = json!({labels::ADDON_RENDER: "d1"});
+        object["metadata"]["annotations"] = json!({ADDON_RENDER: "d1"});
         let planted = Arc::new(Manifest::of_snapshot(object));
         let all = [planted, envelope("own", None, "2")];
         for (what, list) in [
@@ -580,8 +579,8 @@ mod tests {
             let all = vec![Arc::new(Manifest::of_snapshot(object))];
             settle(&ObjectKey::cluster("addon-web"), all, &renders).expect("whole")
         };
-        let plain = settled(json!({labels::ADDON_RENDER: "d1"}));
-        let other = settled(json!({labels::ADDON_RENDER: "d2", "team": "blue"}));
+        let plain = settled(json!({ADDON_RENDER: "d1"}));
+        let other = settled(json!({ADDON_RENDER: "d2", "team": "blue"}));
         assert_eq!(plain[0].digest, other[0].digest);
         assert_eq!(plain[0].object, other[0].object);
     }

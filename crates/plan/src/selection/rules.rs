@@ -59,8 +59,14 @@ enum AllowedKinds {
     Only(Vec<ApiPattern>),
 }
 
+impl Default for AllowedKinds {
+    fn default() -> Self {
+        Self::AllBut(Vec::new())
+    }
+}
+
 /// Which kinds, objects and namespaces can be placed. By default only the built-in exclusions apply.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ApiFilter {
     kinds: AllowedKinds,
     reserved: BTreeSet<String>,
@@ -68,19 +74,6 @@ pub struct ApiFilter {
     confinement: Confinement,
     renders: Renders,
     proposed: Arc<ProposedObjects>,
-}
-
-impl Default for ApiFilter {
-    fn default() -> Self {
-        Self {
-            kinds: AllowedKinds::AllBut(Vec::new()),
-            reserved: BTreeSet::new(),
-            hub_runs_workloads: false,
-            confinement: Confinement::default(),
-            renders: Renders::default(),
-            proposed: Arc::default(),
-        }
-    }
 }
 
 impl ApiFilter {

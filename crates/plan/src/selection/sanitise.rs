@@ -6,7 +6,6 @@ use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_status::kubefleet::is_namespace;
 
-use super::renders::OWNED;
 use super::rules::asks_for_token;
 
 pub(super) const METADATA: [&str; 8] = [
@@ -20,9 +19,9 @@ pub(super) const METADATA: [&str; 8] = [
     "ownerReferences",
 ];
 pub(super) const ANNOTATIONS: [&str; 6] = [
-    OWNED,
+    keys::ADDON_OWNED,
     // Only the hub may set these two, and it does so later.
-    labels::ADDON_VOUCHED,
+    keys::ADDON_VOUCHED,
     keys::AUTHOR_CHECKED,
     labels::KUBECTL_LAST_APPLIED,
     "deployment.kubernetes.io/revision",
@@ -58,8 +57,8 @@ pub fn selected(object: &mut Value) {
         for field in METADATA {
             metadata.remove(field);
         }
-        remove_keys(metadata, "annotations", &ANNOTATIONS);
-        remove_keys(metadata, "labels", &RESTORED);
+        remove_keys(metadata, "annotations", |it| ANNOTATIONS.contains(&it));
+        remove_keys(metadata, "labels", |it| RESTORED.contains(&it));
     }
     let kind = (
         map.get("apiVersion").and_then(Value::as_str),
@@ -73,13 +72,15 @@ pub fn selected(object: &mut Value) {
 }
 
 /// Removes keys from a map field, and the field itself if it is empty afterwards.
-fn remove_keys(parent: &mut Map<String, Value>, field: &str, keys: &[&str]) {
+pub(super) fn remove_keys(
+    parent: &mut Map<String, Value>,
+    field: &str,
+    goes: impl Fn(&str) -> bool,
+) {
     let Some(map) = parent.get_mut(field).and_then(Value::as_object_mut) else {
         return;
     };
-    for key in keys {
-        map.remove(*key);
-    }
+    map.retain(|key, _| !goes(key));
     if map.is_empty() {
         parent.remove(field);
     }
@@ -114,7 +115,7 @@ fn sanitise_job(map: &mut Map<String, Value>) {
         return;
     }
     if let Some(selector) = spec.get_mut("selector").and_then(Value::as_object_mut) {
-        remove_keys(selector, "matchLabels", &CONTROLLER_UIDS);
+        remove_keys(selector, "matchLabels", |it| CONTROLLER_UIDS.contains(&it));
         if selector.is_empty() {
             spec.remove("selector");
         }
@@ -124,7 +125,7 @@ fn sanitise_job(map: &mut Map<String, Value>) {
         .and_then(|t| t.get_mut("metadata"))
         .and_then(Value::as_object_mut);
     if let Some(metadata) = metadata {
-        remove_keys(metadata, "labels", &CONTROLLER_UIDS);
+        remove_keys(metadata, "labels", |it| CONTROLLER_UIDS.contains(&it));
         metadata.remove("creationTimestamp");
     }
 }

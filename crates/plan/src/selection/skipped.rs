@@ -3,7 +3,8 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::GroupVersionKind;
 use windlass_api::names::SERVICE_ACCOUNT;
-use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
+use windlass_api::registry::keys;
+use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_render::added::{self, AutoCreatedObject};
 
 use super::left_out::Reason;
@@ -50,7 +51,7 @@ impl ApiFilter {
             }
             // Credentials of member clusters (docs/development/design.md#cluster-credentials).
             ("", "Secret") => {
-                let cluster = label(meta, labels::CREDENTIALS_CLUSTER);
+                let cluster = label(meta, keys::CLUSTER);
                 (cluster.is_some(), Reason::Credentials)
             }
             ("", "PersistentVolumeClaim") => (self.hub_runs_workloads, Reason::HubWorkloads),

@@ -20,6 +20,8 @@ use serde_json::{Map, Value};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_status::managed_fields::{Fields, is_user_tool, lookup, unite, without};
 
+use super::sanitise::remove_keys;
+
 /// Field managers of Kubernetes' own controllers. Some distributions run them in one program.
 const CONTROLLERS: [&str; 6] = [
     "kube-controller-manager",
@@ -248,7 +250,8 @@ impl Written {
         if let Some(metadata) = map.get_mut("metadata").and_then(Value::as_object_mut) {
             metadata.remove("finalizers");
             if is_claim {
-                strip_volume_annotations(metadata);
+                let is_of_volume = |key: &str| OF_A_VOLUME.iter().any(|it| key.starts_with(it));
+                remove_keys(metadata, "annotations", is_of_volume);
             }
         }
     }
@@ -295,18 +298,6 @@ pub fn is_created_for(owners: &[OwnerReference], is_one: impl Fn(&str) -> bool) 
     owners
         .iter()
         .any(|owner| owner.controller == Some(true) && is_one(&owner.uid))
-}
-
-fn strip_volume_annotations(metadata: &mut Map<String, Value>) {
-    if let Some(annotations) = metadata
-        .get_mut("annotations")
-        .and_then(Value::as_object_mut)
-    {
-        annotations.retain(|key, _| !OF_A_VOLUME.iter().any(|start| key.starts_with(start)));
-        if annotations.is_empty() {
-            metadata.remove("annotations");
-        }
-    }
 }
 
 /// Removes fields from an object. The content of lists stays.

@@ -3,6 +3,7 @@ use serde_json::json;
 use super::*;
 use crate::render::open_envelopes_for_edition;
 use crate::selection::rules::ApiFilter;
+use windlass_api::registry::keys::{ADDON_VOUCHED, DIVIDE_REPLICAS, IGNORE_FIELDS};
 
 const DEPLOYMENT: &str = "apps/v1 Deployment";
 const POOL: &str = "example.com/v1 Pool";
@@ -26,7 +27,7 @@ fn envelope(object: &Value) -> Value {
 
 fn of_addon(object: &Value) -> Value {
     let mut envelope = envelope(object);
-    envelope["metadata"]["annotations"] = json!({windlass_api::labels::ADDON_VOUCHED: "true"});
+    envelope["metadata"]["annotations"] = json!({ADDON_VOUCHED: "true"});
     envelope
 }
 

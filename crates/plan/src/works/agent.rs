@@ -23,13 +23,13 @@ pub mod question;
 pub mod report;
 
 use kube_core::ResourceExt;
-use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::registry::condition_types;
+use windlass_api::registry::keys::CLUSTER_UID;
 use windlass_status::conditions::find;
 
-use crate::cluster::{MEMBER_AGENT, is_push};
+use crate::cluster::MEMBER_AGENT;
 
 /// The program that applies a cluster's Works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl DeliveryKind {
     #[must_use]
     pub fn reported_by(cluster: &MemberCluster) -> Option<Self> {
         // In push mode, the hub itself writes the agent's status.
-        if is_push(cluster) {
+        if cluster.is_push() {
             return Some(Self::Push);
         }
         let agents = cluster.status.as_ref()?.agent_status.as_deref();

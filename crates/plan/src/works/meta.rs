@@ -2,10 +2,9 @@
 //! each binding, so to save memory the hub's own labels and annotations are not stored as maps, and those that nobody
 //! reads are not stored at all.
 
-use std::borrow::Cow;
-
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube_core::{Resource, ResourceExt};
+use kube_core::ResourceExt;
+use kube_derive::Resource;
 use serde::Deserialize;
 use windlass_api::conditions::Status;
 use windlass_api::pull::{ManifestCondition, Work, WorkResourceIdentifier, WorkStatus};
@@ -19,7 +18,8 @@ use super::agent::order::OrderId;
 use super::agent::report::AgentReport;
 
 /// A Work without its spec, as the hub caches it.
-#[derive(Deserialize, Clone, Debug, Default, PartialEq)]
+#[derive(Deserialize, Clone, Debug, Default, PartialEq, Resource)]
+#[resource(inherit = Work, crates(kube_core = "::kube_core"))]
 #[serde(from = "RawWork")]
 pub struct WorkMeta {
     /// Standard metadata.
@@ -70,8 +70,8 @@ impl From<RawWork> for WorkMeta {
 const READ: [&str; 16] = [
     keys::USED_CONFIG,
     keys::PACKED,
-    labels::ANSWER,
-    labels::PAUSED,
+    keys::ANSWER,
+    keys::PAUSED,
     labels::PARENT_SNAPSHOT_INDEX,
     labels::PARENT_BINDING,
     labels::PARENT_PLACEMENT,
@@ -79,15 +79,15 @@ const READ: [&str; 16] = [
     labels::ENVELOPE_KIND,
     labels::ENVELOPE_NAME,
     labels::ENVELOPE_NAMESPACE,
-    labels::WRITTEN,
-    labels::PLACEMENT_UID,
-    labels::WORK_OBJECTS,
-    labels::WORK_NAMESPACES,
-    labels::WORK_IN_NAMESPACES,
+    keys::WRITTEN,
+    keys::PLACEMENT_UID,
+    keys::OBJECTS,
+    keys::NAMESPACES,
+    keys::IN_NAMESPACES,
 ];
 /// Labels and annotations that only others read. The hub sets them with every write.
 const UNREAD: [&str; 4] = [
-    labels::ORDER,
+    keys::ORDER,
     labels::PARENT_SNAPSHOT_NAME,
     labels::PARENT_OVERRIDES_HASH,
     labels::PARENT_CLUSTER_OVERRIDES_HASH,
@@ -96,7 +96,7 @@ const UNREAD: [&str; 4] = [
 impl WorkMeta {
     fn new(metadata: ObjectMeta, status: Option<WorkStatus>, report: Option<Box<str>>) -> Self {
         let desired_state = metadata.annotations.as_ref();
-        let desired_state = desired_state.and_then(|all| OrderId::of(all.get(labels::ORDER)?));
+        let desired_state = desired_state.and_then(|all| OrderId::of(all.get(keys::ORDER)?));
         Self {
             metadata,
             status,
@@ -154,35 +154,6 @@ impl WorkMeta {
         self.ours == other.ours
             && self.metadata.labels == other.metadata.labels
             && self.metadata.annotations == other.metadata.annotations
-    }
-}
-
-impl Resource for WorkMeta {
-    type DynamicType = ();
-    type Scope = kube_core::NamespaceResourceScope;
-
-    fn kind((): &()) -> Cow<'_, str> {
-        Work::kind(&())
-    }
-
-    fn group((): &()) -> Cow<'_, str> {
-        Work::group(&())
-    }
-
-    fn version((): &()) -> Cow<'_, str> {
-        Work::version(&())
-    }
-
-    fn plural((): &()) -> Cow<'_, str> {
-        Work::plural(&())
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
     }
 }
 
@@ -245,7 +216,7 @@ pub fn parent_of(work: &WorkMeta) -> ObjectKey {
     )
 }
 
-/// The value of [`labels::WRITTEN`], which records the generation and digest that the hub wrote.
+/// The value of [`keys::WRITTEN`], which records the generation and digest that the hub wrote.
 #[must_use]
 pub fn written(generation: i64, digest: Digest) -> String {
     format!("{generation}/{digest}")
@@ -255,14 +226,14 @@ pub fn written(generation: i64, digest: Digest) -> String {
 #[must_use]
 pub fn is_current(work: &WorkMeta, digest: Digest) -> bool {
     let generation = work.metadata.generation.unwrap_or_default();
-    work.mark(labels::WRITTEN)
+    work.mark(keys::WRITTEN)
         .is_some_and(|text| text == written(generation, digest))
 }
 
 /// Whether a Work's spec is unchanged since the hub wrote it, whatever its content.
 #[must_use]
 pub fn is_untouched(work: &WorkMeta) -> bool {
-    let generation = work.mark(labels::WRITTEN).and_then(|text| {
+    let generation = work.mark(keys::WRITTEN).and_then(|text| {
         let (generation, _) = text.split_once('/')?;
         generation.parse::<i64>().ok()
     });
@@ -326,7 +297,7 @@ mod tests {
             "labels": { labels::PARENT_BINDING: "b", labels::PARENT_PLACEMENT: "web",
                         labels::PARENT_NAMESPACE: "n", labels::PARENT_SNAPSHOT_INDEX: "7", "theirs": "x" },
             "annotations": { labels::PARENT_SNAPSHOT_NAME: "web-7-snapshot",
-                             labels::WRITTEN: written(3, Digest::of_bytes(b"a")) },
+                             keys::WRITTEN: written(3, Digest::of_bytes(b"a")) },
         } }))
         .unwrap();
         let mut kept = whole.clone();
@@ -355,7 +326,7 @@ mod tests {
         work.metadata.generation = Some(2);
         assert!(!is_current(&work, digest) && !is_untouched(&work));
         work.annotations_mut()
-            .insert(labels::WRITTEN.into(), written(2, digest));
+            .insert(keys::WRITTEN.into(), written(2, digest));
         assert!(is_current(&work, digest) && is_untouched(&work));
         assert!(!is_current(&work, Digest::of_bytes(b"b")));
         work.metadata.generation = Some(3);

@@ -213,7 +213,7 @@ fn belongs_to_binding(work: &WorkMeta, desired: &DesiredWorks) -> bool {
 
 /// Whether a Work was written for an earlier placement of this name.
 fn is_from_earlier_placement(work: &WorkMeta, desired: &DesiredWorks) -> bool {
-    match work.mark(labels::PLACEMENT_UID) {
+    match work.mark(keys::PLACEMENT_UID) {
         Some(uid) => uid != desired.placement_uid,
         // Both times come from the hub's clock.
         None => work.metadata.creation_timestamp < desired.created,
@@ -235,7 +235,7 @@ fn earlier_works(desired: &DesiredWorks, existing: &[Arc<WorkMeta>]) -> BTreeSet
 /// A short hash of a Work's name and content. It is equal on clusters with the same Works.
 fn work_content_hash(work: &WorkMeta) -> String {
     let written = work
-        .mark(labels::WRITTEN)
+        .mark(keys::WRITTEN)
         .and_then(|text| text.split_once('/'));
     let content = match written.filter(|_| is_untouched(work)) {
         Some((_, digest)) => json!([work.name_any(), digest]),
@@ -284,9 +284,7 @@ fn envelope_hash(envelope: &EnvelopeIdentifier) -> String {
 }
 
 fn short_hash(value: &serde_json::Value) -> String {
-    let mut text = Digest::of_json(value).to_string();
-    text.truncate(HASH_DIGITS);
-    text
+    Digest::of_json(value).short(HASH_DIGITS)
 }
 
 /// The envelope that a Work contains, according to its labels.
@@ -319,7 +317,7 @@ pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
     let mut work = build_work_with_packer(desired, item, packs::pack);
     // Nor does a move from KubeFleet's hub change the version that runs.
     let is_inherited = matches!(&item.act, Act::Replace(live)
-        if live.mark(labels::WRITTEN).is_none() && live.mark(labels::PARENT_SNAPSHOT_NAME) == Some(&desired.snapshot));
+        if live.mark(keys::WRITTEN).is_none() && live.mark(labels::PARENT_SNAPSHOT_NAME) == Some(&desired.snapshot));
     if let Some(workload) = work.spec.workload.as_mut().filter(|_| !is_inherited) {
         for RawObject(object) in workload.manifests.iter_mut().flatten() {
             remove_tracking_marks(object);
@@ -343,7 +341,7 @@ pub fn build_work_with_packer(
             // the metadata, so the generation stays. The same is most likely true for a Work that KubeFleet's hub has
             // written.
             let stays = live
-                .mark(labels::WRITTEN)
+                .mark(keys::WRITTEN)
                 .is_none_or(|text| text.ends_with(&item.digest.to_string()) && is_untouched(live));
             (Some(live), if stays { now } else { now + 1 })
         }
@@ -422,7 +420,7 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
         .collect_map()
 }
 
-/// The value of [`labels::WORK_OBJECTS`].
+/// The value of [`keys::OBJECTS`].
 pub(super) fn work_objects_annotation(group: &Group) -> String {
     let ids = group.manifests.iter().map(|manifest| &manifest.id);
     let ids: Vec<_> = ids
@@ -458,11 +456,11 @@ fn annotations_of(
             labels::PARENT_OVERRIDES_HASH,
             desired.overrides_hash.clone(),
         ),
-        (labels::WRITTEN, written),
-        (labels::WORK_OBJECTS, work_objects_annotation(group)),
-        (labels::WORK_IN_NAMESPACES, Vec::from_iter(within).join(",")),
-        (labels::WORK_NAMESPACES, namespaces.join(",")),
-        (labels::PLACEMENT_UID, desired.placement_uid.clone()),
+        (keys::WRITTEN, written),
+        (keys::OBJECTS, work_objects_annotation(group)),
+        (keys::IN_NAMESPACES, Vec::from_iter(within).join(",")),
+        (keys::NAMESPACES, namespaces.join(",")),
+        (keys::PLACEMENT_UID, desired.placement_uid.clone()),
     ]
     .into_iter()
     .map(|(k, v)| (k.to_owned(), v))

@@ -1,5 +1,6 @@
 use proptest::prelude::*;
 use serde_json::json;
+use windlass_api::registry::keys;
 
 use super::*;
 
@@ -67,7 +68,7 @@ impl Server {
                 Act::Keep | Act::Wait => continue,
                 Act::Create => ("create", 1),
                 Act::Replace(live) => {
-                    let written = live.annotations().get(labels::WRITTEN);
+                    let written = live.annotations().get(keys::WRITTEN);
                     let same = written.is_some_and(|w| w.ends_with(&item.digest.to_string()));
                     let grown = i64::from(!(same && is_untouched(live)));
                     ("replace", live.metadata.generation.unwrap() + grown)
@@ -223,10 +224,7 @@ fn works_of_an_earlier_placement_are_taken_over_or_kept() {
         if let Some(writes) = expected {
             assert_eq!(server.execute(&after, &plan).len(), writes, "{about}");
             assert_eq!(server.settle(&after), [""; 0], "{about}");
-            let uids = server
-                .0
-                .values()
-                .map(|work| work.mark(labels::PLACEMENT_UID));
+            let uids = server.0.values().map(|work| work.mark(keys::PLACEMENT_UID));
             assert!(uids.into_iter().all(|uid| uid == Some("v")), "{about}");
         }
     }
@@ -256,7 +254,7 @@ fn work_without_a_placement_uid_is_attributed_by_age() {
     let mut server = Server::default();
     server.settle(&first);
     server.edit("web-work", |work| {
-        work.annotations_mut().remove(labels::PLACEMENT_UID);
+        work.annotations_mut().remove(keys::PLACEMENT_UID);
     });
     assert_eq!(server.settle(&first), [""; 0]);
     let mut changed = desired(key, vec![group(0, None, "2")]);

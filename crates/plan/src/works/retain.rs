@@ -16,6 +16,7 @@ use serde_json::json;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_render::data::{AffectedVolumes, VolumeHolder};
 use windlass_render::deletion::{self, Contents, Rollout, holds_data, is_container, is_workload};
@@ -72,8 +73,7 @@ pub fn losing(desired: &DesiredWorks, plan: &Plan) -> Vec<Arc<WorkMeta>> {
         )),
         Act::Keep | Act::Create | Act::Wait => None,
     });
-    let changed =
-        changed.filter(|(live, objects)| live.mark(labels::WORK_OBJECTS) != Some(objects));
+    let changed = changed.filter(|(live, objects)| live.mark(keys::OBJECTS) != Some(objects));
     changed
         .map(|(live, _)| live)
         // KubeFleet's agent can't have applied what is in a pack.
@@ -272,7 +272,7 @@ pub fn expected_contents<'a, 'b>(
     mut dropped: impl Iterator<Item = &'b Manifest>,
     delivery: DeliveryKind,
 ) -> Contents {
-    let may_cascade = container.object["metadata"]["annotations"][labels::ALLOW_CASCADE] == "true";
+    let may_cascade = container.object["metadata"]["annotations"][keys::ALLOW_CASCADE] == "true";
     let leaves_claims = |manifest: &Manifest| {
         let spec = &manifest.object["spec"];
         let loses_claims = match delivery {
@@ -349,7 +349,7 @@ pub fn may_block_desired_workload(old: &Manifest, desired: &[Arc<Manifest>]) -> 
 /// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.
 #[must_use]
 pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
-    with_annotation(manifest, labels::KEEP, Some("true"))
+    with_annotation(manifest, keys::KEEP, Some("true"))
 }
 
 /// Sets or removes an annotation of a manifest.
@@ -378,7 +378,7 @@ pub fn inhabitant<'a>(
     works.iter().find(|work| {
         // The Works of KubeFleet's hub don't record their namespaces.
         let within = work
-            .mark(labels::WORK_IN_NAMESPACES)
+            .mark(keys::IN_NAMESPACES)
             .or(work.mark(labels::PARENT_NAMESPACE));
         within
             .unwrap_or_default()
@@ -428,7 +428,7 @@ fn has_namespace(work: &WorkMeta, name: &str, if_unrecorded: impl FnOnce() -> bo
             && applied
                 .is_some_and(|applied| applied.reason == ManifestReason::FailedToTakeOver.as_str())
     };
-    let listed = work.mark(labels::WORK_NAMESPACES);
+    let listed = work.mark(keys::NAMESPACES);
     listed.map_or_else(if_unrecorded, |listed| {
         listed.split(',').any(|listed| listed == name)
     }) && work.metadata.deletion_timestamp.is_none()

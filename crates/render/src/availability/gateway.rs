@@ -10,8 +10,9 @@
 use kube_core::DynamicObject;
 use serde_json::Value;
 
-use super::{Availability, UNOBSERVED, items, truncate_message};
+use super::{Availability, UNOBSERVED, truncate_message};
 use crate::manifest::ManifestId;
+use crate::pods::items;
 
 const GROUP: &str = "gateway.networking.k8s.io";
 /// The conditions that are True while a part works.

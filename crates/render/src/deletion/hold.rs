@@ -1,7 +1,8 @@
 //! Why an object stays with its placement for now, and how a status says that.
 
 use jiff::Timestamp;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 
 use crate::data::RetainedObject;
 use crate::manifest::ManifestId;
@@ -65,7 +66,7 @@ impl Hold {
             Self::Protected => format!(
                 "{id}, which is protected; to delete it, with any data in it, remove the annotation {} from the \
                  placement",
-                labels::DELETION_PROTECTION
+                keys::DELETION_PROTECTION
             ),
             Self::NotApplied => format!("{id}, which stays until the new version is applied"),
             Self::NotAvailable => {
@@ -94,7 +95,7 @@ impl Hold {
             Self::Contents(what) => format!(
                 "{id}, which holds {what} that this placement did not create; move it, or delete it if its data is \
                  not needed; to delete {id} with all data in it, annotate it with {}=true",
-                labels::ALLOW_CASCADE
+                keys::ALLOW_CASCADE
             ),
         }
     }

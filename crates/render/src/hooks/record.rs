@@ -13,8 +13,8 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_api::division::DIVIDED_FIELD;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDED_FIELD;
 use windlass_api::work::AppliedWork;
 use windlass_status::digest::Digest;
 

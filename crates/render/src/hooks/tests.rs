@@ -1,5 +1,6 @@
 use serde_json::json;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDED_FIELD;
 
 use super::record::{HookRecord, PriorInstallState, RolloutDirection, manifests_digest};
 use super::*;
@@ -185,10 +186,7 @@ fn order_and_divided_replicas_are_no_new_content() {
         object["spec"]["replicas"] = replicas.into();
         Arc::new(Manifest::of_snapshot(object))
     };
-    let (divided, plain) = (
-        json!({windlass_api::division::DIVIDED_FIELD: "/spec/replicas"}),
-        json!({}),
-    );
+    let (divided, plain) = (json!({DIVIDED_FIELD: "/spec/replicas"}), json!({}));
     let other = manifest("Secret", &plain);
     assert_eq!(
         manifests_digest(&[scaled(1, &divided), Arc::clone(&other)]),

@@ -10,14 +10,13 @@ use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, 
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
 use windlass_status::runs::{
-    clusters_in, describe_emptied_clusters, find_custom_condition, index_used, is_changed_by_run,
-    is_skipped_for_pause,
+    self, clusters_in, describe_emptied_clusters, find_custom_condition, index_used,
+    is_changed_by_run, is_skipped_for_pause,
 };
 
 use super::clusters::RunClusters;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
-use super::stage::fail_stage;
 use super::stamp::{self, ConditionStamp};
 use super::view::{RunInput, RunPlan, RunView};
 use super::walk::{self, StageReconcileResult, is_skipped};
@@ -29,9 +28,9 @@ const JOINED: usize = 1000;
 /// Whether the stages of a run were computed.
 #[must_use]
 pub fn is_initialized(run: &UpdateRun) -> bool {
-    run.status.as_ref().is_some_and(|status| {
-        windlass_status::runs::is(&status.conditions, RunCondition::Initialized)
-    })
+    run.status
+        .as_ref()
+        .is_some_and(|status| runs::is(&status.conditions, RunCondition::Initialized))
 }
 
 /// Whether a run has ended, successfully or not. Nothing about it changes any more.
@@ -304,10 +303,9 @@ fn record_run_verdict(
     }
     let list = &mut status.conditions;
     // While the selection is unknown, the counts are unreliable, so keep the previous message.
-    let is_set =
-        windlass_status::runs::find(list, RunCondition::Progressing).is_some_and(|condition| {
-            condition.status == state.as_str() && condition.reason == reason.as_str()
-        });
+    let is_set = runs::find(list, RunCondition::Progressing).is_some_and(|condition| {
+        condition.status == state.as_str() && condition.reason == reason.as_str()
+    });
     if reconcile.view.is_settled || !is_set {
         reconcile
             .stamp
@@ -329,15 +327,7 @@ pub(super) fn record_run_end(
         }
         Err(message) => {
             back::abort_rollback(stamp, status, &message);
-            for stage in stamp::all_stages(status) {
-                if windlass_status::runs::find(&stage.conditions, RunCondition::Progressing)
-                    .is_some()
-                    && windlass_status::runs::find(&stage.conditions, RunCondition::Succeeded)
-                        .is_none()
-                {
-                    fail_stage(stamp, stage, &message);
-                }
-            }
+            stage::fail_current_stage(stamp, stamp::all_stages(status), &message);
             (Status::False, RunReason::UpdateRunFailed, message)
         }
     };
@@ -511,7 +501,7 @@ fn advance_stages(
         let Some(current) = rest.first_mut() else {
             break;
         };
-        if windlass_status::runs::is(&current.conditions, RunCondition::Succeeded) {
+        if runs::is(&current.conditions, RunCondition::Succeeded) {
             continue;
         }
         verdict = match reconcile.stages.get(at) {

@@ -12,6 +12,7 @@ use windlass_api::run::{
 };
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
+use windlass_status::runs;
 
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::room;
@@ -53,7 +54,7 @@ pub(crate) fn start_rollback(
 /// Whether a cluster of a rollback keeps its version, because it had no other, or is behind the target.
 #[must_use]
 pub fn has_nothing_to_go_back_to(cluster: &ClusterStatus) -> bool {
-    let skipped = windlass_status::runs::find(&cluster.conditions, RunCondition::Skipped);
+    let skipped = runs::find(&cluster.conditions, RunCondition::Skipped);
     skipped.is_some_and(|it| it.reason == RunReason::NothingToGoBackTo.as_str())
 }
 
@@ -94,10 +95,9 @@ pub(crate) fn rollback_entry(
     };
     if previous.resource_snapshot_name.is_none() {
         let message = "The cluster had no version before this run, so it keeps the current one";
-        reconcile.stamp.set(
+        reconcile.stamp.set_true(
             &mut entry.conditions,
             RunCondition::Skipped,
-            Status::True,
             RunReason::NothingToGoBackTo,
             message,
         );
@@ -165,7 +165,7 @@ pub(crate) fn advance_rollback(
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    let why = windlass_status::runs::find(&status.conditions, RunCondition::RolledBack)
+    let why = runs::find(&status.conditions, RunCondition::RolledBack)
         .map(|condition| condition.message.clone())
         .unwrap_or_default();
     let stages = status.stages_status.as_deref().unwrap_or_default();
@@ -274,7 +274,7 @@ fn rollback_summary(status: &UpdateRunStatus) -> String {
 /// Ends an unfinished rollback, because the run ends.
 pub(crate) fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: &str) {
     let list = &mut status.conditions;
-    let Some(open) = windlass_status::runs::find(list, RunCondition::RolledBack)
+    let Some(open) = runs::find(list, RunCondition::RolledBack)
         .filter(|condition| condition.status == Status::Unknown.as_str())
     else {
         return;
@@ -303,7 +303,7 @@ fn check_stages<'a>(
 ) -> Vec<CheckedStage<'a>> {
     let (failures, mut all) = (rollback_failures(), Vec::new());
     for stage in stages {
-        if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded) {
+        if runs::is(&stage.conditions, RunCondition::Succeeded) {
             continue;
         }
         let there = forward.iter().find(|it| it.stage_name == stage.stage_name);
@@ -373,13 +373,7 @@ fn roll_back_stage(
     }
     walk::start_next_clusters(&walk, back, stage, plan, &mut found);
     if found.unfinished == 0 {
-        finish_stage(
-            reconcile.stamp,
-            stage,
-            RunReason::StageUpdatingSucceeded,
-            "",
-        );
-        return RunVerdict::Done;
+        return finish_stage(reconcile.stamp, stage);
     }
     advance_unfinished_stage(reconcile, stage, found, "Clusters are being rolled back")
 }
@@ -391,8 +385,7 @@ fn rollback_blocker(stage: &StageStatus, found: &StageReconcileResult) -> Option
     }
     let first = found.failed.first()?;
     let cluster = stage.clusters.iter().find(|c| c.cluster_name == *first);
-    let condition =
-        cluster.and_then(|c| windlass_status::runs::find(&c.conditions, RunCondition::Succeeded));
+    let condition = cluster.and_then(|c| runs::find(&c.conditions, RunCondition::Succeeded));
     let why = condition.map_or("", |condition| condition.message.as_str());
     Some(format!("cluster {first}: {why}"))
 }

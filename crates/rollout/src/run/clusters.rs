@@ -1,10 +1,12 @@
 //! Which clusters take part in a run, and with which bindings.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::StageStatus;
+use windlass_status::runs;
 
 use super::view::{RunBinding, RunCluster, RunInput, RunView, has_no_version};
 
@@ -58,7 +60,7 @@ impl<'a> RunClusters<'a> {
 
     /// The value of a cluster.
     pub(super) fn get(&self, cluster: &str) -> &'a RunCluster {
-        static ORDINARY: RunCluster = RunCluster::ORDINARY;
+        static ORDINARY: LazyLock<RunCluster> = LazyLock::new(RunCluster::default);
         self.input.clusters.get(cluster).unwrap_or(&ORDINARY)
     }
 
@@ -73,7 +75,7 @@ impl<'a> RunClusters<'a> {
     /// Whether a stage has a finished cluster that is not paused. Its paused ones then say nothing about the version.
     pub(crate) fn has_unpaused_witness(&self, stage: &StageStatus) -> bool {
         stage.clusters.iter().any(|it| {
-            windlass_status::runs::is(&it.conditions, RunCondition::Succeeded)
+            runs::is(&it.conditions, RunCondition::Succeeded)
                 && self.get(&it.cluster_name).paused.is_none()
         })
     }

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 
-use windlass_status::runs::is_changed_by_run;
+use windlass_status::runs::{self, is_changed_by_run};
 
 use super::stamp;
 
@@ -106,12 +106,9 @@ impl RunGates {
 /// The stages whose checks apply to a run now.
 #[must_use]
 pub fn measured_stages(status: &UpdateRunStatus) -> Vec<&StageStatus> {
-    let has_ended =
-        windlass_status::runs::find(&status.conditions, RunCondition::Succeeded).is_some();
+    let has_ended = runs::find(&status.conditions, RunCondition::Succeeded).is_some();
     let stages = status.stages_status.as_deref().unwrap_or_default();
-    let is_current = |stage: &StageStatus| {
-        !windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded)
-    };
+    let is_current = |stage: &StageStatus| !runs::is(&stage.conditions, RunCondition::Succeeded);
     let at = stages.iter().position(is_current);
     let at = at.filter(|_| !has_ended && status.rollback_status.is_none());
     match at.map(|at| stages.split_at(at)) {
@@ -140,7 +137,7 @@ fn stages_to_measure<'a>(
 
 /// Whether the status says that the run has started a cluster, but has not written its binding.
 pub(super) fn is_binding_write_pending(cluster: &ClusterStatus) -> bool {
-    let in_reach = windlass_status::runs::find(&cluster.conditions, RunCondition::InReach);
+    let in_reach = runs::find(&cluster.conditions, RunCondition::InReach);
     in_reach.is_some_and(|it| it.reason == RunReason::BindingUnwritten.as_str())
 }
 
@@ -149,7 +146,7 @@ pub(super) fn is_binding_write_pending(cluster: &ClusterStatus) -> bool {
 pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
     let mut last = None;
     for cluster in &stage.clusters {
-        if !windlass_status::runs::is(&cluster.conditions, RunCondition::Skipped) {
+        if !runs::is(&cluster.conditions, RunCondition::Skipped) {
             let finished = stamp::transition_time(&cluster.conditions, RunCondition::Succeeded)?;
             last = last.max(Some(finished));
         }
@@ -161,8 +158,7 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
 #[must_use]
 pub fn first_change_available_at(stage: &StageStatus) -> Option<Timestamp> {
     let changed = stage.clusters.iter().filter(|it| is_changed_by_run(it));
-    let done =
-        changed.filter(|it| windlass_status::runs::is(&it.conditions, RunCondition::Succeeded));
+    let done = changed.filter(|it| runs::is(&it.conditions, RunCondition::Succeeded));
     done.filter_map(|it| stamp::transition_time(&it.conditions, RunCondition::Succeeded))
         .min()
 }

@@ -4,7 +4,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::runs::stages;
+use windlass_status::runs::{self, stages};
 
 use super::{is_initialized, is_over};
 
@@ -58,7 +58,7 @@ fn has_started(run: &UpdateRun) -> bool {
     let Some(status) = &run.status else {
         return false;
     };
-    let condition = windlass_status::runs::find(&status.conditions, RunCondition::Progressing);
+    let condition = runs::find(&status.conditions, RunCondition::Progressing);
     condition.is_some_and(|condition| condition.reason != RunReason::UpdateRunStopped.as_str())
         || stages(status).any(|stage| stage.start_time.is_some())
 }

@@ -47,7 +47,7 @@ pub(super) fn skip(stamp: ConditionStamp, cluster: &mut ClusterStatus) {
         type_: RunCondition::Skipped.as_str(),
         status: Status::True,
         reason: GateReason::ClusterPaused.as_str(),
-        message: "The cluster is paused, and catches up when it is resumed".to_owned(),
+        message: "The cluster is paused, and catches up when its pause ends".to_owned(),
         observed_generation: stamp.generation,
     };
     conditions::set(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
+use windlass_status::runs;
 
 use super::reconcile::{RunReconcile, RunVerdict};
 use super::stage::{advance_unfinished_stage, finish_stage, mark_stopped};
@@ -18,17 +19,11 @@ pub(crate) fn advance_deletion_stage(
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded) {
+    if runs::is(&stage.conditions, RunCondition::Succeeded) {
         return RunVerdict::Done;
     }
     if stage.clusters.is_empty() {
-        finish_stage(
-            reconcile.stamp,
-            stage,
-            RunReason::StageUpdatingSucceeded,
-            "",
-        );
-        return RunVerdict::Done;
+        return finish_stage(reconcile.stamp, stage);
     }
     // Remove nothing while the selection is unknown.
     let found = if reconcile.view.is_settled {
@@ -40,15 +35,7 @@ pub(crate) fn advance_deletion_stage(
         }
     };
     match (found.unfinished, reconcile.may_begin) {
-        (0, true) => {
-            finish_stage(
-                reconcile.stamp,
-                stage,
-                RunReason::StageUpdatingSucceeded,
-                "",
-            );
-            RunVerdict::Done
-        }
+        (0, true) => finish_stage(reconcile.stamp, stage),
         (0, false) => mark_stopped(reconcile.stamp, stage),
         _ => {
             let doing = "Resources that are no longer placed are being removed";

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::ready::Readiness;
-use windlass_status::runs::{clusters_in, is_changed_by_run, is_skipped_for_pause};
+use windlass_status::runs::{self, clusters_in, is_changed_by_run, is_skipped_for_pause};
 
 use super::clusters::RunParticipation;
 use super::reconcile::RunReconcile;
@@ -18,9 +18,7 @@ pub(super) fn add_to_unfinished_stages(reconcile: &RunReconcile<'_>, status: &mu
     reopen_stages_of_resumed_clusters(reconcile, status);
     let mut listed = clusters_in_run(reconcile, status);
     let stages = status.stages_status.iter_mut().flatten();
-    for stage in
-        stages.filter(|it| !windlass_status::runs::is(&it.conditions, RunCondition::Succeeded))
-    {
+    for stage in stages.filter(|it| !runs::is(&it.conditions, RunCondition::Succeeded)) {
         insert_replacements(reconcile, stage, &mut listed, &|_| true);
         reopen_recovered_clusters(reconcile, stage, true);
         reopen_reused_names(reconcile, stage);
@@ -66,7 +64,7 @@ fn reopen_stages_of_resumed_clusters(reconcile: &RunReconcile<'_>, status: &mut 
         .iter()
         .rposition(|it| it.clusters.iter().any(is_changed_by_run));
     for stage in stages.iter_mut().skip(last_changed.unwrap_or(0)) {
-        if windlass_status::runs::is(&stage.conditions, RunCondition::Succeeded)
+        if runs::is(&stage.conditions, RunCondition::Succeeded)
             && stage.clusters.iter().any(can_catch_up)
         {
             stamp::remove_condition(&mut stage.conditions, RunCondition::Succeeded);
@@ -107,7 +105,7 @@ fn reopen_recovered_clusters(
     is_forward: bool,
 ) {
     for entry in &mut stage.clusters {
-        let skipped = windlass_status::runs::find(&entry.conditions, RunCondition::Skipped);
+        let skipped = runs::find(&entry.conditions, RunCondition::Skipped);
         let has_recovered = skipped
             .is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
             && !reconcile.clusters.get(&entry.cluster_name).is_absent;
@@ -129,9 +127,7 @@ fn reopen_recovered_clusters(
 /// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
 pub(super) fn add_to_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     let stages = status.rollback_status.iter_mut().flatten();
-    for stage in
-        stages.filter(|it| !windlass_status::runs::is(&it.conditions, RunCondition::Succeeded))
-    {
+    for stage in stages.filter(|it| !runs::is(&it.conditions, RunCondition::Succeeded)) {
         reopen_recovered_clusters(reconcile, stage, false);
     }
     let mut listed = clusters_in_run(reconcile, status);

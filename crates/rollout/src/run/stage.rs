@@ -5,13 +5,13 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::{is_changed_by_run, is_skipped_for_pause};
+use windlass_status::runs::{self, is_changed_by_run, is_skipped_for_pause};
 
 use super::clusters::RunParticipation;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::stamp::ConditionStamp;
-use super::threshold::{action_if_exceeded, resolve_int_or_percent};
+use super::threshold::{allowed_failures, resolve_int_or_percent};
 use super::view::{RunBinding, RunPlan, Stability, has_no_version, is_bound_to, version_of};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection, finished_at};
 use super::{paused, room, tasks};
@@ -71,11 +71,11 @@ fn check_failure_threshold(
     total: usize,
     of_what: &str,
 ) -> Option<(String, OnExceeded)> {
-    let then = action_if_exceeded(threshold, failed.len(), total)?;
-    let first = failed.first()?;
-    let cause = windlass_status::runs::find(&first.conditions, RunCondition::Succeeded)?;
+    let allowed = allowed_failures(&threshold.max_failures, total);
+    let first = failed.first().filter(|_| failed.len() > allowed)?;
+    let cause = runs::find(&first.conditions, RunCondition::Succeeded)?;
     let names = text::some_of(failed.iter().map(|it| &it.cluster_name), NAMED);
-    let allowed = super::threshold::allowed_failures(&threshold.max_failures, total);
+
     Some((
         format!(
             "cluster {} failed: {}; {} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
@@ -84,7 +84,7 @@ fn check_failure_threshold(
             failed.len(),
             text::count(total, "cluster")
         ),
-        then,
+        threshold.on_exceeded.unwrap_or_default(),
     ))
 }
 
@@ -231,12 +231,8 @@ fn update_stage_clusters(
 /// Finishes a stage without clusters.
 fn finish_empty_stage(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) -> RunVerdict {
     let message = "No cluster of the placement is in this stage";
-    finish_stage(
-        reconcile.stamp,
-        stage,
-        RunReason::StageUpdatingSkippedNoClusters,
-        message,
-    );
+    let reason = RunReason::StageUpdatingSkippedNoClusters;
+    record_stage_end(reconcile.stamp, stage, Status::True, reason, message);
     RunVerdict::Done
 }
 
@@ -294,11 +290,7 @@ fn advance_after_stage_tasks(
         Ok(tasks) if tasks.len() + checks.len() > 0 => {
             mark_waiting(reconcile.stamp, stage, tasks, checks)
         }
-        Ok(_) => {
-            let reason = RunReason::StageUpdatingSucceeded;
-            finish_stage(reconcile.stamp, stage, reason, "");
-            RunVerdict::Done
-        }
+        Ok(_) => finish_stage(reconcile.stamp, stage),
     }
 }
 
@@ -353,7 +345,7 @@ pub(super) fn fail_stage_with_failed_check(
     stages: &mut [StageStatus],
 ) -> Option<RunVerdict> {
     let (name, why) = reconcile.clusters.input.gates.failed.as_ref()?;
-    fail_current_stage(reconcile.stamp, stages, why);
+    fail_current_stage(reconcile.stamp, stages.iter_mut(), why);
     for stage in stages.iter_mut().filter(|it| it.stage_name == *name) {
         fail_stage(reconcile.stamp, stage, why);
     }
@@ -365,10 +357,14 @@ pub(super) fn fail_stage_with_failed_check(
 }
 
 /// Fails the stage that the run is in.
-pub(super) fn fail_current_stage(stamp: ConditionStamp, stages: &mut [StageStatus], why: &str) {
+pub(super) fn fail_current_stage<'a>(
+    stamp: ConditionStamp,
+    stages: impl IntoIterator<Item = &'a mut StageStatus>,
+    why: &str,
+) {
     for stage in stages {
-        if windlass_status::runs::find(&stage.conditions, RunCondition::Progressing).is_some()
-            && windlass_status::runs::find(&stage.conditions, RunCondition::Succeeded).is_none()
+        if runs::find(&stage.conditions, RunCondition::Progressing).is_some()
+            && runs::find(&stage.conditions, RunCondition::Succeeded).is_none()
         {
             fail_stage(stamp, stage, why);
         }
@@ -385,7 +381,7 @@ fn failure_action(reconcile: &RunReconcile<'_>, config: Option<&StageConfig>) ->
 /// Marks a stage as stopped: nothing is in progress and nothing may start.
 pub(super) fn mark_stopped(stamp: ConditionStamp, stage: &mut StageStatus) -> RunVerdict {
     if stage.start_time.is_some()
-        || windlass_status::runs::find(&stage.conditions, RunCondition::Progressing).is_some()
+        || runs::find(&stage.conditions, RunCondition::Progressing).is_some()
     {
         let reason = RunReason::StageUpdatingStopped;
         set_progressing(stamp, stage, Status::False, reason, "The run is stopped");
@@ -410,13 +406,10 @@ fn set_progressing(
 }
 
 /// Marks a stage as finished.
-pub(super) fn finish_stage(
-    stamp: ConditionStamp,
-    stage: &mut StageStatus,
-    reason: RunReason,
-    message: &str,
-) {
-    record_stage_end(stamp, stage, Status::True, reason, message);
+pub(super) fn finish_stage(stamp: ConditionStamp, stage: &mut StageStatus) -> RunVerdict {
+    let reason = RunReason::StageUpdatingSucceeded;
+    record_stage_end(stamp, stage, Status::True, reason, "");
+    RunVerdict::Done
 }
 
 /// Marks a stage as failed.

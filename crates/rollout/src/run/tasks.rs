@@ -7,7 +7,8 @@ use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::ApprovalRequest;
 use windlass_status::duration;
-use windlass_status::runs::find_custom_condition;
+use windlass_status::duration::saturating_add;
+use windlass_status::runs::{self, find_custom_condition};
 
 use super::stamp::{self, ConditionStamp};
 use super::view::{Ask, MAX_BAKE_TIME, RunPlan, RunView, Stability};
@@ -36,8 +37,7 @@ pub(crate) fn reason_to_skip_all(
         conditions: None,
     };
     check_approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;
-    let approved =
-        windlass_status::runs::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
+    let approved = runs::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
     let message = format!(
         "The rollback skips waiting times and approvals. {}",
         approved.message
@@ -62,10 +62,7 @@ pub(crate) fn skip_unfinished_tasks(
             RunCondition::ApprovalRequestApproved,
             RunCondition::WaitTimeElapsed,
         ];
-        if !done
-            .iter()
-            .any(|type_| windlass_status::runs::is(&task.conditions, *type_))
-        {
+        if !done.iter().any(|type_| runs::is(&task.conditions, *type_)) {
             let reason = RunReason::UpdateRunRollingBack;
             stamp.set_true(&mut task.conditions, RunCondition::Skipped, reason, why);
         }
@@ -134,9 +131,7 @@ fn check_timed_wait(
     finished: &FinishedClusters,
     plan: &mut RunPlan,
 ) -> Option<String> {
-    if windlass_status::runs::is(&task.conditions, RunCondition::WaitTimeElapsed)
-        || is_skipped(task)
-    {
+    if runs::is(&task.conditions, RunCondition::WaitTimeElapsed) || is_skipped(task) {
         return None;
     }
     let tasks = config.after_stage_tasks.as_deref().unwrap_or_default();
@@ -145,7 +140,7 @@ fn check_timed_wait(
         .find(|task| task.type_ == TaskType::TimedWait)
         .and_then(|task| task.wait_time.as_deref());
     let length = text.and_then(duration::parse).unwrap_or_default();
-    let until = finished.at.checked_add(length).unwrap_or(Timestamp::MAX);
+    let until = saturating_add(finished.at, length);
     if until > stamp.now {
         plan.requeue_at(until);
         let until = Timestamp::from_second(until.as_second()).unwrap_or(until);
@@ -166,12 +161,11 @@ fn check_timed_wait(
         }
         Some((Stability::Stable, _)) | None => {}
     }
-    stamp.set(
+    stamp.set_true(
         &mut task.conditions,
         RunCondition::WaitTimeElapsed,
-        Status::True,
         RunReason::AfterStageTaskWaitTimeElapsed,
-        format!("{} have passed", duration::show(length)),
+        &format!("{} have passed", duration::show(length)),
     );
     None
 }
@@ -184,9 +178,7 @@ fn check_approval(
     before: bool,
     plan: &mut RunPlan,
 ) -> Result<Option<String>, String> {
-    if windlass_status::runs::is(&task.conditions, RunCondition::ApprovalRequestApproved)
-        || is_skipped(task)
-    {
+    if runs::is(&task.conditions, RunCondition::ApprovalRequestApproved) || is_skipped(task) {
         return Ok(None);
     }
     let run = view.run.metadata.name.as_deref().unwrap_or_default();
@@ -224,29 +216,27 @@ fn check_approval(
                 if !accepted {
                     plan.accept.push(name.clone());
                 }
-                stamp.set(
+                stamp.set_true(
                     &mut task.conditions,
                     RunCondition::ApprovalRequestApproved,
-                    Status::True,
                     RunReason::StageTaskApprovalRequestApproved,
-                    approval_message(request),
+                    &approval_message(request),
                 );
                 return Ok(None);
             }
         }
     }
-    stamp.set(
+    stamp.set_true(
         &mut task.conditions,
         RunCondition::ApprovalRequestCreated,
-        Status::True,
         RunReason::StageTaskApprovalRequestCreated,
-        format!("Approval request {name} waits for an answer"),
+        &format!("Approval request {name} waits for an answer"),
     );
     waits
 }
 
 fn is_skipped(task: &TaskStatus) -> bool {
-    windlass_status::runs::is(&task.conditions, RunCondition::Skipped)
+    runs::is(&task.conditions, RunCondition::Skipped)
 }
 
 /// Name of a stage's approval request.
@@ -274,7 +264,7 @@ fn is_from_earlier_run(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
 fn approval_state(request: &ApprovalRequest) -> Option<bool> {
     let conditions = &request.status.as_ref()?.conditions;
     let holds = |type_| {
-        windlass_status::runs::find(conditions, type_).is_some_and(|condition| {
+        runs::find(conditions, type_).is_some_and(|condition| {
             let about = condition.observed_generation;
             condition.status == Status::True.as_str()
                 && (about.is_none() || about == request.metadata.generation)

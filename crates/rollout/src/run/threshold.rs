@@ -5,10 +5,11 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::Condition;
 use windlass_api::conditions::{BindingReason, Status};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_api::run::{FailureKind, FailureThreshold, OnExceeded};
+use windlass_api::run::{FailureKind, FailureThreshold};
 use windlass_status::defaults::Amount;
+use windlass_status::duration;
+use windlass_status::duration::saturating_add;
 use windlass_status::ready::Readiness;
-use windlass_status::{duration, health_rules};
 
 use super::view::RunBinding;
 
@@ -89,13 +90,13 @@ pub(crate) fn assess_cluster_update(
     let failure = binding.why.filter(|why| is_terminal_failure(why));
     if let Some(failure) = failure {
         let began = failure.last_transition_time.0.max(since);
-        return match began.checked_add(SETTLES).unwrap_or(Timestamp::MAX) {
+        return match saturating_add(began, SETTLES) {
             settled if settled > now => ClusterUpdateState::Going(Some(settled)),
             _ => ClusterUpdateState::Failed(failure.message.clone()),
         };
     }
     let after = unavailability_timeout(threshold);
-    let at = since.checked_add(after).unwrap_or(Timestamp::MAX);
+    let at = saturating_add(since, after);
     if at > now {
         return ClusterUpdateState::Going(Some(at));
     }
@@ -120,7 +121,7 @@ pub(crate) fn unavailability_timeout(threshold: &FailureThreshold) -> SignedDura
 
 /// Whether a health rule reports a failure from which the object will not recover.
 pub(crate) fn is_terminal_failure(why: &Condition) -> bool {
-    why.type_ == health_rules::FAILED && why.reason == reasons::FINAL_FAILURE
+    why.type_ == condition_types::HEALTH_RULE_FAILED && why.reason == reasons::FINAL_FAILURE
 }
 
 /// When a failure starts to count. After a single lost answer, the hub retries within a second or two. This must not
@@ -131,7 +132,7 @@ fn failure_grace_end(binding: &RunBinding<'_>, kind: FailureKind, begun: Timesta
         return Timestamp::MIN;
     };
     let since = why.last_transition_time.0.max(begun);
-    since.checked_add(SETTLES).unwrap_or(Timestamp::MAX)
+    saturating_add(since, SETTLES)
 }
 
 /// A failure that ends a slow delivery must last as long as any other. A time in the future comes from an agent's clock.
@@ -158,16 +159,6 @@ pub(crate) fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
         Some(why) => &why.reason,
         None => "the cluster has not reported yet",
     }
-}
-
-/// The action to take if `failed` of `total` clusters have failed; none if the threshold allows that many.
-pub(crate) fn action_if_exceeded(
-    threshold: &FailureThreshold,
-    failed: usize,
-    total: usize,
-) -> Option<OnExceeded> {
-    (failed > allowed_failures(&threshold.max_failures, total))
-        .then(|| threshold.on_exceeded.unwrap_or_default())
 }
 
 /// How many of `total` may fail. A percentage is rounded down.

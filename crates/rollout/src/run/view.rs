@@ -43,7 +43,7 @@ pub struct RunView<'a> {
 /// What a run must know besides its [`RunView`].
 #[derive(Clone, Debug, Default)]
 pub struct RunInput<'a> {
-    /// One value per cluster. A cluster without an entry is [`RunCluster::ORDINARY`].
+    /// One value per cluster. A cluster without an entry has the default.
     pub clusters: BTreeMap<&'a str, RunCluster>,
     /// A sentence about the clusters in progress that report a problem.
     pub blocked: Option<String>,
@@ -66,12 +66,13 @@ pub struct RunInput<'a> {
 impl<'a> RunInput<'a> {
     /// The value of a cluster, to change it.
     pub fn cluster_mut(&mut self, name: &'a str) -> &mut RunCluster {
-        self.clusters.entry(name).or_insert(RunCluster::ORDINARY)
+        self.clusters.entry(name).or_default()
     }
 }
 
-/// What a run must know about a cluster besides the spec of its binding.
-#[derive(Clone, Debug, PartialEq)]
+/// What a run must know about a cluster besides the spec of its binding. By default, the binding shows all that a run
+/// must do.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct RunCluster {
     /// What it waits for before it gets the run's version.
     pub update_wait: Option<Wait>,
@@ -120,32 +121,6 @@ pub struct RunCluster {
 }
 
 impl RunCluster {
-    /// A cluster whose binding shows all that a run must do.
-    pub const ORDINARY: Self = Self {
-        update_wait: None,
-        removal_wait: None,
-        is_unchanged: false,
-        is_relabelled: false,
-        is_relabelled_back: false,
-        rollback_version: None,
-        is_left_behind: false,
-        keeps_unknown_version: false,
-        is_failing: false,
-        unapplied_since: None,
-        unavailable: None,
-        stability: Stability::Stable,
-        reports_since: None,
-        is_replaced: false,
-        replacement: None,
-        is_updated_replacement: false,
-        is_absent: false,
-        lacks_replicas: false,
-        is_draining: false,
-        lacks_replacement: false,
-        is_protected: false,
-        paused: None,
-    };
-
     /// Whether a run passes over it because it is paused.
     pub(super) fn is_passed_over(&self, is_forward: bool) -> bool {
         let paused = self.paused.as_ref();
@@ -158,9 +133,10 @@ impl RunCluster {
 pub const MAX_BAKE_TIME: SignedDuration = SignedDuration::from_secs(60);
 
 /// How long a cluster has been available without interruption. A greater value is worse.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stability {
     /// For at least [`MAX_BAKE_TIME`], as far as the hub knows.
+    #[default]
     Stable,
     AvailableSince(Timestamp),
     Unavailable,

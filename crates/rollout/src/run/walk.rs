@@ -8,7 +8,9 @@ use windlass_api::registry::reasons;
 use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
+use windlass_status::duration::saturating_add;
 use windlass_status::ready::Readiness;
+use windlass_status::runs;
 
 use super::clusters::{RunClusters, RunParticipation};
 use super::gates::Wait;
@@ -309,7 +311,7 @@ fn apply_retry_grace_period(
     since: Timestamp,
     now: Timestamp,
 ) -> ClusterUpdateState {
-    let until = since.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX);
+    let until = saturating_add(since, TRIED_AGAIN);
     match judged {
         ClusterUpdateState::Failed(_) if cluster.previous.is_none() && until > now => {
             ClusterUpdateState::Going(Some(until))
@@ -329,7 +331,7 @@ fn set_in_reach_condition(
     let begun = stamp::transition_time(list, RunCondition::Started).unwrap_or(walk.stamp.now);
     let (how, reason) = match out {
         Some(reason) => (Status::False, reason),
-        None if windlass_status::runs::find(list, RunCondition::InReach).is_none() => return begun,
+        None if runs::find(list, RunCondition::InReach).is_none() => return begun,
         None => (Status::True, RunReason::ClusterInReach),
     };
     walk.stamp.set(list, RunCondition::InReach, how, reason, "");
@@ -388,7 +390,7 @@ fn start_cluster(
         plan.moves.push(Move::new(binding, way.version(cluster)));
     } else if let Readiness::Failed(_) = binding.readiness {
         // The cluster has already failed with this version, and may not report again.
-        plan.requeue_at(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
+        plan.requeue_at(saturating_add(now, TRIED_AGAIN));
     }
     mark_started(walk.stamp, cluster);
     if !has && walk.is_forward && walk.clusters.get(&cluster.cluster_name).is_unchanged {
@@ -424,7 +426,7 @@ fn report_stuck_after(
 ) {
     let since =
         stamp::transition_time(&cluster.conditions, RunCondition::Started).unwrap_or(stamp.now);
-    let at = since.checked_add(limit).unwrap_or(Timestamp::MAX);
+    let at = saturating_add(since, limit);
     if at <= stamp.now {
         let stuck = (cluster.cluster_name.clone(), why.to_owned());
         found.stuck.push(stuck);
@@ -434,28 +436,27 @@ fn report_stuck_after(
 }
 
 pub(crate) fn stuck_at(since: Timestamp) -> Timestamp {
-    since.checked_add(STUCK_AFTER).unwrap_or(Timestamp::MAX)
+    saturating_add(since, STUCK_AFTER)
 }
 
 /// Whether a cluster was started.
 pub(crate) fn is_started(cluster: &ClusterStatus) -> bool {
-    windlass_status::runs::is(&cluster.conditions, RunCondition::Started)
+    runs::is(&cluster.conditions, RunCondition::Started)
 }
 
 /// Whether a cluster has neither finished nor failed, and was not skipped.
 pub(crate) fn is_unfinished(cluster: &ClusterStatus) -> bool {
-    windlass_status::runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
-        && !is_skipped(cluster)
+    runs::find(&cluster.conditions, RunCondition::Succeeded).is_none() && !is_skipped(cluster)
 }
 
 /// Whether a cluster was skipped.
 pub(crate) fn is_skipped(cluster: &ClusterStatus) -> bool {
-    windlass_status::runs::is(&cluster.conditions, RunCondition::Skipped)
+    runs::is(&cluster.conditions, RunCondition::Skipped)
 }
 
 /// Whether a cluster has the run's version.
 pub(crate) fn is_done(cluster: &ClusterStatus) -> bool {
-    windlass_status::runs::is(&cluster.conditions, RunCondition::Succeeded)
+    runs::is(&cluster.conditions, RunCondition::Succeeded)
 }
 
 /// Whether a cluster has failed.

@@ -1,7 +1,5 @@
 //! Why an object is in progress or failed.
 
-use std::fmt;
-
 macro_rules! reasons {
     ($($(#[$meta:meta])* $variant:ident = $text:literal,)*) => {
         /// Why an object is in progress or failed, with the library's names.
@@ -78,10 +76,4 @@ reasons! {
     JobNotStarted = "JobNotStarted",
     /// The CustomResourceDefinition is not established yet.
     Installing = "Installing",
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
 }

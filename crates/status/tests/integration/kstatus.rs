@@ -56,7 +56,7 @@ fn recorded(verdict: &Value) -> (String, String) {
 
 fn ours(object: &Value) -> (String, String) {
     let verdict = compute(object, now());
-    let reason = verdict.reason.map(|reason| reason.to_string());
+    let reason = verdict.reason.map(|reason| reason.as_str().to_owned());
     (verdict.status.to_string(), reason.unwrap_or_default())
 }
 

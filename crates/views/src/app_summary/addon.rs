@@ -12,13 +12,11 @@ use windlass_api::scoped::Placement;
 use windlass_status::conditions::{find, is_true};
 
 use super::since::Since;
-use super::{AppState, AppSummary, ClusterEvidence, clusters, extent, note_lines, with_entries};
+use super::{AppState, AppSummary, ClusterEvidence, with_clusters};
 use crate::addon::{clock, printed_message, running_version};
 use crate::groups::table_with_details;
-use crate::overview::{Badge, ClusterContext};
-use crate::placement::warning_lines;
 use crate::table::{age, cells, line};
-use crate::tone::Tone;
+use crate::tone::{Badge, Tone};
 
 /// What an Addon waits for in vain until a user acts.
 const ADDON_DEAD_ENDS: [&str; 3] = [
@@ -27,7 +25,7 @@ const ADDON_DEAD_ENDS: [&str; 3] = [
     reasons::PLACEMENT_NOT_FOUND,
 ];
 
-pub(crate) fn addon_conditions(addon: &Addon) -> &[Condition] {
+pub fn addon_conditions(addon: &Addon) -> &[Condition] {
     let status = addon.status.as_ref();
     status
         .and_then(|it| it.conditions.as_deref())
@@ -115,9 +113,6 @@ fn chart(addon: &Addon) -> String {
 fn message(addon: &Addon, now: Timestamp) -> String {
     let why = ready(addon).filter(|it| it.status != "True");
     let why = why.map_or("", |it| printed_message(addon, it));
-    // The reader of a status needs no advice to read it.
-    let hint = format!("; see windlass status {}", addon.name_any());
-    let why = why.strip_suffix(&hint).unwrap_or(why);
     let deadline = clock(addon).and_then(|it| it.ends.deadline());
     line(&match deadline.filter(|it| *it > now) {
         Some(at) if !why.is_empty() => format!("{why} (times out in {})", age(now, at)),
@@ -144,20 +139,8 @@ pub fn of_addon(
             is_abridged: false,
         };
     };
-    let (placed, context) = (with_entries(placement, evidence), ClusterContext::default());
-    let overview = placed.overview(&context);
-    text += &format!("{}\n", extent(&overview));
-    text += &warning_lines(placement);
-    text += &note_lines(
-        placement,
-        &[&message, &AppState::of(placement).message],
-        evidence,
-    );
-    let table = clusters::table(&overview, evidence, now);
-    AppSummary {
-        text: text + &table.text,
-        ..table
-    }
+    let messages = [&*message, &AppState::of(placement).message];
+    with_clusters(text, placement, &messages, evidence, now)
 }
 
 #[must_use]

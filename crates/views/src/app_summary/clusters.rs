@@ -72,7 +72,7 @@ pub(super) fn table(
 
 impl GroupTable<'_> {
     fn news(&self, on: &ClusterCopyView<'_>) -> CopyNews {
-        let entry = on.view.entry;
+        let entry = on.entry;
         let mut details = Vec::from_iter(cluster_details(entry));
         if is_change_pending(entry) {
             details.push("waits for changed overrides or a changed apply strategy".to_owned());
@@ -144,7 +144,7 @@ impl GroupTable<'_> {
     /// How long the first of these clusters has been in its state.
     fn age_cell(&self, clusters: &[String]) -> String {
         let times = clusters.iter().filter_map(|name| {
-            let entry = self.by_name.get(name.as_str())?.view.entry;
+            let entry = self.by_name.get(name.as_str())?.entry;
             let shown = mark_of(entry).or_else(|| cluster_summary_condition(entry))?;
             Some(shown.last_transition_time.0)
         });

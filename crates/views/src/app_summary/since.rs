@@ -5,8 +5,8 @@ use kube_core::ObjectMeta;
 use windlass_aggregator::readiness::State;
 use windlass_api::Condition;
 
-use crate::overview::Badge;
 use crate::table::age;
+use crate::tone::Badge;
 
 /// A condition keeps its time while only its reason changes. So nothing records when a state such as Blocked or Rolled
 /// back began.

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde::{Serialize, Serializer};
 use windlass_api::ObjectKey;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
 use windlass_api::placement::VersionStatus;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
@@ -70,8 +70,8 @@ impl AppCopy {
     }
 
     /// The copy of which only its binding tells.
-    fn unlisted(app: AppIdentity, binding: &Binding, why: &str) -> Self {
-        let retained = retention::message(&[Arc::new(binding.clone())]);
+    fn unlisted(app: AppIdentity, binding: &Arc<Binding>, why: &str) -> Self {
+        let retained = retention::message(std::slice::from_ref(binding));
         let (state, message) = match retained.filter(|_| is_only_retaining_data(binding)) {
             Some(retained) => (CopyState::Leaving, retained),
             None => (CopyState::Unknown, why.to_owned()),
@@ -113,11 +113,11 @@ pub(super) fn on_cluster(
         context,
         names,
     };
-    let mut bindings: BTreeMap<ObjectKey, Vec<Binding>> = BTreeMap::new();
-    let all = objects.bindings.iter().map(Arc::as_ref);
+    let mut bindings: BTreeMap<ObjectKey, Vec<Arc<Binding>>> = BTreeMap::new();
+    let all = objects.bindings.iter();
     for binding in all.filter(|it| it.spec.target_cluster == name) {
-        if let Some(key) = placement_of(binding) {
-            bindings.entry(key).or_default().push(binding.clone());
+        if let Some(key) = placement_of(&**binding) {
+            bindings.entry(key).or_default().push(Arc::clone(binding));
         }
     }
     let mut all = Vec::from_iter(objects.placements.iter().filter_map(|placement| {
@@ -126,8 +126,11 @@ pub(super) fn on_cluster(
     }));
     all.extend(bindings.iter().filter_map(|(key, bindings)| {
         let why = "Its placement doesn't exist, or can't be read";
-        let binding = &bindings.first()?;
-        Some(AppCopy::unlisted(AppIdentity::of_key(key), binding, why))
+        Some(AppCopy::unlisted(
+            AppIdentity::of_key(key),
+            bindings.first()?,
+            why,
+        ))
     }));
     all.stable_sort_by_key(|it| {
         (
@@ -140,20 +143,20 @@ pub(super) fn on_cluster(
 }
 
 impl ViewedCluster<'_> {
-    fn copy_of(&self, placement: &Placement, bindings: &[Binding]) -> Option<AppCopy> {
+    fn copy_of(&self, placement: &Placement, bindings: &[Arc<Binding>]) -> Option<AppCopy> {
         let mut listed = entries(placement).iter();
         if bindings.is_empty() && !listed.any(|it| it.cluster_name.as_deref() == Some(self.name)) {
             return None;
         }
         let app = AppIdentity::of(placement);
-        let shared = Vec::from_iter(bindings.iter().map(|it| Arc::new(it.clone())));
-        let placed = apps::join(placement, &shared, self.objects);
+        let placed = apps::join(placement, bindings, self.objects);
         let overview = placed.overview(self.context);
         let Some(here) = overview.clusters.iter().find(|it| it.name == self.name) else {
             let why = "The hub has not reported its state yet";
-            return Some(AppCopy::unlisted(app, shared.first()?, why));
+            return Some(AppCopy::unlisted(app, bindings.first()?, why));
         };
-        let running = running::by_cluster(placement.versions(), bindings).remove(self.name);
+        let running = running::by_cluster(placement.versions(), bindings.iter().map(Arc::as_ref))
+            .remove(self.name);
         let version = match &running {
             Some(running) => Some(running.version.index),
             None => here
@@ -166,7 +169,7 @@ impl ViewedCluster<'_> {
             let name = self.names.of_addon(&addon.name_any());
             format!("The Addon gets no new version; to see why: windlass status {name}")
         });
-        let own = self.cause(&overview, here, &shared);
+        let own = self.cause(&overview, here, bindings);
         let messages = Vec::from_iter(own.into_iter().chain(faults));
         let mut addons = Vec::from_iter(addons.iter().map(|it| it.name_any()));
         addons.retain(|it| AppIdentity::of_addon(it.clone()) != app);
@@ -285,7 +288,7 @@ fn brief_run(overview: &Overview<'_>) -> Option<String> {
 
 /// What a cluster says about an app that is not available there.
 pub(super) fn reported_cause(copy: &ClusterCopyView<'_>) -> Option<String> {
-    let entry = copy.view.entry;
+    let entry = copy.entry;
     let failing = find(entry.conditions.as_deref()?, WORKLOAD_FAILING);
     let open = cluster_summary_condition(entry).filter(|it| it.status != "True");
     let cause = open.or(failing).filter(|it| !it.message.is_empty());

@@ -11,7 +11,7 @@
 
 use kube_core::ResourceExt;
 use serde::{Serialize, Serializer};
-use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::readiness::State;
 use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
@@ -24,10 +24,10 @@ use super::copies::reported_cause;
 use super::{FleetObjects, FleetSubject};
 use crate::addon::printed_message;
 use crate::app_summary::{AppState, addon_badge, addon_conditions, addon_fault, is_dead_end};
-use crate::overview::{Badge, ClusterContext, CopyState, Overview};
-use crate::placement::of_placement;
+use crate::overview::{ClusterContext, CopyState, Overview};
+use crate::placement::{of_placement, readiness};
 use crate::run::{newest_first, view};
-use crate::tone::Tone;
+use crate::tone::{Badge, Tone};
 
 /// How many clusters a message names.
 const NAMED: usize = 3;
@@ -139,10 +139,8 @@ fn trouble(overview: &Overview<'_>) -> Option<String> {
         let held = of_placement(placement).filter(|it| holds.contains(&&*it.reason))?;
         return Some(held.message.clone());
     }
-    let readiness = match Readiness::reported(placement) {
-        Some(reported) => reported,
-        None => Readiness::of(placement, placement.status.as_ref()?),
-    };
+    placement.status.as_ref()?;
+    let readiness = readiness(placement);
     let with = |state| Vec::from_iter(overview.clusters.iter().filter(|it| it.state == state));
     let (failed, silent) = (with(CopyState::Failed), with(CopyState::Unreachable));
     if let Some(first) = failed.first() {

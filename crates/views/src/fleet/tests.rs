@@ -1,5 +1,6 @@
 use serde_json::{Value, json};
 use windlass_api::labels;
+use windlass_api::registry::keys;
 
 use super::*;
 use crate::placement_list;
@@ -152,12 +153,7 @@ fn a_cluster_is_unhealthy_if_it_cannot_run_apps() {
         ("Healthy=False", json!({}), "Unreachable", true),
         ("Healthy=Unknown", json!({}), "Unreachable", true),
         ("Healthy Serving=False", json!({}), "NoNodes", true),
-        (
-            "Healthy",
-            annotated(windlass_api::moves::LOST),
-            "Lost",
-            true,
-        ),
+        ("Healthy", annotated(keys::LOST), "Lost", true),
         ("", created("00:09:00"), "Joining", false),
         ("", created("00:00:00"), "Joining", true),
     ] {
@@ -214,7 +210,7 @@ api   2         -          Ready
 #[test]
 fn an_addon_appears_on_a_cluster_under_its_own_name() {
     let mut placed = Arc::unwrap_or_clone(app("addon-dns", "Ready", "2", "Available"));
-    placed.metadata.labels = Some([(labels::ADDON.to_owned(), "dns".to_owned())].into());
+    placed.metadata.labels = Some([(keys::ADDON.to_owned(), "dns".to_owned())].into());
     let versions = json!([{ "index": 2, "chartVersion": "1.1.0", "clusters": 1, "started": 1 }]);
     placed.status.get_or_insert_default().versions = serde_json::from_value(versions).unwrap();
     let objects = FleetObjects {

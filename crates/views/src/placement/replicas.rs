@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
 use windlass_api::binding::BindingState;
-use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
 use windlass_plan::binding_status::replicas::Reported;
@@ -34,7 +34,7 @@ struct WorkloadReplicaCounts {
 /// Whether the status of a placement says that its bindings may have counts.
 #[must_use]
 pub fn is_divided(placement: &Placement) -> bool {
-    find(super::conditions(placement), REPLICAS_DIVIDED).is_some()
+    find(placement.conditions(), REPLICAS_DIVIDED).is_some()
 }
 
 impl Replicas {
@@ -46,11 +46,8 @@ impl Replicas {
         placement: &Placement,
         bindings: impl IntoIterator<Item = &'a Binding>,
     ) -> Self {
-        let entries = placement
-            .status
+        let silent = super::entries(placement)
             .iter()
-            .flat_map(|it| it.placement_statuses.iter().flatten());
-        let silent = entries
             .filter(|it| mark_of(it).is_some())
             .filter_map(|it| it.cluster_name.as_deref());
         let silent = BTreeSet::from_iter(silent);
@@ -64,9 +61,7 @@ impl Replicas {
             let reported =
                 Reported::of(binding).filter(|_| !silent.contains(&*binding.spec.target_cluster));
             for (key, share) in shares.workloads {
-                let available = reported
-                    .as_ref()
-                    .and_then(|it| it.get(&key)?.running.available);
+                let available = reported.as_ref().and_then(|it| it.get(&key)?.available);
                 let (workload, count) = (all.entry(key).or_default(), u64::from(share.count));
                 workload.sum += count;
                 if record::FAILED_OVER.is_set(binding) {
@@ -165,12 +160,11 @@ impl WorkloadReplicaCounts {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_api::division::REPLICAS;
-    use windlass_api::moves::FAILED_OVER;
 
     use super::*;
     use crate::placement::of_clusters;
     use crate::testing::placements::{condition, rolling};
+    use windlass_api::registry::keys::{FAILED_OVER, REPLICAS};
 
     fn binding(cluster: &str, count: u32, state: BindingState, mark: &str) -> Binding {
         let record =

@@ -33,7 +33,7 @@ pub struct RetainedObjectRow {
 #[must_use]
 pub fn condition(placement: &Placement) -> Option<&Condition> {
     let type_ = placement_data_retained(Scope::of(placement));
-    find(super::conditions(placement), type_)
+    find(placement.conditions(), type_)
 }
 
 /// The retained objects according to a placement's bindings. The next deadline comes first.

@@ -1,9 +1,9 @@
 //! What a placement's status says about a rollback.
 
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::Condition;
 use windlass_api::registry::reasons;
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::scoped::Placement;
 use windlass_status::decisions::rollback_condition;
 

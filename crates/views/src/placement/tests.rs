@@ -12,12 +12,12 @@ fn now() -> Timestamp {
 fn list_shows_one_row_per_placement() {
     let list = [placement("new", &json!({})), rolling()];
     let expected = "\
-PLACEMENT   VERSION   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
-new         -         0/0         Pending                -                      -
-web         3         1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
+PLACEMENT   VERSION   AVAILABLE   STATE                  REASON                 AGE   POLICY    STRATEGY        MESSAGE
+new         -         0/0         Pending                -                      -     PickAll   RollingUpdate
+web         3         1/2         RolloutStarted=False   RolloutNotStartedYet   5m    PickAll   RollingUpdate   1 waits
 ";
-    let rows = list.iter().map(|it| list_row(it, false, now()));
-    let rows = Vec::from_iter([heading(false)].into_iter().chain(rows));
+    let rows = list.iter().map(|it| list_row(it, now()));
+    let rows = Vec::from_iter([heading()].into_iter().chain(rows));
     assert_eq!(table(&rows), expected);
 }
 

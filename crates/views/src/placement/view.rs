@@ -10,12 +10,11 @@ use windlass_api::{Condition, Time};
 use super::gates::{Gates, has_pending_rollout};
 use super::replicas::Replicas;
 use super::{
-    cluster_summary_condition, conditions, count_available_and_selected, entries,
-    has_failing_workload, not_ready_condition, observed_index, of_placement, retained,
-    sorted_entries,
+    cluster_summary_condition, count_available_and_selected, entries, has_failing_workload,
+    not_ready_condition, observed_index, of_placement, retained, sorted_entries,
 };
 use crate::running::{ClusterRunning, RunningByCluster};
-use crate::timeouts::{Clocks, Ends, Running};
+use crate::timeouts::{Clocks, Running};
 
 /// A placement's status in JSON and YAML output.
 #[derive(Serialize)]
@@ -46,25 +45,19 @@ pub struct View<'a> {
     clusters: Vec<Cluster<'a>>,
     /// The counts of divided workloads. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Replicas::is_empty")]
-    replicas: Replicas,
+    pub replicas: Replicas,
     /// The condition that names the objects that clusters retain because they hold data.
     #[serde(skip_serializing_if = "Option::is_none")]
     data_retained: Option<ConditionView<'a>>,
     /// These objects, on each cluster. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    retained: Vec<retained::RetainedObjectRow>,
+    pub retained: Vec<retained::RetainedObjectRow>,
     /// The names and images of its versions. Absent unless the caller has read them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     versions: Vec<VersionStatus>,
 }
 
 impl View<'_> {
-    /// Adds the counts of divided workloads.
-    #[must_use]
-    pub fn with_replicas(self, replicas: Replicas) -> Self {
-        Self { replicas, ..self }
-    }
-
     /// Adds the versions, and what each cluster runs.
     #[must_use]
     pub fn with_running(
@@ -77,41 +70,32 @@ impl View<'_> {
         }
         Self { versions, ..self }
     }
-
-    /// Adds the retained objects.
-    #[must_use]
-    pub fn with_retained(self, retained: Vec<retained::RetainedObjectRow>) -> Self {
-        Self { retained, ..self }
-    }
 }
 
 /// The placement on one cluster.
 #[derive(Serialize)]
-pub struct Cluster<'a> {
+struct Cluster<'a> {
     /// The cluster's name. Null if the scheduler found no cluster for this entry.
     cluster: Option<&'a str>,
     /// Index of the snapshot that the cluster has.
     index: Option<&'a str>,
     /// The condition that summarizes the cluster.
     #[serde(flatten)]
-    pub summary: Option<ConditionView<'a>>,
+    summary: Option<ConditionView<'a>>,
     /// When the cluster became unreachable. If set, the other fields show its last report.
     #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
     unreachable_since: Option<&'a Time>,
     /// The cluster's processing clock. Absent if the caller passed no clocks.
     #[serde(flatten)]
-    pub clock: Option<Clock<'a>>,
+    clock: Option<Clock<'a>>,
     /// What the cluster runs. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Option::is_none")]
     running: Option<ClusterRunning>,
-    /// The cluster's status entry, with its conditions and lists of objects.
-    #[serde(skip)]
-    pub entry: &'a PerClusterPlacementStatus,
 }
 
 impl<'a> Cluster<'a> {
     /// Builds the view of an entry in the status.
-    pub fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
+    fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
         let cluster = entry.cluster_name.as_deref();
         Self {
             cluster,
@@ -120,7 +104,6 @@ impl<'a> Cluster<'a> {
             unreachable_since: mark_of(entry).map(|mark| &mark.last_transition_time),
             clock: clocks.map(|clocks| Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))),
             running: None,
-            entry,
         }
     }
 }
@@ -128,15 +111,12 @@ impl<'a> Cluster<'a> {
 /// The processing clock of a cluster or an object.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Clock<'a> {
+pub(crate) struct Clock<'a> {
     /// When processing began. Null while the clock is stopped.
-    pub processing_since: Option<Time>,
+    processing_since: Option<Time>,
     processing_digest: Option<&'a str>,
     /// When processing times out. Null if the clock is stopped, is paused or has no timeout.
     processing_deadline: Option<Time>,
-    /// The deadline, or the reason why there is none.
-    #[serde(skip)]
-    pub ends: Option<Ends>,
 }
 
 impl<'a> Clock<'a> {
@@ -147,27 +127,26 @@ impl<'a> Clock<'a> {
             processing_deadline: running
                 .and_then(|running| running.ends.deadline())
                 .map(Time),
-            ends: running.map(|running| running.ends),
         }
     }
 }
 
 /// The condition that summarizes a status.
 #[derive(Serialize)]
-pub struct ConditionView<'a> {
+struct ConditionView<'a> {
     condition: &'a str,
     /// `True`, `False` or `Unknown`.
-    pub status: &'a str,
+    status: &'a str,
     reason: &'a str,
     /// The condition's message.
-    pub message: &'a str,
+    message: &'a str,
     /// When the status last changed.
-    pub since: &'a Time,
+    since: &'a Time,
 }
 
 impl<'a> ConditionView<'a> {
     /// Borrows the fields of a condition.
-    pub fn of(condition: &'a Condition) -> Self {
+    fn of(condition: &'a Condition) -> Self {
         Self {
             condition: &condition.type_,
             status: &condition.status,
@@ -216,7 +195,7 @@ pub(crate) fn is_reported_complete(placement: &Placement) -> bool {
     let generation = placement.metadata.generation;
     let scope = Scope::of(placement);
     let holds = |type_: &str| {
-        conditions(placement).iter().any(|condition| {
+        placement.conditions().iter().any(|condition| {
             condition.type_ == type_
                 && condition.status == "True"
                 && condition.observed_generation >= generation
@@ -236,6 +215,7 @@ mod tests {
 
     use super::*;
     use crate::testing::placements::{placement, rolling};
+    use crate::timeouts::Ends;
 
     #[test]
     fn placement_json_has_counts_conditions_and_timeouts() {

@@ -2,7 +2,8 @@
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::class::{AUTO_RUN, PlacementClass};
+use windlass_api::class::PlacementClass;
+use windlass_api::registry::keys::AUTO_RUN;
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 
 use super::skip::Request;
@@ -257,8 +258,12 @@ fn skip_picks_the_check_or_explains_why_not() {
         let checks = ["canary", "prod"].into_iter().zip(states.split(','));
         let checks = Vec::from_iter(checks.map(|(stage, state)| errors(stage, state)));
         let mut words = words.split(' ');
-        let mut request = Request::new(words.next().unwrap(), words.next());
-        request.class = Some(&class);
+        let request = Request {
+            check: words.next().unwrap(),
+            stage: words.next(),
+            class: Some(&class),
+            flags: "",
+        };
         let view = with_checks(&at(step, &[]), &checks);
         let found = request
             .find(&view)
@@ -267,7 +272,13 @@ fn skip_picks_the_check_or_explains_why_not() {
     }
     let error = |run: &UpdateRun, name| {
         let view = with_checks(run, [&errors("canary", "Measuring")]);
-        Request::new(name, None).find(&view).err().unwrap()
+        let request = Request {
+            check: name,
+            stage: None,
+            class: None,
+            flags: "",
+        };
+        request.find(&view).err().unwrap()
     };
     assert!(error(&at(0, &failed()), "errors").ends_with("nothing to skip"));
     assert!(error(&at(0, &[]), "typo").ends_with("these have started: errors in canary"));

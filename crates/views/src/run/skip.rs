@@ -13,25 +13,16 @@ const STARTS: &str = "a check starts when the clusters of its stage are availabl
 
 /// The check that a user names.
 pub struct Request<'a> {
-    check: &'a str,
-    stage: Option<&'a str>,
+    pub check: &'a str,
+    /// Needed only if the check applies to more than one stage now.
+    pub stage: Option<&'a str>,
     /// The placement's class, if the user can read it. It tells an unknown check from one that has not started.
     pub class: Option<&'a PlacementClass>,
     /// The flags that suggested commands end with.
     pub flags: &'a str,
 }
 
-impl<'a> Request<'a> {
-    /// Names a check. The stage is needed only if the check applies to more than one now.
-    pub const fn new(check: &'a str, stage: Option<&'a str>) -> Self {
-        Self {
-            check,
-            stage,
-            class: None,
-            flags: "",
-        }
-    }
-
+impl Request<'_> {
     /// The stage and the check to skip. The check may be skipped already.
     ///
     /// # Errors

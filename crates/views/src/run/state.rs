@@ -2,11 +2,11 @@
 
 use kube_core::ResourceExt;
 use serde::Serialize;
-use windlass_api::class::AUTO_RUN;
+use windlass_api::registry::keys::AUTO_RUN;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::UpdateRun;
 
-use crate::tone::Tone;
+use crate::tone::{Badge, Tone};
 
 /// The state of an update run.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
@@ -189,16 +189,16 @@ pub enum TaskState {
 
 impl TaskState {
     /// The tone and the text for a task of this type.
-    pub const fn label(self, type_: TaskType) -> (Tone, &'static str) {
+    pub const fn badge(self, type_: TaskType) -> Badge {
         match (type_, self) {
-            (TaskType::Approval, Self::Pending) => (Tone::Waiting, "Approval"),
-            (TaskType::Approval, Self::Waiting) => (Tone::Busy, "Waits for approval"),
-            (TaskType::Approval, Self::Done) => (Tone::Good, "Approved"),
-            (TaskType::TimedWait, Self::Pending) => (Tone::Waiting, "Wait"),
-            (TaskType::TimedWait, Self::Waiting) => (Tone::Busy, "Waits"),
-            (TaskType::TimedWait, Self::Done) => (Tone::Good, "Waited"),
-            (TaskType::Approval, Self::Skipped) => (Tone::Unknown, "Approval skipped"),
-            (TaskType::TimedWait, Self::Skipped) => (Tone::Unknown, "Wait skipped"),
+            (TaskType::Approval, Self::Pending) => Badge(Tone::Waiting, "Approval"),
+            (TaskType::Approval, Self::Waiting) => Badge(Tone::Busy, "Waits for approval"),
+            (TaskType::Approval, Self::Done) => Badge(Tone::Good, "Approved"),
+            (TaskType::TimedWait, Self::Pending) => Badge(Tone::Waiting, "Wait"),
+            (TaskType::TimedWait, Self::Waiting) => Badge(Tone::Busy, "Waits"),
+            (TaskType::TimedWait, Self::Done) => Badge(Tone::Good, "Waited"),
+            (TaskType::Approval, Self::Skipped) => Badge(Tone::Unknown, "Approval skipped"),
+            (TaskType::TimedWait, Self::Skipped) => Badge(Tone::Unknown, "Wait skipped"),
         }
     }
 }
@@ -220,13 +220,13 @@ pub enum CheckState {
 
 impl CheckState {
     /// The tone and the text for display.
-    pub const fn label(self) -> (Tone, &'static str) {
+    pub const fn badge(self) -> Badge {
         match self {
-            Self::Measuring => (Tone::Busy, "Measuring"),
-            Self::Passed => (Tone::Good, "Passed"),
-            Self::Failed => (Tone::Bad, "Failed"),
-            Self::Skipped => (Tone::Unknown, "Skipped"),
-            Self::Unfinished => (Tone::Waiting, "Unfinished"),
+            Self::Measuring => Badge(Tone::Busy, "Measuring"),
+            Self::Passed => Badge(Tone::Good, "Passed"),
+            Self::Failed => Badge(Tone::Bad, "Failed"),
+            Self::Skipped => Badge(Tone::Unknown, "Skipped"),
+            Self::Unfinished => Badge(Tone::Waiting, "Unfinished"),
         }
     }
 }

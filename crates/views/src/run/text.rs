@@ -107,7 +107,7 @@ pub fn progress(run: &View) -> String {
     let _ = write!(text, "; {}", reported(run.counts));
     for (stage, check) in run.checks() {
         if check.applies || check.state == CheckState::Failed {
-            let (name, (_, state)) = (&check.name, check.state.label());
+            let (name, state) = (&check.name, check.state.badge().1);
             let _ = write!(
                 text,
                 "; check {name} in {stage} {state}: {}",
@@ -225,10 +225,7 @@ fn gate_notes(run: &View, flags: &str) -> Vec<String> {
     }
     let failure = run.stages.iter().find_map(Stage::failed_check);
     notes.extend(failure.filter(|why| !run.message.contains(why)).map(line));
-    for (stage, check) in run
-        .checks()
-        .filter(|(stage, check)| run.is_stuck_on(stage, check))
-    {
+    for (stage, check) in run.checks().filter(|(_, check)| run.is_stuck_on(check)) {
         let (run, name) = (&run.run, &check.name);
         notes.push(format!(
             "to continue without check {name}: windlass run skip {run} {name} {stage}{flags}"
@@ -286,7 +283,7 @@ fn check_row(stage: &str, check: &Check, now: Timestamp) -> Vec<String> {
         stage,
         &format!(
             "{}{}",
-            check.state.label().1,
+            check.state.badge().1,
             if check.dry_run { " (dry run)" } else { "" }
         ),
         &bounds.unwrap_or_else(dash),

@@ -12,7 +12,7 @@ use windlass_api::run::{
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, Time};
 use windlass_rollout::run::measured_stages;
-use windlass_status::runs::find_custom_condition;
+use windlass_status::runs::{find, find_custom_condition};
 use windlass_status::{conditions, duration};
 
 use super::check::Check;
@@ -65,10 +65,10 @@ pub struct View {
     pub(crate) changes: Option<String>,
     /// The name of the run's version, in one line.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) version: Option<String>,
+    pub version: Option<String>,
     /// Says that a newer version waits.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) newer_version: Option<String>,
+    pub newer_version: Option<String>,
     /// What users have decided about the run, one sentence each.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) decisions: Vec<String>,
@@ -203,16 +203,6 @@ impl View {
         all.map(String::as_str).collect()
     }
 
-    /// The name of the run's version, if that has one.
-    pub fn version_note(&self) -> Option<&str> {
-        self.version.as_deref()
-    }
-
-    /// Says that a newer version waits, if one does.
-    pub fn newer_version_note(&self) -> Option<&str> {
-        self.newer_version.as_deref()
-    }
-
     /// Each metric check, with the name of its stage.
     pub fn checks(&self) -> impl Iterator<Item = (&str, &Check)> {
         let stages = self.stages.iter();
@@ -228,7 +218,7 @@ impl View {
     }
 
     /// Whether a skip of this check would help the run: it is stuck, and the check can't be measured.
-    pub fn is_stuck_on(&self, _stage: &str, check: &Check) -> bool {
+    pub fn is_stuck_on(&self, check: &Check) -> bool {
         self.state == Phase::Stuck && check.active && check.is_inconclusive && !check.dry_run
     }
 
@@ -328,16 +318,12 @@ fn describe_decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> 
     all.flatten().collect()
 }
 
-fn find_run_condition(list: &OptionalConditions, type_: RunCondition) -> Option<&Condition> {
-    conditions::find(list.as_deref()?, type_.as_str())
-}
-
 fn status_of(list: &OptionalConditions, type_: RunCondition) -> Option<Status> {
-    find_run_condition(list, type_).map(conditions::status)
+    find(list, type_).map(conditions::status)
 }
 
 fn find_true_condition(list: &OptionalConditions, type_: RunCondition) -> Option<&Condition> {
-    find_run_condition(list, type_).filter(|found| conditions::status(found) == Status::True)
+    find(list, type_).filter(|found| conditions::status(found) == Status::True)
 }
 
 /// Whether a run has succeeded or failed.
@@ -353,10 +339,10 @@ pub(crate) fn has_ended(status: &UpdateRunStatus) -> bool {
 /// The phase of a run, and the condition that determines it.
 fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a Condition>) {
     let list = &status.conditions;
-    let initialized = find_run_condition(list, RunCondition::Initialized);
-    let progressing = find_run_condition(list, RunCondition::Progressing);
-    let succeeded = find_run_condition(list, RunCondition::Succeeded);
-    let back = find_run_condition(list, RunCondition::RolledBack);
+    let initialized = find(list, RunCondition::Initialized);
+    let progressing = find(list, RunCondition::Progressing);
+    let succeeded = find(list, RunCondition::Succeeded);
+    let back = find(list, RunCondition::RolledBack);
     if run.metadata.deletion_timestamp.is_some() && !has_ended(status) {
         return (Phase::Deleting, progressing.or(initialized));
     }
@@ -366,7 +352,7 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
     match succeeded.map(|c| (c, conditions::status(c))) {
         Some((condition, Status::True)) => return (Phase::Succeeded, Some(condition)),
         Some((condition, Status::False)) => {
-            if let Some(by) = find_run_condition(list, RunCondition::Superseded) {
+            if let Some(by) = find(list, RunCondition::Superseded) {
                 return (Phase::Superseded, Some(by));
             }
             return match back.map(|c| (c, conditions::status(c))) {
@@ -436,8 +422,8 @@ fn stage_view(stage: &StageStatus, status: &UpdateRunStatus, direction: StageCha
 }
 
 fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
-    let end = find_run_condition(&stage.conditions, RunCondition::Succeeded);
-    let deciding = end.or_else(|| find_run_condition(&stage.conditions, RunCondition::Progressing));
+    let end = find(&stage.conditions, RunCondition::Succeeded);
+    let deciding = end.or_else(|| find(&stage.conditions, RunCondition::Progressing));
     let reason = deciding.and_then(|condition| RunReason::parse(&condition.reason));
     let state = match (end.map(conditions::status), reason) {
         (Some(Status::False), _) => StageState::Failed,
@@ -455,8 +441,8 @@ fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
 fn cluster_view(cluster: &ClusterStatus, direction: StageChangeKind) -> Cluster {
     let list = &cluster.conditions;
     let skipped = find_true_condition(list, RunCondition::Skipped);
-    let ended = find_run_condition(list, RunCondition::Succeeded);
-    let started = find_run_condition(list, RunCondition::Started);
+    let ended = find(list, RunCondition::Succeeded);
+    let started = find(list, RunCondition::Started);
     let deciding = skipped.or(ended).or(started);
     let (in_progress, done) = match direction {
         StageChangeKind::Forward => (ClusterState::Updating, ClusterState::Updated),
@@ -539,7 +525,7 @@ fn wait_end_time(stage: &StageStatus, length: &str) -> Option<Time> {
         let list = &cluster.conditions;
         let ends = [RunCondition::Succeeded, RunCondition::Skipped];
         ends.into_iter()
-            .filter_map(|type_| find_run_condition(list, type_))
+            .filter_map(|type_| find(list, type_))
             .map(|condition| condition.last_transition_time.0)
             .max()
     };

@@ -7,7 +7,8 @@ use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::registry::keys::APP;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::kubernetes::ApiErrorContext;
+use windlass_client::{Failure, objects};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 
@@ -63,7 +64,7 @@ impl MissingNamespaces {
             return Ok(Vec::new());
         }
         let stored = none_if_refused_or_missing(read_envelopes(hub, Some(app)).await);
-        let stored = stored.map_err(|error| api_failure("listing the envelopes", &error))?;
+        let stored = stored.context("listing the envelopes")?;
         for envelope in stored.iter().flatten() {
             // An envelope without an owner is from `--print`, which has no hub to ask.
             let may_keep = !prunes && !envelope.owner_references().is_empty();

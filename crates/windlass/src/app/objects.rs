@@ -10,10 +10,10 @@ use windlass_addons::manifests::{
     KindScope, check_identity_fields, crd_scopes, normalize_namespace,
 };
 use windlass_addons::pack::check_size;
-use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::names::{is_hub_namespace, is_name};
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
 use windlass_client::Failure;
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};

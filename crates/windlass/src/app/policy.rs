@@ -1,8 +1,8 @@
 //! The flags that set the policy, the strategy and the class of an app's placement. What no flag sets stays as it is.
 
 use serde_json::{Value, json};
-use windlass_api::class::CLASS;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::CLASS;
 
 use super::labels;
 use crate::flags::cluster;

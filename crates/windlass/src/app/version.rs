@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use windlass_addons::pack::pack_app;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
@@ -262,7 +262,7 @@ fn check_placement_replaceable(placement: &Placement) -> Result<(), String> {
         .resource_selectors
         .iter()
         .filter_map(|it| it.label_selector.as_ref());
-    let mut selected = selectors.filter_map(|it| it.match_labels.as_ref()?.get(labels::ADDON));
+    let mut selected = selectors.filter_map(|it| it.match_labels.as_ref()?.get(keys::ADDON));
     if placement.metadata.deletion_timestamp.is_some() {
         return Err(format!(
             "{name} is being deleted; wait until it is gone, or use another name"

@@ -83,12 +83,18 @@ pub(crate) async fn serve(
     args: AgentArgs,
     shutdown: BoxFuture<'static, ()>,
 ) -> Result<(), Failure> {
-    let mut options = AgentOptions::new(args.name, args.hub_kubeconfig);
-    options.kubeconfig = args.kubeconfig;
-    options.context = args.context;
-    options.metrics_bind_address =
-        listen::address_or_default(args.metrics_bind_address, 8080, Some(8080));
-    options.leader_election = args.election.timing()?;
+    let options = AgentOptions {
+        name: args.name,
+        hub_kubeconfig: args.hub_kubeconfig,
+        kubeconfig: args.kubeconfig,
+        context: args.context,
+        metrics_bind_address: listen::address_or_default(
+            args.metrics_bind_address,
+            8080,
+            Some(8080),
+        ),
+        leader_election: args.election.timing()?,
+    };
     Ok(windlass_agent::run(options, shutdown).await?)
 }
 

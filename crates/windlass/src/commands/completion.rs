@@ -14,8 +14,8 @@ use kube::api::ApiResource;
 use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
-use windlass_client::kubernetes::dynamic_api;
 use windlass_client::{Failure, objects, stdio};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::clock;
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference, addon_name};
 

@@ -11,7 +11,7 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use kube::ResourceExt;
 use prometheus::Registry;
-use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::readiness::State;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_api::text::count;
@@ -25,6 +25,7 @@ use windlass_hub::preview::tenant::{self, Visible};
 use windlass_hub::preview::{self, HubState, Proposal, Target};
 use windlass_member::preview::Question;
 use windlass_views::naming;
+use windlass_views::placement::readiness;
 use windlass_views::table::line;
 
 use self::report::DiffReport;
@@ -204,9 +205,7 @@ fn targets_by_cluster(
 /// Builds the results from the placement's status, for a user who can't read the clusters. For that user, only `Ready`
 /// proves that no override is pending.
 fn comparisons_from_status(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
-    let placement = &state.picture.placement;
-    let of_conditions = || Readiness::of(placement, &placement.status.clone().unwrap_or_default());
-    let readiness = Readiness::reported(placement).unwrap_or_else(of_conditions);
+    let readiness = readiness(&state.picture.placement);
     let doubt = (readiness.state != State::Ready).then(|| {
         format!(
             "the placement is not ready, so the status may be outdated: {}",

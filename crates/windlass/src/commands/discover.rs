@@ -183,7 +183,7 @@ impl DiscoverArgs {
     fn source_files(&self) -> Option<Files> {
         let (file, context) = (&self.source_kubeconfig, &self.source_context);
         connection::member_kubeconfig_files(
-            &self.join.hub_files(),
+            &self.join.hub.files(),
             file.as_deref(),
             context.as_deref(),
         )
@@ -200,7 +200,7 @@ pub(crate) async fn run(args: DiscoverArgs) -> Result<(), Failure> {
         chosen: args.join.method.credential_provider.clone(),
         own: args
             .once
-            .then(|| args.join.hub_files().read().ok())
+            .then(|| args.join.hub.files().read().ok())
             .flatten(),
     };
     if args.once {

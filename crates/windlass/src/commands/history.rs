@@ -4,9 +4,9 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Scope, Snapshot};
-use windlass_client::history::HistoryWithLog;
 use windlass_client::{Failure, history};
 use windlass_cluster::clock;
+use windlass_views::history::History;
 use windlass_views::naming::{fleet_name, placement_text};
 
 use crate::flags::app::AppName;
@@ -40,18 +40,17 @@ pub(crate) async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
     let all = history::read(&hub, &ObjectKey::of(&placement)).await?;
     let scope = Scope::of(&placement);
     let names = all
-        .history
         .versions
         .iter()
         .map(|it| fleet_name(&Snapshot::kind(&scope), &it.snapshot));
     let wide = args.output.is_wide();
-    let (versions, log) = (all.history.text(wide, clock::now()), all.log.text(wide));
+    let (versions, log) = (all.text(wide, clock::now()), all.log.text(wide));
     args.output
         .print(&format!("{versions}\n{log}"), &all, names)
 }
 
 /// The log that a deleted app has left, with the name of its placement.
-async fn read_deleted(of: &PlacementRefArgs) -> Option<(ObjectKey, HistoryWithLog)> {
+async fn read_deleted(of: &PlacementRefArgs) -> Option<(ObjectKey, History)> {
     let name = AppName::parse(of.word(), &of.at.namespace, &of.at.connection).ok()?;
     let hub = of.at.connection.writer(FIELD_MANAGER).await.ok()?;
     for key in former_placements(name) {

@@ -22,7 +22,8 @@ use windlass_api::version::Signature;
 use windlass_client::decisions::user_name_or_default;
 use windlass_client::kubernetes::connect::{read_only_hub, require_hub_for};
 use windlass_client::member_credentials::Credentials;
-use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
+use windlass_client::plan::View;
+use windlass_client::plan::review::{ProposedApplyOptions, ProposedFiles};
 use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::Writer;
 use windlass_plan::selection::rules::ApiFilter;
@@ -169,7 +170,7 @@ async fn plan(
     version: &AppVersion,
     manifest: Value,
     filter: ApiFilter,
-) -> Result<(Plan, Vec<String>), Failure> {
+) -> Result<(View, Vec<String>), Failure> {
     let mut review = ProposedFiles::of(version.objects_to_preview(manifest).collect(), false)?;
     review.add_warnings(version.preview_warning());
     let namespace = &version.key.namespace;
@@ -226,7 +227,7 @@ async fn place(
         ));
         if existing.spec.policy != draft.wanted.spec.policy {
             let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
-            losses.extend(dropped::describe_dropped_clusters(&plan.view));
+            losses.extend(dropped::describe_dropped_clusters(&plan));
         }
         dropped::confirm(&losses, version).await?;
     }

@@ -13,9 +13,9 @@ use windlass_client::kubernetes::connect::read_only_hub;
 use windlass_client::objects::existing;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
-use windlass_client::plan::proposal;
-use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
+use windlass_client::plan::review::{ProposedApplyOptions, ProposedFiles};
 use windlass_client::plan::without::{Subject, WhatIf};
+use windlass_client::plan::{View, proposal};
 use windlass_cluster::files::located::{self, LocatedManifest};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming;
@@ -328,7 +328,7 @@ async fn preview_outage(
         .to_common_output()
         .ok_or_else(|| ExitError::usage("--without has no output in Markdown"))?;
     let text = match args.all || output.is_wide() {
-        true => answer.text(true),
+        true => answer.text(),
         false => answer.summary(),
     };
     output.print(&text, &answer, answer.names())
@@ -340,12 +340,12 @@ async fn compute_plans(
     review: &ProposedFiles,
     filter: &ApiFilter,
     has_several: bool,
-) -> Result<Vec<Plan>, Failure> {
+) -> Result<Vec<View>, Failure> {
     let own = &args.members.credentials(&args.connection.files(), None)?;
     let input = args.resolve_input(client, &review.files).await;
     if !has_several || input.is_err() && review.files.placements.len() == 1 {
         return Ok(vec![
-            Plan::read(client, input?, &args.set, filter, own).await?,
+            View::read_with_left_out(client, input?, &args.set, filter, own).await?,
         ]);
     }
     let first = input.as_ref().ok().map(Input::key);

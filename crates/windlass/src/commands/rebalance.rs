@@ -9,7 +9,8 @@ use kube::{Client, ResourceExt};
 use serde::Serialize;
 use tokio::sync::watch;
 use windlass_api::conditions::Status;
-use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Rebalance};
+use windlass_api::moves::{MoveCondition, MoveState, Rebalance};
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_client::kubernetes::{update, wait};
@@ -17,11 +18,11 @@ use windlass_client::rebalance::{Move, State, progress, routes};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::retry::ConflictRetry;
-use windlass_cluster::{ApiError, Cache, Writer, clock};
-use windlass_hub::caches::scoped::api_in;
-use windlass_status::conditions::{find, status};
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_status::conditions::status;
 use windlass_views::groups::{WIDE_HINT, counted};
 use windlass_views::naming::{fleet_name, placement_text};
+use windlass_views::placement::condition;
 use windlass_views::table::line;
 
 use crate::flags::app::{self, AppName};
@@ -172,13 +173,7 @@ impl RebalanceArgs {
         message: &mut Option<String>,
     ) -> Result<RebalanceWaitOutcome, Failure> {
         let (notifier, mut changes) = watch::channel(());
-        let api = api_in(client.clone(), &key.namespace);
-        let cache: Cache<Placement> = wait::watch_one(
-            "placement",
-            api,
-            &key.name,
-            wait::notify_on_change(&notifier),
-        );
+        let cache = wait::watch_placement(client, key, &notifier);
         let until = clock::monotonic() + wait::SYNC_TIMEOUT;
         wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
         loop {
@@ -318,8 +313,7 @@ async fn write_request(
 }
 
 fn rebalance_condition(placement: &Placement) -> Option<&Condition> {
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, MoveCondition::Rebalance.as_str())
+    condition(placement, MoveCondition::Rebalance.as_str())
 }
 
 /// Whether waiting is of no use. A budget may still allow a removal. With consent, volumes only keep the old copies.

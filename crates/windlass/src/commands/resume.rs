@@ -65,7 +65,8 @@ async fn resume_cluster(
     if is_paused_by_user {
         decisions::cluster::resume(hub, &name, reason).await?;
     }
-    if let Some(pause) = cluster.other_agent_protocol().map(Pause::for_protocol) {
+    if let Some(protocol) = cluster.other_agent_protocol() {
+        let pause = Pause::for_protocol(cluster, protocol);
         let advice = pause.advice(&name);
         return Err(format!("cluster {name} stays {pause}; {advice}{}", suggest::flags()).into());
     }

@@ -1,8 +1,9 @@
 //! `windlass rollback`: brings back an earlier version, with an update run or in a paused rolling update.
 
 use kube::ResourceExt;
-use windlass_api::class::{AUTO_RUN_RECORD, GateCondition};
+use windlass_api::class::GateCondition;
 use windlass_api::conditions::Status;
+use windlass_api::registry::keys::AUTO_RUN_RECORD;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -71,9 +72,12 @@ pub(crate) async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
 async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Result<(), Failure> {
     let (key, flags) = (ObjectKey::of(placement), args.of.at.suggested_flags());
     let app = args.of.word();
-    let mut request = Request::new(key.clone());
-    (request.to, request.strategy) = (args.to, args.strategy.clone());
-    request.current_overrides = args.current_overrides;
+    let request = Request {
+        placement: key.clone(),
+        to: args.to,
+        strategy: args.strategy.clone(),
+        current_overrides: args.current_overrides,
+    };
     if !is_external(placement) {
         if args.now {
             print_line(
@@ -125,36 +129,27 @@ async fn create_run(
     placement: &ObjectKey,
     rollback: Rollback,
 ) -> Result<String, Failure> {
-    let Rollback {
-        run,
-        from,
-        clusters,
-        to,
-        ends,
-        undoes,
-        warning,
-        ..
-    } = rollback;
-    if let Some(warning) = warning {
+    let Rollback { run, to, .. } = rollback;
+    if let Some(warning) = rollback.warning {
         print_line(&warning);
     }
     create(hub, &run).await?;
-    for other in ends {
+    for other in rollback.ends {
         print_line(&format!(
             "{other} is in progress; it ends, because the rollback takes over"
         ));
     }
     let name = run.name_any();
-    let way = match undoes {
+    let way = match rollback.undoes {
         Some(undone) => format!("to the overrides that version {to} had before {undone}"),
-        None => describe_way(&from, to, &clusters),
+        None => describe_way(&rollback.from, to, &rollback.clusters),
     };
     print_line(&format!(
         "{} {name} rolls placement {placement} back {way}, with strategy {}",
         run.kind_text(),
         run.spec.staged_rollout_strategy_name,
     ));
-    print_version_names(hub, placement, &[&from[..], &[to]].concat()).await;
+    print_version_names(hub, placement, &[&rollback.from[..], &[to]].concat()).await;
     Ok(name)
 }
 

@@ -14,7 +14,6 @@ use windlass_api::ObjectKey;
 use windlass_api::decisions::SkippableGate;
 use windlass_client::Failure;
 use windlass_cluster::clock;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
 use windlass_views::run::{text, view};
 
@@ -197,11 +196,10 @@ async fn follow(
             run
         }
     };
-    let placements = api_in(hub.client().clone(), &of.at.namespace);
     let target = watch::FollowedRun {
         key: ObjectKey::of(&run),
         placement: placement_of_run(&run),
         flags: of.at.suggested_flags(),
     };
-    watch::follow(of.api(&hub), placements, &target, output, timeout).await
+    watch::follow(hub.client(), &target, output, timeout).await
 }

@@ -17,15 +17,16 @@ use jiff::Timestamp;
 use kube::api::ApiResource;
 use kube::{Api, Client, ResourceExt};
 
+use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{connect, scoped_apis};
-use windlass_client::{Failure, api_failure, lease};
+use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
-use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_hub::caches::scoped::api_in;
 use windlass_plan::images::ImageQuery;
 use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
@@ -234,7 +235,7 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
 }
 
 async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
-    let mut found = list_placements::<Placement>(client, &args.namespace).await?;
+    let mut found = list_placements(client, &args.namespace).await?;
     silence::mark_unreachable_clusters(client, found.objects.iter_mut().collect()).await;
     let list = &found.objects;
     let (mut notes, mut stopped) = (String::new(), String::new());
@@ -255,11 +256,7 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
     if args.output == Output::Table && args.namespace.is_empty() {
         match read::addons(client).await {
             Ok(found) => addons = found.objects,
-            Err(why)
-                if list
-                    .iter()
-                    .any(|it| it.labels().contains_key(labels::ADDON)) =>
-            {
+            Err(why) if list.iter().any(|it| it.labels().contains_key(keys::ADDON)) => {
                 notes += &format!("\nAddons have the states of their placements, because {why}\n");
             }
             Err(_) => {}
@@ -319,10 +316,10 @@ async fn watch_addons(
         describe: &|object, now| {
             let addon = list_watch::decode_object(object)?;
             let mut row = row(&addon::summary(&addon, now)?, ADDON_GROUP, now)?;
-            if let Some(row) = row.as_mut().filter(|_| args.output == Output::Table) {
+            if args.output == Output::Table {
                 row.cells = app_summary::addon_row(&addon, now);
             }
-            Ok(row)
+            Ok(Some(row))
         },
         output: args.output,
     };
@@ -350,7 +347,7 @@ async fn show_object(
         name: Some(name),
         heading: Summary::heading(),
         name_field: "name",
-        describe: &|object, now| row(&Summary::of(object, now), &kind.group, now),
+        describe: &|object, now| row(&Summary::of(object, now), &kind.group, now).map(Some),
         output: args.output,
     };
     listing.watch(client, args.timeout).await
@@ -361,22 +358,21 @@ async fn show_placement(
     key: &ObjectKey,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let Some(found) = read::placement(client, key).await? else {
+    let Some(found) = objects::existing(client, key).await? else {
         let word = args.what.as_deref().unwrap_or_default();
         return Err(missing_app(client, key, word, "status").await.into());
     };
     if args.watch {
-        let api = api_in(client.clone(), &key.namespace);
-        return watch::follow(api, key, args.output, args.timeout).await;
+        return watch::follow(client, key, args.output, args.timeout).await;
     }
     app::show_placement(client, found, args).await
 }
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
 /// none.
-async fn list_placements<K: Scoped>(client: &Client, namespace: &str) -> Result<Found<K>, Failure> {
+async fn list_placements(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
     let mut all = Found::default();
-    for (scope, api) in scoped_apis::<K>(client, namespace) {
+    for (scope, api) in scoped_apis::<Placement>(client, namespace) {
         match once::list(&api, None).await {
             Ok(found) => all.extend(found),
             Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}
@@ -387,10 +383,10 @@ async fn list_placements<K: Scoped>(client: &Client, namespace: &str) -> Result<
 }
 
 /// Builds an object's row for `--watch`. `group` is the object's API group.
-fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<Option<ObjectRow>, Failure> {
-    Ok(Some(ObjectRow {
+fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<ObjectRow, Failure> {
+    Ok(ObjectRow {
         name: summary.name(group),
         cells: summary.row(now),
         view: serde_json::to_value(summary.view())?,
-    }))
+    })
 }

@@ -14,8 +14,8 @@ use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
-use windlass_client::kubernetes::scoped_apis;
-use windlass_client::{Failure, api_failure, objects, suggest};
+use windlass_client::kubernetes::{ApiErrorContext, scoped_apis};
+use windlass_client::{Failure, objects, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::addons::addon_placement_name;
@@ -123,7 +123,7 @@ impl AppName {
 
     /// The second half of [`Self::resolve`].
     pub(crate) fn require(&self, found: Result<Option<App>, ApiError>) -> Result<App, Failure> {
-        let found = found.map_err(|error| api_failure(&format!("reading app {self}"), &error))?;
+        let found = found.context(&format!("reading app {self}"))?;
         found.ok_or_else(|| {
             format!("there is no Addon {self}; to list all Addons: windlass status addons").into()
         })

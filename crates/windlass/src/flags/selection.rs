@@ -61,8 +61,7 @@ impl SelectionFlags {
         let filter = ApiFilter::new(
             &self.skipped_propagating_apis,
             &self.allowed_propagating_apis,
-        )
-        .map_err(windlass_hub::HubError::from)?;
+        )?;
         Ok(filter
             .reserving(&self.skipped_propagating_namespaces)
             .with_hub_workloads(self.enable_workload)

@@ -6,12 +6,11 @@ use kube::Client;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_client::kubernetes::placement_selector;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::ApiError;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::removal::selected;
 use windlass_status::ready::{is_untrackable, pending_status};
+use windlass_views::placement::entries;
 
 use super::{waiting_readiness, warn};
 
@@ -36,17 +35,13 @@ pub(super) async fn read_wait(
     hub: &Client,
     placement: &Placement,
 ) -> Result<Option<Readiness>, Failure> {
-    let entries = placement
-        .status
-        .iter()
-        .flat_map(|it| it.placement_statuses.iter().flatten());
+    let entries = entries(placement).iter();
     let mut conditions = entries.flat_map(|it| it.conditions.iter().flatten());
     if !conditions.any(is_untrackable) {
         return Ok(None);
     }
     let key = ObjectKey::of(placement);
-    let api = api_in::<Binding>(hub.clone(), &key.namespace);
-    match objects::list(&api, Some(&placement_selector(&key.name))).await {
+    match objects::owned_by::<Binding>(hub, &key).await {
         Ok(all) => Ok(find_wait(&Vec::from_iter(all.into_iter().map(Arc::new)))),
         Err(error) if error.is_outage() => Ok(Some(waiting_readiness(error.message()))),
         Err(ApiError::Rejected(_)) => {

@@ -2,8 +2,8 @@
 //! them, because it uses only the status and the update runs.
 
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::{GateReason, class_of};
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::run::RunState;
 use windlass_api::scoped::Placement;
 use windlass_plan::planner::gates::is_rollback;
@@ -72,7 +72,7 @@ mod tests {
     use std::sync::Arc;
 
     use serde_json::json;
-    use windlass_api::class::CLASS;
+    use windlass_api::registry::keys::CLASS;
     use windlass_plan::planner::open::OpenRun;
 
     use super::*;

@@ -79,10 +79,9 @@ impl NeededNamespaces {
     }
 }
 
-/// A status has only the text of this cause: ours, or with KubeFleet's agent that of the API server.
+/// The hub and both agents quote the API server, which gives this cause only as text.
 fn is_about_missing(message: &str, namespace: &str) -> bool {
-    message.contains(&format!("namespace {namespace} does not exist"))
-        || message.contains(&format!("namespaces \"{namespace}\" not found"))
+    message.contains(&format!("namespaces \"{namespace}\" not found"))
 }
 
 /// Whether the hub has something with which another app can bring a Namespace.

@@ -2,20 +2,16 @@
 //! placement, so only the counts on the bindings show whether the hub has seen it.
 
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::scoped::Placement;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::workloads::{Workload, Workloads};
-use windlass_status::conditions::find;
+use windlass_views::placement::condition;
 
 /// Whether the division needs a user's action.
 pub(crate) fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool {
-    let conditions = placement
-        .status
-        .as_ref()
-        .and_then(|it| it.conditions.as_deref());
-    let condition = find(conditions.unwrap_or_default(), REPLICAS_DIVIDED);
+    let condition = condition(placement, REPLICAS_DIVIDED);
     found.state == State::Stalled && condition.is_some_and(|it| it.reason == found.reason)
 }
 

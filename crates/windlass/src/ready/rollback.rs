@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use kube::{Client, ResourceExt};
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::ObjectKey;
-use windlass_api::class::AUTO_RUN_RECORD;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::placement::{RollbackStatus, UndoneVersion};
+use windlass_api::registry::keys::AUTO_RUN_RECORD;
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, api_failure, decisions, lease, objects, suggest};

@@ -9,7 +9,8 @@ use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::class::GateCondition;
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_cluster::{Cache, CacheOptions, Change};
+use windlass_client::kubernetes::wait;
+use windlass_cluster::{Cache, Change};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::HubState;
 use windlass_plan::planner::DesiredPlacement;
@@ -47,12 +48,8 @@ impl RunWatch {
                     notifier.send_replace(());
                 }
             };
-            let options = CacheOptions {
-                on_change: Arc::new(on_change),
-                ..CacheOptions::default()
-            };
             let api = api_in(self.hub.clone(), &key.namespace);
-            Cache::start("runs", api, watcher::Config::default(), options)
+            wait::watch_all("runs", api, watcher::Config::default(), on_change)
         });
         let mut all = cache.list();
         all.retain(|it| it.spec.placement_name == key.name);

@@ -4,8 +4,8 @@ use std::str::FromStr;
 
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_status::omissions::omitted_clusters;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,9 +15,10 @@ use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, dynamic_api};
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::stdio::{self, PipeState};
 use windlass_cluster::cache::once;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
 

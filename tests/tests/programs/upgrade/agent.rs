@@ -1,25 +1,48 @@
-//! An agent of the earlier release under this hub.
+//! A hub and an agent of different releases.
 
-use windlass_tests::eventually;
-use windlass_tests::upgrades::{App, PULLED, ROLLING, rest};
+use windlass_tests::upgrades::{App, Baseline, MEMBERS, PULLED, ROLLING, probe, rest};
+use windlass_tests::{Fleet, eventually};
 
 use super::{earlier_fleet, upgrade};
 
 pub(super) fn earlier_agent_places_changes_repairs_and_removes() {
     let mut fleet = earlier_fleet("agent");
-    let old = App::new(&fleet, "old")
-        .deploy("")
-        .tag("a")
-        .place("", ROLLING);
-    old.wait_for("Ready", "ResourceAvailable");
+    place(&fleet, "old");
     upgrade(&mut fleet, &[]);
+    place(&fleet, "new");
+    changes_repairs_and_removes(&fleet);
+}
 
-    App::new(&fleet, "new")
-        .deploy("")
-        .tag("a")
-        .place("", ROLLING);
+/// The manual says to upgrade the agents first.
+pub(super) fn new_agent_works_under_the_earlier_hub_and_through_its_upgrade() {
+    let mut fleet = earlier_fleet("agent-first");
+    place(&fleet, "old");
+    place(&fleet, "stays");
+    rest(&fleet);
+    let before = Baseline::of_members(&fleet, &MEMBERS);
+    fleet.use_binary(windlass_tests::binary());
+    fleet.join_pull(PULLED, &[]);
+    fleet.start_agent(PULLED);
+    probe(&fleet, &MEMBERS);
+    rest(&fleet);
+    before.assert_same(&Baseline::of_members(&fleet, &MEMBERS));
+
+    place(&fleet, "new");
+    changes_repairs_and_removes(&fleet);
+    upgrade(&mut fleet, &[]);
+    App::named(&fleet, "stays")
+        .push("2")
+        .runs_versions("2a 2a 2a");
+}
+
+fn place(fleet: &Fleet, name: &str) {
+    let app = App::new(fleet, name).deploy("").tag("a").place("", ROLLING);
+    app.wait_for("Ready", "ResourceAvailable");
+}
+
+fn changes_repairs_and_removes(fleet: &Fleet) {
     for name in ["old", "new"] {
-        let app = App::named(&fleet, name);
+        let app = App::named(fleet, name);
         app.runs_versions("1a 1a 1a");
         app.wait_for("Ready", "ResourceAvailable");
         let work = format!("work {name}-work -n fleet-member-{PULLED}");
@@ -60,5 +83,5 @@ pub(super) fn earlier_agent_places_changes_repairs_and_removes() {
             .all(String::is_empty)
         });
     }
-    rest(&fleet);
+    rest(fleet);
 }

@@ -1,7 +1,7 @@
 //! The way back from an upgrade: the earlier release, with the backup from before the upgrade.
 
 use serde_json::{Value, json};
-use windlass_tests::upgrades::{App, Baseline, MEMBERS, PULLED, ROLLING, probe, rest};
+use windlass_tests::upgrades::{App, Baseline, MEMBERS, PROBE, PULLED, ROLLING, probe, rest};
 use windlass_tests::{Fleet, eventually, place, programs};
 
 use super::{earlier_fleet, upgrade};
@@ -25,7 +25,6 @@ pub(super) fn restored_etcd_snapshot_deletes_nothing() {
     let members = upgrade_and_change(&mut fleet);
 
     fleet.control("restore", "hub");
-    fleet.start_agent(PULLED);
     fleet.start_hub();
     members_keep_everything(&fleet, &members);
 }
@@ -44,6 +43,7 @@ pub(super) fn restored_objects_delete_nothing() {
         }
     }
     fleet.start_hub();
+    // The backup has no account for the agent, so it joins again.
     fleet.join_pull(PULLED, &[]);
     members_keep_everything(&fleet, &members);
 }
@@ -77,7 +77,7 @@ fn saved(fleet: &Fleet, kind: &str) -> Vec<Value> {
     }))
 }
 
-/// Adds an object and an app after the upgrade. Then stops the new programs, and returns what the members have.
+/// Adds an object and an app after the upgrade. Then stops the new hub, and returns what the members have.
 fn upgrade_and_change(fleet: &mut Fleet) -> Baseline {
     upgrade(fleet, &[]);
     fleet.join_pull(PULLED, &[]);
@@ -93,7 +93,6 @@ fn upgrade_and_change(fleet: &mut Fleet) -> Baseline {
     rest(fleet);
 
     fleet.kill_hub();
-    fleet.kill_agent(PULLED);
     fleet.use_binary(programs::earlier_binary());
     Baseline::of_members(fleet, &MEMBERS)
 }
@@ -105,6 +104,14 @@ fn members_keep_everything(fleet: &Fleet, before: &Baseline) {
         fleet.get("hub", bindings, kept) == "True True True"
     });
     probe(fleet, &MEMBERS);
+    rest(fleet);
+    before.assert_same(&Baseline::of_members(fleet, &MEMBERS));
+
+    // As in the manual, the agent goes back last.
+    fleet.join_pull(PULLED, &[]);
+    fleet.start_agent(PULLED);
+    let probe = App::named(fleet, PROBE).push("2");
+    probe.has("configmap app", "{.data.version}", "2 2 2");
     rest(fleet);
     before.assert_same(&Baseline::of_members(fleet, &MEMBERS));
 

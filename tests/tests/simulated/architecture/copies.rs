@@ -62,7 +62,6 @@ const CONCEPTS: [Concept; 8] = [
             "::DELIVERY) ==",
             "::DELIVERY) !=",
             ".get(keys::DELIVERY)",
-            ".get(labels::DELIVERY)",
             ".get(DELIVERY)",
             "AgentKind::of_cluster(",
         ],

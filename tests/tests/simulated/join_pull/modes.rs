@@ -1,6 +1,6 @@
 //! `migrate` installs and removes our agent.
 
-use windlass_api::labels::DELIVERY;
+use windlass_api::registry::keys::DELIVERY;
 use windlass_tests::{condition, eventually};
 
 use super::leaving::agent_objects;

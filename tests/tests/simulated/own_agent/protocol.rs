@@ -23,18 +23,79 @@ fn work_versions(fleet: &Fleet) -> String {
     fleet.get("hub", &format!("works {WORKS}"), versions)
 }
 
-pub(super) fn agent_with_another_protocol_pauses_its_cluster_until_it_is_replaced(fleet: &Fleet) {
-    place(fleet, "behind");
-    let doomed = place(fleet, "doomed");
-    roll_out(fleet, "behind", "1");
+/// Stops the agent, and changes its last report.
+fn report_other_protocol(fleet: &Fleet) {
     fleet.kill_agent(MEMBER);
-    let before = work_versions(fleet);
     let patch = json!([{"op": "replace", "path": "/status/agentStatus/0/protocol", "value": 0}]);
     let report = format!("internalmembercluster {MEMBER} {WORKS} --subresource=status");
     fleet.kubectl("hub", &format!("patch {report} --type=json -p {patch}"));
     eventually("the cluster is paused", || {
         !incompatibility(fleet).is_empty()
     });
+}
+
+pub(super) fn new_policy_leaves_an_app_available_on_a_cluster_with_another_protocol(fleet: &Fleet) {
+    place(fleet, "steady");
+    roll_out(fleet, "steady", "1");
+    report_other_protocol(fleet);
+    let binding = |path| {
+        fleet.get(
+            "hub",
+            "crb -l kubernetes-fleet.io/parent-CRP=steady",
+            &format!("{{.items[0]{path}}}"),
+        )
+    };
+    let generation = || binding(".metadata.generation");
+    for other in ["east", "west"] {
+        let before = generation();
+        let patch = json!({"spec": {"policy": {"clusterNames": [MEMBER, other]}}});
+        fleet.kubectl("hub", &format!("patch crp steady --type=merge -p {patch}"));
+        eventually("the status is about the new generation", || {
+            let observed =
+                binding(r#".status.conditions[?(@.type=="Available")].observedGeneration"#);
+            observed != before && observed == generation()
+        });
+        assert_eq!(
+            binding(r#".status.conditions[?(@.type=="Available")].status"#),
+            "True"
+        );
+    }
+    fleet.start_agent(MEMBER);
+    delete(fleet, "steady");
+}
+
+pub(super) fn deleted_cluster_with_another_protocol_leaves_once_its_agent_is_replaced() {
+    let fleet = &super::fleet_with_agent("own-agent-leave");
+    let before = place(fleet, "stays");
+    roll_out(fleet, "stays", "1");
+    report_other_protocol(fleet);
+    let cluster = format!("membercluster {MEMBER}");
+    fleet.kubectl("hub", &format!("delete {cluster} --wait=false"));
+    let advice = "set image deployment/windlass-agent";
+    reports(fleet, "stays", advice);
+    let messages = || fleet.get("hub", &cluster, "{.status.conditions[*].message}");
+    eventually("the cluster says what it waits for", || {
+        messages().contains("Leaving: the placed resources wait")
+    });
+    has_all(&messages(), &[CAUSE[0], advice]);
+
+    fleet.start_agent(MEMBER);
+    eventually("the cluster has left", || {
+        fleet.get("hub", &cluster, "{.metadata.name}").is_empty()
+    });
+    assert_eq!(uids(fleet, "stays"), before);
+    assert_eq!(
+        fleet.get(MEMBER, "appliedworks", "{.items[*].metadata.name}"),
+        ""
+    );
+}
+
+pub(super) fn agent_with_another_protocol_pauses_its_cluster_until_it_is_replaced(fleet: &Fleet) {
+    place(fleet, "behind");
+    let doomed = place(fleet, "doomed");
+    roll_out(fleet, "behind", "1");
+    let before = work_versions(fleet);
+    report_other_protocol(fleet);
     has_all(&incompatibility(fleet), &CAUSE);
     let (cluster, hub) = (format!("cluster/{MEMBER}"), fleet.kubeconfig("hub"));
     let run = |command, subject| {

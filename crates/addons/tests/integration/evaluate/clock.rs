@@ -2,8 +2,9 @@
 
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
-use windlass_addons::placed::{CLUSTER_UNREACHABLE, Outcome, Placed, Terms, again};
+use windlass_addons::placed::{Outcome, Placed, Terms, again};
 use windlass_api::addon::{self, AddonStatus};
+use windlass_api::registry::reasons::CLUSTER_UNREACHABLE;
 use windlass_status::{Digest, conditions};
 
 use super::placed::{Addon, failed, outcome, rendered, why};

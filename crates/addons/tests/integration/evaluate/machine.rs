@@ -4,11 +4,10 @@
 use std::sync::LazyLock;
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_addons::evaluate::{
-    Attempt, Credentials, Internal, READY, RECONCILING, STALLED, evaluate,
-};
+use windlass_addons::evaluate::{Attempt, Credentials, Internal, evaluate};
 use windlass_addons::failure::{Failure, Fault};
 use windlass_addons::schedule::{self, MAX_FAILURES};
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED};
 use windlass_status::Digest;
 use windlass_status::kstatus::Status;
 

@@ -4,9 +4,9 @@
 //! is reduced to current or outdated.
 
 use std::collections::{HashSet, VecDeque};
+use windlass_api::registry::condition_types::STALLED;
 
 use jiff::SignedDuration;
-use windlass_addons::evaluate::STALLED;
 
 use super::machine::{Ghost, Inner, Machine, REMOTES, Remote, Secret, Step, Url};
 use super::support::condition;

@@ -4,13 +4,13 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use windlass_addons::catalogue::{Pending, Skipped};
 use windlass_addons::evaluate::{
-    Attempt, Credentials, Decision, Found, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED,
-    evaluate,
+    Attempt, Credentials, Decision, Found, Inputs, Internal, evaluate,
 };
 use windlass_addons::failure::{Failure, Fault};
 use windlass_addons::{Source, schedule};
 use windlass_api::Condition;
 use windlass_api::addon::{RepositorySpec, RepositoryStatus};
+use windlass_api::registry::condition_types::{READY, RECONCILING, STALLED, SYNCED};
 use windlass_status::kstatus::{self, Status};
 use windlass_status::{Digest, conditions, duration};
 

@@ -85,7 +85,7 @@ async fn token_that_expires_during_a_read_is_renewed() {
     }
     let reading = read(&double.source("web", Some(&right()))).await.unwrap();
     assert_eq!(versions(&reading).len(), 12);
-    assert_eq!(reading.pending, 0);
+    assert_eq!(reading.pending.number, 0);
     assert_eq!(double.count("GET", "/token"), 3);
 }
 

@@ -18,7 +18,7 @@ async fn rate_limit_response_stops_further_manifest_requests() {
         manifest.then(|| Reply::error(429, "TOOMANYREQUESTS"))
     });
     let reading = read(&double.source("web", None)).await.unwrap();
-    assert_eq!(reading.pending, 60);
+    assert_eq!(reading.pending.number, 60);
     // Only requests that were in flight at the first 429 reach the registry.
     assert!(double.count("GET", "/manifests/") <= 16);
 }
@@ -34,9 +34,9 @@ async fn retry_after_blocks_all_sources_of_the_registry() {
         manifest.then(|| Reply::error(429, "TOOMANYREQUESTS").with("retry-after", "900"))
     });
     let reading = read(&double.source("web", None)).await.unwrap();
-    let wait = reading.cause.and_then(|cause| cause.retry_after());
+    let wait = reading.pending.cause.and_then(|cause| cause.retry_after());
     assert_eq!(
-        (reading.pending, wait.map(|wait| wait.as_secs())),
+        (reading.pending.number, wait.map(|wait| wait.as_secs())),
         (1, Some(900))
     );
     double.asked();
@@ -77,7 +77,7 @@ async fn pull_limited_registry_is_asked_only_for_digests_of_old_versions() {
     .await
     .unwrap();
     let versions = &web(&reading).versions;
-    assert_eq!((versions.len(), reading.pending), (60, 0));
+    assert_eq!((versions.len(), reading.pending.number), (60, 0));
     assert!(versions.iter().all(|version| version.digest.is_some()));
     // Allow the ten newest versions, the one in use, and the requests in flight at the first response.
     assert!(double.count("GET", "/manifests/") <= 11 + 8);

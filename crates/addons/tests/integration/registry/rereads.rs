@@ -22,14 +22,14 @@ async fn pending_versions_are_resolved_by_the_next_read() {
     let first = read_with(&source, &InUse::new(), &KnownTags::new(), &few)
         .await
         .unwrap();
-    assert_eq!(first.pending, 5);
+    assert_eq!(first.pending.number, 5);
     assert_eq!(versions(&first).len(), 20);
     // No request failed, so there is no cause.
-    assert_eq!(first.cause, None);
+    assert_eq!(first.pending.cause, None);
     let second = read_with(&source, &InUse::new(), &known(&first), &few)
         .await
         .unwrap();
-    assert_eq!(second.pending, 0);
+    assert_eq!(second.pending.number, 0);
 }
 
 #[tokio::test]

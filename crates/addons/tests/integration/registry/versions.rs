@@ -79,7 +79,7 @@ async fn non_chart_artifacts_are_marked_as_unsupported() {
     let source = double.source("web", None);
     let reading = read(&source).await.unwrap();
     assert_eq!(unavailable(&reading), expected);
-    assert_eq!(reading.pending, 0);
+    assert_eq!(reading.pending.number, 0);
 
     // The result is reused while the digest is unchanged.
     double.asked();
@@ -121,11 +121,15 @@ async fn error_for_one_tag_does_not_fail_the_read() {
         let reading = read(&double.source("web", None)).await.unwrap();
         assert_eq!(unavailable(&reading)[1], ("0.9.0", expected), "{status}");
         assert_eq!(
-            reading.pending,
+            reading.pending.number,
             usize::from(expected == pending),
             "{status}"
         );
-        assert_eq!(reading.cause.is_some(), expected == pending, "{status}");
+        assert_eq!(
+            reading.pending.cause.is_some(),
+            expected == pending,
+            "{status}"
+        );
     }
 }
 
@@ -195,6 +199,6 @@ async fn oversized_chart_yaml_or_manifest_does_not_fail_the_read() {
         unavailable(&reading),
         [("1.0.0", Some(Unavailable::ResolvePending))]
     );
-    let cause = reading.cause.unwrap().to_string();
+    let cause = reading.pending.cause.unwrap().to_string();
     assert!(cause.contains("more than 100 bytes"), "{cause}");
 }

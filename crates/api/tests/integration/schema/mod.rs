@@ -16,6 +16,7 @@ use windlass_api::addon;
 use windlass_api::class;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::crd::{all_crds, hub_crds};
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::runtime;
 
 use self::reader::{Rows, expand, tables, walk};
@@ -153,18 +154,18 @@ fn every_extension_is_documented_and_optional() {
         windlass_api::conditions::placement_deleting(windlass_api::scoped::Scope::Namespaced),
         windlass_api::conditions::placement_reported_back(windlass_api::scoped::Scope::Cluster),
         windlass_api::conditions::placement_reported_back(windlass_api::scoped::Scope::Namespaced),
-        windlass_api::conditions::STATUS_REPORTED_BACK,
-        windlass_api::labels::DELETE_STRATEGY,
-        windlass_api::labels::DELIVERY,
-        windlass_api::labels::PURGE,
-        windlass_api::labels::FORCE_LEAVE,
-        windlass_api::labels::RIGHTS_ASKED_BACK,
-        windlass_api::labels::MIGRATE_TO,
-        windlass_api::labels::WRITTEN,
-        windlass_api::labels::ALLOW_CASCADE,
-        windlass_api::labels::PLACED,
-        windlass_api::labels::CREDENTIALS_CLUSTER,
-        windlass_api::labels::MOVED_BY_RUN,
+        condition_types::STATUS_REPORTED_BACK,
+        keys::DELETE_STRATEGY,
+        keys::DELIVERY,
+        keys::PURGE,
+        keys::FORCE_LEAVE,
+        keys::RIGHTS_ASKED_BACK,
+        keys::MIGRATE_TO,
+        keys::WRITTEN,
+        keys::ALLOW_CASCADE,
+        keys::PLACED,
+        keys::CLUSTER,
+        keys::UPDATE_RUN,
         RunCondition::Skipped.as_str(),
         RunCondition::Superseded.as_str(),
         RunCondition::RolledBack.as_str(),

@@ -11,8 +11,9 @@ use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::Addon;
 use windlass_api::gitops::{GitOpsTool, SyncUnit};
+use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, labels, text};
+use windlass_api::{ObjectKey, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::identifier::id_of;
@@ -21,8 +22,9 @@ use windlass_plan::selection::proposed::ProposedObjects;
 use windlass_render::deletion::is_container;
 use windlass_views::naming::placement_text;
 
-use super::{ProposedFiles, hub_read_error, list_placements};
+use super::{ProposedFiles, list_placements};
 use crate::Failure;
+use crate::kubernetes::ApiErrorContext;
 use crate::plan::input::parse_placements;
 
 /// A placement or an Addon on the hub.
@@ -48,7 +50,7 @@ impl ProposedFiles {
         let requested = parse_placements(self.files.placements.clone(), namespace)?;
         let placements = list_placements(client, proposed, namespace).await?;
         let addons = once::list(&Api::<Addon>::all(client.clone()), None).await;
-        let addons = none_if_refused_or_missing(addons).map_err(|it| hub_read_error(&it))?;
+        let addons = none_if_refused_or_missing(addons).context("reading the hub")?;
         let addons = addons.map(|it| it.objects).unwrap_or_default();
 
         let added = Vec::from_iter(
@@ -58,7 +60,7 @@ impl ProposedFiles {
         );
         let written = placements
             .iter()
-            .filter(|(_, it)| !it.labels().contains_key(labels::ADDON));
+            .filter(|(_, it)| !it.labels().contains_key(keys::ADDON));
         let mut all = Vec::from_iter(written.map(|(key, placement)| {
             PruneCandidate {
                 text: placement_text(key),

@@ -6,16 +6,12 @@ use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_views::groups::counted;
 use windlass_views::table::{cells, line, table};
 
-use super::super::{View, deletions};
+use super::super::View;
 use super::{named_objects, titled};
+use crate::plan::deletions::{self, loses_data};
 
 /// How many causes are shown, apart from those that may lose data.
 const CAUSES: usize = 3;
-
-/// Whether the hub deletes data, now or when its retention ends.
-pub(super) fn loses_data(deletion: &Deletion) -> bool {
-    deletion.effect.loses_data() || deletion.effect.action == Action::Retain
-}
 
 fn may_lose_data(deletion: &Deletion) -> bool {
     let effect = &deletion.effect;

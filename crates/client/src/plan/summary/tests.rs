@@ -4,7 +4,7 @@ use std::sync::Arc;
 use serde_json::json;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::{
-    Change, Cluster, Fate, Fault, Kind, Preview, Resource, Rollout, Variant, Version,
+    Blame, Change, Cluster, Fate, Fault, Kind, Preview, Resource, Rollout, Variant, Version,
 };
 
 use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
@@ -93,6 +93,7 @@ fn update(clusters: &[String]) -> View {
         override_names: BTreeMap::new(),
         deletions: Vec::new(),
         warnings: Vec::new(),
+        left_out: Vec::new(),
         scheduling: SchedulingProblems::default(),
         placement: Arc::default(),
     }
@@ -154,7 +155,7 @@ In the end, version 2 is on {size} clusters, if every step becomes ready.
 ",
             later - 3
         );
-        let found = view.summary(&[], false);
+        let found = view.summary(false);
         assert_eq!((found.text, found.warnings), (expected, vec![]));
     }
 }
@@ -182,7 +183,7 @@ fn a_cluster_that_cannot_be_updated_is_a_warning_and_has_its_own_row() {
             ..cluster(name, Fate::Unpicked, &why)
         }
     }));
-    let found = view.summary(&[], false);
+    let found = view.summary(false);
     assert_eq!(
         found.warnings,
         [
@@ -223,7 +224,7 @@ on prod-1:
 on prod-2:
   add 1 object, with override shop/host
 ";
-    let text = view.summary(&[], false).text;
+    let text = view.summary(false).text;
     assert!(text.contains(expected), "{text}");
 }
 
@@ -235,7 +236,7 @@ fn a_cluster_that_has_failed_is_not_among_the_healthy_ones() {
         "status": {"placementStatuses": [{"clusterName": "prod-7", "conditions": [failed]}]}});
     let mut view = update(&prod(40));
     view.placement = Arc::new(serde_json::from_value(placement).unwrap());
-    let text = view.summary(&[], false).text;
+    let text = view.summary(false).text;
     let row = text.lines().find(|it| it.starts_with("kept")).unwrap();
     assert!(
         row.contains(" prod-7 ") && row.ends_with("has failed"),
@@ -255,7 +256,7 @@ fn only_a_problem_of_the_scheduler_is_a_warning() {
         view.scheduling.notes = notes.iter().map(ToString::to_string).collect();
         let scheduled = view.preview.scheduled.as_mut().unwrap();
         (scheduled.status, scheduled.message) = (status.to_owned(), message.to_owned());
-        assert_eq!(view.summary(&[], false).warnings, expected);
+        assert_eq!(view.summary(false).warnings, expected);
     }
 }
 
@@ -269,7 +270,7 @@ fn many_changes_and_long_diffs_are_counted() {
         is_new: false,
         objects: objects.collect(),
     });
-    let text = view.summary(&[], false).text;
+    let text = view.summary(false).text;
     assert!(
         text.contains("  change Kind0 shop/web (100 lines differ)\n"),
         "{text}"

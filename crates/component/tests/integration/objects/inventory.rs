@@ -85,7 +85,7 @@ fn inventory_schedules_changed_objects_and_deletes_obsolete_ones() {
     }
     // A changed object keeps its apply time, so it is not adopted a second time.
     let plan = planned(&read(vec![with("2")]).unwrap(), &in_phase(Ready)).unwrap();
-    assert!(plan[0].applied_at().is_some() && plan[0].status.is_none());
+    assert!(plan[0].last_applied_at.is_some() && plan[0].status.is_none());
     // Items match by group, kind and name, regardless of the version.
     let mut other = in_phase(Ready);
     other[0].version = "v1beta1".into();

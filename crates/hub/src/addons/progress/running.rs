@@ -6,13 +6,13 @@ use crate::addons::wording::PlacementSubject;
 use kube::ResourceExt;
 use windlass_addons::placed::{Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::ObjectKey;
 use windlass_api::addon::placed::RunningChart;
 use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::conditions::RunCondition;
 use windlass_api::placement::VersionStatus;
-use windlass_api::registry::reasons;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, labels};
 use windlass_status::decisions::rollback_condition;
 
 use crate::caches::addons::addon_placement_name;
@@ -32,7 +32,7 @@ pub(in crate::addons) fn update_running_charts(
             .master
             .as_ref()?
             .annotations()
-            .get(labels::ADDON_RENDERS);
+            .get(keys::ADDON_RENDERS);
         Some((*index, renders.map_or("", String::as_str)))
     });
     let mut by_index = BTreeMap::new();

@@ -8,8 +8,9 @@ use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_reserved_namespace;
 use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
@@ -310,7 +311,7 @@ impl HubWants {
     fn pending_addon_placement(&self) -> Option<ObjectKey> {
         let world = &self.delivery.world;
         let own = world.placements.get(&self.placement);
-        let own = own.filter(|own| own.labels().contains_key(labels::ADDON))?;
+        let own = own.filter(|own| own.labels().contains_key(keys::ADDON))?;
         world.addons.addons.list().into_iter().find_map(|addon| {
             let age = clock::now().duration_since(addon.creation_timestamp()?.0);
             let namespace = ManifestId {

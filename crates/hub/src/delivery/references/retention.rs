@@ -1,10 +1,9 @@
 //! Collects the facts that decide how long an object with data stays ([`windlass_plan::removal::data_retention`]).
 
-use kube::Api;
 use kube::ResourceExt;
 use kube::api::ListParams;
-use kube::core::DynamicObject;
 use windlass_cluster::ApiError;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::removal::{self, causes, tools};
 use windlass_render::data::DataRetention;
@@ -121,11 +120,12 @@ impl HubWants {
         let Some(known) = self.delivery.discovery.kind(&id.gvk()).await? else {
             return Ok(None);
         };
-        let client = self.delivery.writer.client().clone();
-        let api: Api<DynamicObject> = match &id.namespace {
-            Some(namespace) => Api::namespaced_with(client, namespace, &known.resource),
-            None => Api::all_with(client, &known.resource),
-        };
+        let client = self.delivery.writer.client();
+        let api = dynamic_api(
+            client,
+            &known.resource,
+            id.namespace.as_deref().unwrap_or_default(),
+        );
         let params = ListParams {
             field_selector: (!name.is_empty()).then(|| format!("metadata.name={name}")),
             ..ListParams::default()

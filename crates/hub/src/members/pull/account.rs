@@ -12,9 +12,6 @@ use windlass_cluster::error::none_if_refused;
 use super::super::Members;
 use crate::installed::{crd_of, is_kind_deleted};
 
-/// The label of an account that `join` has created. The value is the cluster's name.
-pub const LABEL: &str = keys::AGENT_ACCOUNT;
-
 /// The identity of a cluster's Windlass agent.
 #[must_use]
 pub fn identity(cluster: &str) -> Identity {
@@ -39,7 +36,7 @@ pub fn is_identity_of(cluster: &MemberCluster) -> bool {
 /// Whether `join` has created an account. Users may create one with the same name for KubeFleet's agent.
 #[must_use]
 pub fn is_made_by_join(account: &ServiceAccount) -> bool {
-    account.labels().get(LABEL) == account.metadata.name.as_ref()
+    account.labels().get(keys::AGENT_ACCOUNT) == account.metadata.name.as_ref()
 }
 
 impl Members {

@@ -16,6 +16,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
@@ -132,7 +133,12 @@ impl Members {
         let is_windlass = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent;
         // If only the CustomResourceDefinition was deleted, the AppliedWorks must stay for the next MemberCluster.
         let has_work = has_work && (!is_windlass || self.detect_leave_request(cluster).await?);
-        let message = if has_work && is_purged(cluster) {
+        let message = if has_work && let Some(pause) = self.protocol_pause(&name) {
+            &format!(
+                "Leaving: the placed resources wait, because {}",
+                pause.explain(&name)
+            )
+        } else if has_work && is_purged(cluster) {
             "Leaving: the cluster's agent is removing the placed resources"
         } else {
             if !(has_work && is_windlass) {
@@ -227,7 +233,7 @@ impl Members {
 
     /// When to reconcile a leaving cluster again.
     fn next_leave_check(&self, cluster: &MemberCluster) -> Next {
-        if cluster.annotations().contains_key(labels::FORCE_LEAVE) {
+        if cluster.annotations().contains_key(keys::FORCE_LEAVE) {
             return Next::After(FORCED_PERIOD);
         }
         let left = self
@@ -285,7 +291,7 @@ fn check_leave_progress(
 pub(crate) fn is_purged(cluster: &MemberCluster) -> bool {
     cluster
         .annotations()
-        .get(labels::PURGE)
+        .get(keys::PURGE)
         .is_some_and(|value| value == "true")
 }
 

@@ -18,17 +18,17 @@ use kube::core::PartialObjectMetaExt;
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
 use windlass_api::registry::keys;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Cache};
 
 use self::status::Facts;
 use super::{DeliveryKind, Members};
-use crate::heartbeat::{KnownSince, Verdict};
+use crate::heartbeat::KnownSince;
 use crate::observe::{Skipped, skipped};
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
@@ -74,7 +74,7 @@ impl Members {
         let cluster = self.ensure_finalizer_and_labels(cluster).await?;
         let cluster = self.record_uid(cluster).await?;
         // Neither an edited annotation nor an agent on the wrong cluster is a replacement on its own.
-        let recorded = cluster.annotations().get(labels::CLUSTER_UID);
+        let recorded = cluster.annotations().get(keys::CLUSTER_UID);
         let uid = self.reported_uid(&name).filter(|it| Some(it) == recorded);
         let cluster = &*self.track_identity(cluster, uid).await?;
         let prepared = self.ensure_agent_objects(cluster).await;
@@ -197,7 +197,7 @@ impl Members {
         self.set_cluster_uids(cluster, &mut wanted);
         // KubeFleet's agent ignores the UIDs, so they alone are not worth a write.
         let needs_uids = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
-            || cluster.annotations().contains_key(labels::CLUSTER_UID);
+            || cluster.annotations().contains_key(keys::CLUSTER_UID);
         // A new agent must find the request before its first report, which shows what kind it is.
         let ask = |it: &mut InternalMemberCluster| {
             let (key, value) = (keys::REPORT_NAMESPACES.to_owned(), "true".to_owned());
@@ -231,22 +231,20 @@ impl Members {
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
         let known = cluster.annotations();
-        if known.contains_key(labels::CLUSTER_UID) {
+        if known.contains_key(keys::CLUSTER_UID) {
             return Ok(cluster);
         }
         // The last report of a replaced cluster stays until the new agent overwrites it.
         let reported = self.reported_uid(&cluster.name_any());
-        let Some(uid) = reported.filter(|uid| known.get(labels::REPLACED_CLUSTER_UID) != Some(uid))
+        let Some(uid) = reported.filter(|uid| known.get(keys::REPLACED_CLUSTER_UID) != Some(uid))
         else {
             return Ok(cluster);
         };
         let mut changed = (*cluster).clone();
         let annotations = changed.annotations_mut();
-        annotations.insert(labels::CLUSTER_UID.to_owned(), uid);
-        annotations.remove(labels::REPLACED_CLUSTER_UID);
-        let live = self.writer.replace(&changed).await?;
-        self.world.clusters.observe(live.clone());
-        Ok(Arc::new(live))
+        annotations.insert(keys::CLUSTER_UID.to_owned(), uid);
+        annotations.remove(keys::REPLACED_CLUSTER_UID);
+        self.put_cluster(&changed).await.map(Arc::new)
     }
 
     async fn ensure_namespace(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
@@ -375,7 +373,7 @@ impl Members {
         }
         let period = Duration::from_secs(objects::period(cluster).unsigned_abs().into());
         let limit = self.policy.unhealthy_threshold.max(period * MISSED);
-        let silent = last_heartbeat.verdict(now, limit) == Verdict::Silent;
+        let silent = last_heartbeat.is_silent(now, limit);
         let (known, kind) = (self.agent_state(name), self.delivery_kind(cluster));
         let is_paused = self.protocol_pause(name).is_some();
         if (silent, kind, is_paused) != (known.silent, known.kind, known.is_paused) {

@@ -3,12 +3,13 @@
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterSpec, MembershipState};
 use windlass_api::{labels, names};
 
 use crate::caches::works::BYPASS_ROLE;
+use crate::owner::owner_reference;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 /// Heartbeat period if the cluster does not set one.
@@ -158,12 +159,8 @@ fn metadata(cluster: &MemberCluster, name: String) -> ObjectMeta {
         name: Some(name),
         labels: Some([(labels::IS_FLEET_RESOURCE.to_owned(), "true".to_owned())].into()),
         owner_references: Some(vec![OwnerReference {
-            api_version: MemberCluster::api_version(&()).into_owned(),
-            kind: MemberCluster::kind(&()).into_owned(),
-            name: cluster.name_any(),
-            uid: cluster.uid().unwrap_or_default(),
-            controller: Some(true),
             block_owner_deletion: None,
+            ..owner_reference(cluster)
         }]),
         ..ObjectMeta::default()
     }

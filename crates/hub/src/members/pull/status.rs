@@ -20,10 +20,10 @@ use windlass_api::decisions::Pause;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
-use windlass_api::{Condition, Time, labels};
+use windlass_api::{Condition, Time};
 use windlass_member::lifetime::TokenLifetime;
+use windlass_member::properties::Properties;
 use windlass_member::properties::usage::{moved, thousandths};
-use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, remove, set, status};
 
@@ -42,14 +42,14 @@ const OWN: [&str; 10] = [
     condition_types::MIGRATING,
     condition_types::CLAIMED,
     condition_types::DISCOVERED,
-    windlass_api::moves::FAILOVER_ALLOWED,
+    condition_types::FAILOVER_ALLOWED,
     condition_types::SERVING,
 ];
 
 /// Conditions of the Windlass agent. KubeFleet's agent leaves them in the report when it takes over.
 const OF_WINDLASS: [&str; 3] = [
     condition_types::CREDENTIALS_VALID,
-    CUSTOM_VALID,
+    condition_types::CUSTOM_PROPERTIES_VALID,
     condition_types::NODES_READY,
 ];
 
@@ -256,7 +256,7 @@ fn set_agent_statuses(
 
 fn report_other_protocol(next: &mut MemberClusterStatus, cluster: &MemberCluster, now: Timestamp) {
     let agents = next.agent_status.as_deref().unwrap_or_default();
-    let pause = AgentStatus::other_protocol(agents).map(Pause::for_protocol);
+    let pause = AgentStatus::other_protocol(agents).map(|it| Pause::for_protocol(cluster, it));
     let list = next.conditions.get_or_insert_default();
     let Some(pause) = pause else {
         remove(list, condition_types::AGENT_COMPATIBLE);
@@ -368,7 +368,7 @@ fn report_token_expiry(
 /// The reported properties, without those that only the hub needs.
 fn reported_properties(report: &InternalMemberClusterStatus) -> Properties {
     let mut properties = report.properties.clone()?;
-    properties.remove(labels::CLUSTER_UID);
+    properties.remove(keys::CLUSTER_UID);
     properties.remove(keys::TOKEN_LIFETIME);
     properties.remove(keys::ORPHANS);
     Some(properties)

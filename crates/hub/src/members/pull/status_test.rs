@@ -1,4 +1,5 @@
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
 use windlass_status::conditions::find;
 
 use super::*;
@@ -307,7 +308,7 @@ fn credentials_condition_is_copied_only_while_the_windlass_agent_reports() {
             status["agentStatus"][0]["protocol"] = json!(protocol);
             status["conditions"][0]["type"] = json!("CredentialsValid");
             status["conditions"][0]["reason"] = json!("RenewalFailed");
-            status["properties"][labels::CLUSTER_UID] = status["properties"]["p"].clone();
+            status["properties"][keys::CLUSTER_UID] = status["properties"]["p"].clone();
         });
         cluster.status = desired(&cluster, &facts(&report, 100), at(100));
         let status = cluster.status.as_ref().unwrap();

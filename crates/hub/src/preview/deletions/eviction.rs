@@ -10,7 +10,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels, values};
+use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
@@ -20,7 +20,6 @@ use windlass_plan::overrides::copies::copy_of;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::Groups;
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::app_overrides::without_overrides;
@@ -36,7 +35,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::volumes::is_volume;
 use windlass_status::assignment::Assignment;
 
-use super::super::listed::list_snapshots;
+use super::super::listed::read_groups;
 use super::super::stored::read_group_content;
 use super::dropped::{has_delivered, placeholder_manifest, snapshots_on_cluster};
 
@@ -140,8 +139,7 @@ async fn read_versions(
     placement: &ObjectKey,
     binding: &Binding,
 ) -> Result<StoredObjects, ApiError> {
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
-    let groups = Groups::of(&list_snapshots(client, placement, &label).await?);
+    let groups = read_groups(client, placement).await?;
     let (filter, values) = (ApiFilter::default(), values::labels_and_values(cluster));
     let overrides = read_overrides(client, binding).await?;
     let find = |key: ObjectKey| {

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::join_all;
-use kube::api::DynamicObject;
 use kube::{Api, Client};
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::removal::tools::was_managed_by_tool;
@@ -143,10 +143,11 @@ async fn is_deleted(
     let Some(kind) = discovery.kind(&id.gvk()).await? else {
         return Ok(false);
     };
-    let api: Api<DynamicObject> = match &id.namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind.resource),
-        None => Api::all_with(client.clone(), &kind.resource),
-    };
+    let api = dynamic_api(
+        client,
+        &kind.resource,
+        id.namespace.as_deref().unwrap_or_default(),
+    );
     let live = api
         .get_metadata_opt(&id.name)
         .await

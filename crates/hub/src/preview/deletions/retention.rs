@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
-use windlass_api::labels::KEEP;
-use windlass_api::registry::keys::DELETE_RETAINED;
+use windlass_api::registry::keys::{DELETE_RETAINED, KEEP};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;

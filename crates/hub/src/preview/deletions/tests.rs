@@ -3,6 +3,7 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{ALLOW_CASCADE, KEEP};
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, labels};
 use windlass_plan::content::Content;
@@ -105,7 +106,7 @@ impl Scene {
     fn deliver_to_b(&mut self, mode: &str) {
         let b = Arc::make_mut(&mut self.live.picture.clusters[1]);
         b.annotations_mut()
-            .insert(labels::DELIVERY.into(), mode.into());
+            .insert(keys::DELIVERY.into(), mode.into());
     }
 
     fn binding_b(&mut self) -> &mut Binding {
@@ -207,7 +208,7 @@ fn delete_override_is_listed_until_it_is_rolled_out() {
 #[test]
 fn namespace_is_kept_if_it_contains_kept_objects() {
     let mut kept = claim();
-    kept["metadata"]["annotations"] = json!({labels::KEEP: "true"});
+    kept["metadata"]["annotations"] = json!({KEEP: "true"});
     let database = |when_deleted: &str| {
         let spec = json!({"volumeClaimTemplates": [{}],
             "persistentVolumeClaimRetentionPolicy": {"whenDeleted": when_deleted}});
@@ -229,7 +230,7 @@ fn namespace_is_kept_if_it_contains_kept_objects() {
 #[test]
 fn keep_annotation_counts_before_it_is_rolled_out() {
     let mut kept = claim();
-    kept["metadata"]["annotations"] = json!({labels::KEEP: "true"});
+    kept["metadata"]["annotations"] = json!({KEEP: "true"});
     let envelope = |claim| {
         json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
             "metadata": {"name": "e", "namespace": "web"}, "data": {"a": claim}})
@@ -260,15 +261,15 @@ fn namespace_deletion_waits_for_objects_of_another_placement() {
 #[test]
 fn protection_level_decides_which_deletions_are_held() {
     let mut scene = Scene::of(&[config(), claim()]);
-    scene.annotate(labels::DELETION_PROTECTION, "true");
+    scene.annotate(keys::DELETION_PROTECTION, "true");
     scene.earlier.found = Some(manifests(&[config()], "first").into());
     assert_eq!(scene.lines(), ["hold data a,b removed"]);
 
     let mut scene = Scene::of(&[claim()]);
     scene.deselect_b();
-    scene.annotate(labels::DELETION_PROTECTION, "true");
+    scene.annotate(keys::DELETION_PROTECTION, "true");
     assert_eq!(scene.lines(), ["delete data b deselected DATA"]);
-    scene.annotate(labels::DELETION_PROTECTION, "all");
+    scene.annotate(keys::DELETION_PROTECTION, "all");
     assert_eq!(scene.lines(), ["hold data b deselected"]);
 }
 
@@ -277,9 +278,9 @@ fn a_deleted_placement_deletes_its_objects_unless_it_abandons_them() {
     let mut scene = Scene::of(&[claim()]);
     scene.placement().metadata.deletion_timestamp = Some(Time(NOW));
     assert_eq!(scene.lines(), ["delete data a,b placementDeleted DATA"]);
-    scene.annotate(labels::DELETION_PROTECTION, "true");
+    scene.annotate(keys::DELETION_PROTECTION, "true");
     assert_eq!(scene.lines(), ["hold data a,b placementDeleted"]);
-    scene.annotate(labels::DELETE_STRATEGY, labels::ABANDON);
+    scene.annotate(keys::DELETE_STRATEGY, labels::ABANDON);
     assert_eq!(scene.lines(), NOTHING);
 }
 
@@ -292,7 +293,7 @@ fn pending_removal_is_listed_unless_the_cluster_is_reselected() {
     assert_eq!(scene.lines(), NOTHING);
     scene.deselect_b();
     assert_eq!(scene.lines(), ["delete data b deselected DATA"]);
-    let evicted = (labels::EVICTED.to_owned(), "true".to_owned());
+    let evicted = (keys::EVICTED.to_owned(), "true".to_owned());
     scene.binding_b().annotations_mut().extend([evicted]);
     assert_eq!(scene.lines(), ["delete data b evicted DATA"]);
 }
@@ -304,7 +305,7 @@ fn leaving_cluster_loses_objects_only_if_purged() {
     member.metadata.deletion_timestamp = Some(Time(NOW));
     assert_eq!(scene.lines(), NOTHING);
     let member = Arc::make_mut(&mut scene.live.picture.clusters[1]);
-    let purge = (labels::PURGE.to_owned(), "true".to_owned());
+    let purge = (keys::PURGE.to_owned(), "true".to_owned());
     member.annotations_mut().extend([purge]);
     assert_eq!(scene.lines(), ["delete data b purged DATA"]);
 }
@@ -376,7 +377,7 @@ fn a_job_is_recreated_for_a_new_template_unless_kubefleets_agent_applies_it() {
         scene.select(&[new], uid);
         let b = Arc::make_mut(&mut scene.live.picture.clusters[1]);
         b.annotations_mut()
-            .insert(labels::DELIVERY.into(), delivery_to_b.into());
+            .insert(keys::DELIVERY.into(), delivery_to_b.into());
         if delivery_to_b == "ours" {
             let agents = b.status.as_mut().and_then(|it| it.agent_status.as_mut());
             agents.unwrap()[0].protocol = Some(windlass_api::member::AGENT_PROTOCOL);
@@ -456,8 +457,8 @@ fn an_object_holds_data_where_its_cluster_says_so_and_is_retained_only_with_a_bo
 fn the_cause_of_a_removal_decides_whether_data_waits() {
     for (annotation, expected) in [
         ("other", "retain c b deselected"),
-        (labels::EVICTED, "delete c b evicted DATA"),
-        (windlass_api::moves::MOVES_TO, "keep c b deselected"),
+        (keys::EVICTED, "delete c b evicted DATA"),
+        (keys::MOVES_TO, "keep c b deselected"),
     ] {
         let mut scene = Scene::of(&[config()]);
         record_on_b(&mut scene, &holder("Bound", 60));
@@ -524,7 +525,7 @@ fn the_claims_of_a_stateful_set_keep_its_namespace_as_the_delivery_does() {
         ("pull", "example.com/v1", "Delete", "false", stays),
     ] {
         let (mut home, mut set) = (namespace(), object("StatefulSet", "db"));
-        home["metadata"]["annotations"] = json!({labels::ALLOW_CASCADE: cascade});
+        home["metadata"]["annotations"] = json!({ALLOW_CASCADE: cascade});
         set["apiVersion"] = json!(version);
         set["spec"] = json!({"volumeClaimTemplates": [{}],
             "persistentVolumeClaimRetentionPolicy": {"whenDeleted": policy}});

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
-use windlass_api::class::{CLASS, DEPENDS_ON};
+use windlass_api::registry::keys::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::UpdateRun;
 use windlass_plan::planner;
 use windlass_plan::planner::open::OpenRun;

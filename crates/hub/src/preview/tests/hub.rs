@@ -14,7 +14,7 @@ use windlass_api::{Condition, ObjectKey, Time};
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::planner::bindings::digest_of;
+use windlass_plan::planner::bindings::Digests;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
@@ -234,8 +234,9 @@ impl Hub {
             .filter(|b| b.spec.resource_snapshot_name == latest.name)
             .filter(|b| !self.silent.contains(&b.spec.target_cluster))
             .filter(|b| {
-                let digest =
-                    digest_of(b, &groups, latest, &self.overrides()).map(|d| d.to_string());
+                let digest = Digests::default()
+                    .of(b, &groups, latest, &self.overrides())
+                    .map(|d| d.to_string());
                 b.status.as_ref().and_then(|s| s.observed_digest.clone()) != digest
             })
             .map(ResourceExt::name_any)
@@ -248,7 +249,7 @@ impl Hub {
             let binding = &self.bindings[name];
             let live = self.live();
             let overrides = self.overrides();
-            let digest = digest_of(binding, &live.picture.groups, latest, &overrides);
+            let digest = Digests::default().of(binding, &live.picture.groups, latest, &overrides);
             let known = |c: &&Arc<MemberCluster>| c.name_any() == binding.spec.target_cluster;
             let labels = self.clusters.iter().find(known).map(|c| c.labels().clone());
             let rendered = render::manifests(
@@ -291,7 +292,9 @@ impl Hub {
                 observed_generation: binding.metadata.generation,
                 last_transition_time: Time(self.now),
             }]),
-            observed_digest: digest_of(binding, &groups, latest, &overrides).map(|d| d.to_string()),
+            observed_digest: Digests::default()
+                .of(binding, &groups, latest, &overrides)
+                .map(|d| d.to_string()),
             ..Default::default()
         });
     }

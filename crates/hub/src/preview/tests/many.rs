@@ -199,10 +199,7 @@ fn pick_all_on_a_large_fleet_stays_within_size_limits() {
         applied.reason = "NotAllWorkHaveBeenApplied".to_owned();
     }
     let rolled = status(&hub, &plan);
-    assert_eq!(
-        (rolled.clusters.failing, rolled.clusters.settled),
-        (2, MANY - 2)
-    );
+    assert!(!rolled.completed);
     let entries = rolled.status.placement_statuses.clone().unwrap();
     let listed: Vec<&str> = entries
         .iter()

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::scoped::{Placement, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
 use windlass_migrate::snapshot::{Edition, RULES, ResourceHashes};
@@ -185,7 +186,7 @@ async fn hub_upgrade_creates_no_new_snapshot() {
             "spec": {"selectedResources": stored}});
         f.server.put("clusterresourcesnapshots", object);
         let mut master = SnapshotMeta::clone(&snapshot(&reported.to_string(), what));
-        let rules = rules.map(|rules| (labels::SELECTION_RULES.to_owned(), rules.to_owned()));
+        let rules = rules.map(|rules| (keys::SELECTION_RULES.to_owned(), rules.to_owned()));
         master.annotations_mut().extend(rules);
         let groups = Groups::of(&[Arc::new(master)]);
         let latest = groups.latest().map(|(_, group)| group);
@@ -231,7 +232,7 @@ async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
     let mut master = SnapshotMeta::clone(&snapshot(&reported.to_string(), "u"));
     master
         .annotations_mut()
-        .insert(labels::SELECTION_RULES.to_owned(), "3".to_owned());
+        .insert(keys::SELECTION_RULES.to_owned(), "3".to_owned());
     let groups = Groups::of(&[Arc::new(master)]);
     let (key, latest) = (
         ObjectKey::cluster("p"),
@@ -299,7 +300,7 @@ async fn envelope_in_a_snapshot_with_earlier_rules_is_divided_from_the_next_vers
         let mut master = SnapshotMeta::clone(&snapshot(&first.hash.to_string(), "u"));
         master
             .annotations_mut()
-            .insert(labels::SELECTION_RULES.to_owned(), rules.to_owned());
+            .insert(keys::SELECTION_RULES.to_owned(), rules.to_owned());
         let groups = Groups::of(&[Arc::new(master)]);
         let (key, now) = (ObjectKey::cluster("p"), selection(replicas));
         let workloads = |edition: Edition| {

@@ -13,8 +13,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, wait};
+use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_plan::works::agent::AgentKind;
 
@@ -140,7 +141,7 @@ fn pending_step_of(cluster: &MemberCluster) -> Option<PendingJoinStep> {
     if let Some(protocol) = cluster.other_agent_protocol() {
         let name = cluster.metadata.name.as_deref().unwrap_or_default();
         return Some(PendingJoinStep::Explained(
-            Pause::for_protocol(protocol).explain(name),
+            Pause::for_protocol(cluster, protocol).explain(name),
         ));
     }
     let agents = cluster

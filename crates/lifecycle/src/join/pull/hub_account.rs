@@ -6,7 +6,6 @@ use k8s_openapi::api::core::v1::{Namespace, Secret, ServiceAccount};
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::labels;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::keys;
 use windlass_client::kubernetes::{ApiErrorContext, resource_of, wait};
@@ -143,9 +142,9 @@ impl HubAccount<'_> {
         address: &HubAddressOverrides,
     ) -> Value {
         let mut annotations = json!(address);
-        let recorded = || Some(live?.annotations().get(labels::CLUSTER_UID)?.as_str());
+        let recorded = || Some(live?.annotations().get(keys::CLUSTER_UID)?.as_str());
         if let Some(uid) = self.cluster_uid.or_else(recorded) {
-            annotations[labels::CLUSTER_UID] = json!(uid);
+            annotations[keys::CLUSTER_UID] = json!(uid);
         }
         if self.is_short_lived {
             annotations[keys::SHORT_LIVED_TOKEN] = json!("true");
@@ -153,7 +152,7 @@ impl HubAccount<'_> {
         json!({
             "apiVersion": "v1", "kind": "ServiceAccount", "automountServiceAccountToken": false,
             "metadata": { "name": self.name, "namespace": AGENTS_NAMESPACE, "annotations": annotations,
-                          "labels": { (account::LABEL): self.name } },
+                          "labels": { (keys::AGENT_ACCOUNT): self.name } },
         })
     }
 

@@ -115,8 +115,8 @@ impl HubAddress {
         let server = &self.endpoint.server;
         if let Some(url) = address::first_hop(&self.endpoint).filter(address::is_loopback) {
             request.print(&format!(
-                "warning: {} is a loopback address, but the agent runs in a Pod, where that is the Pod itself; run \
-                 this command again with --hub-server and an address that the member can reach",
+                "warning: {} is a loopback address, but the agent runs in a Pod, where that is the Pod itself; add \
+                 --hub-server with an address that the member can reach",
                 url.host_str().unwrap_or_default()
             ));
         }

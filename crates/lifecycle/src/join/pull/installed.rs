@@ -9,16 +9,15 @@ use kube::ResourceExt;
 use kube::api::{Api, GroupVersionKind, ListParams};
 use kube::core::ApiResource;
 use serde_json::{Value, json};
-use windlass_api::labels::WORK_COPY;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, GUARD, HUB_NAMESPACE};
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{HUB_UID, WORK_COPY};
 use windlass_client::Failure;
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Propagation, Writer};
-use windlass_member::claim::HUB_UID;
 use windlass_plan::works::agent::AgentKind;
 
 use super::super::FIELD_MANAGER;

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, dynamic_api};
+use windlass_client::kubernetes::ApiErrorContext;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::agent::DeliveryKind;
 

@@ -1,9 +1,7 @@
 //! Checks the user's rights before anything is written, so that one message names all that are missing.
 
 use futures::future::join_all;
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
+use k8s_openapi::api::authorization::v1::ResourceAttributes;
 use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::api::DynamicObject;
@@ -12,6 +10,7 @@ use serde_json::Value;
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_client::Failure;
+use windlass_client::kubernetes::is_denied;
 use windlass_cluster::{ApiError, Writer};
 
 use super::AgentInstallRequest;
@@ -109,10 +108,17 @@ pub(super) async fn check_permissions(
 async fn missing_permissions(server: &Writer, needs: &[RequiredPermission]) -> Vec<String> {
     let mut missing = Vec::new();
     for &(group, resource, namespace, verbs) in needs {
-        let reviews: Vec<_> = verbs
-            .iter()
-            .map(|verb| is_denied(server, group, resource, namespace, verb))
-            .collect();
+        let (plural, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+        let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        let right = |verb: &str| ResourceAttributes {
+            group: some(group),
+            resource: some(plural),
+            subresource: some(subresource),
+            namespace: some(namespace),
+            verb: some(verb),
+            ..ResourceAttributes::default()
+        };
+        let reviews = Vec::from_iter(verbs.iter().map(|verb| is_denied(server, right(verb))));
         let answers = verbs.iter().zip(join_all(reviews).await);
         let denied: Vec<&str> = answers
             .filter_map(|(verb, no)| no.then_some(*verb))
@@ -125,34 +131,6 @@ async fn missing_permissions(server: &Writer, needs: &[RequiredPermission]) -> V
         }
     }
     missing
-}
-
-/// If the review fails, the right counts as granted.
-async fn is_denied(
-    server: &Writer,
-    group: &str,
-    resource: &str,
-    namespace: &str,
-    verb: &str,
-) -> bool {
-    let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
-    let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    let review = SelfSubjectAccessReview {
-        spec: SelfSubjectAccessReviewSpec {
-            resource_attributes: Some(ResourceAttributes {
-                group: some(group),
-                resource: some(resource),
-                subresource: some(subresource),
-                namespace: some(namespace),
-                verb: some(verb),
-                ..ResourceAttributes::default()
-            }),
-            ..SelfSubjectAccessReviewSpec::default()
-        },
-        ..SelfSubjectAccessReview::default()
-    };
-    let answer = server.create(&review).await;
-    answer.is_ok_and(|answer| answer.status.is_some_and(|status| !status.allowed))
 }
 
 /// Tries the first write for the account in a dry run, because only that also asks the guard rails.

@@ -3,7 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_render::deletion::CoOwner;
 
@@ -158,7 +158,7 @@ pub(crate) fn has_lost_its_work(metadata: &ObjectMeta) -> bool {
         && metadata
             .labels
             .as_ref()
-            .is_some_and(|it| it.contains_key(labels::PLACED))
+            .is_some_and(|it| it.contains_key(keys::PLACED))
         && entries.any(|it| it.manager.as_deref() == Some(FIELD_MANAGER))
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::chart_crds::{self, Authorship, CrdAction, KeepCause, KeptCrd};
@@ -131,7 +131,7 @@ impl ChartCrdInspector<'_> {
             // The placement has left it on the cluster.
             let placement = self.0.facts.revision.as_ref().map(|it| &*it.placement_uid);
             origin_if_left(self.0.works, live) == Some(Origin::Created)
-                || placement.is_some() && annotation(live, labels::CREATED_BY) == placement
+                || placement.is_some() && annotation(live, keys::CREATED_BY) == placement
         };
         let has_schemas = |fields: Fields| {
             fields

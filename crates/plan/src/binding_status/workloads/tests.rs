@@ -1,4 +1,5 @@
 use windlass_api::conditions::{BindingReason, Status};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 

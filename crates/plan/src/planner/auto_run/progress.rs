@@ -25,6 +25,7 @@ use crate::planner::gates::auto_run_record::{
     AutoRunIntent, AutoRunRecord, LastSuccessRecord, RecordedVersion, is_automatic, is_catch_up,
 };
 use crate::planner::gates::is_rollback;
+use crate::planner::gates::runs::{end_condition, write_order};
 use crate::planner::output::RunsPlan;
 use crate::planner::rollback::is_users_rollback;
 use crate::planner::runs::grace;
@@ -56,7 +57,7 @@ impl<'a> AutoRunProgress<'a> {
             }
         }
         let created = observed.placement.creation_timestamp().map(|time| time.0);
-        for run in &context.observed.all_runs {
+        for run in &observed.all_runs {
             // The runs of an earlier placement of the same name don't count.
             if run.metadata.deletion_timestamp.is_none()
                 && grace(run) >= created
@@ -66,7 +67,7 @@ impl<'a> AutoRunProgress<'a> {
             }
         }
         runs.stable_sort_by_key(|run| {
-            let written = run.resource_version().and_then(|it| it.parse::<u64>().ok());
+            let written = write_order(run);
             let end = ended_at(run).unwrap_or(Timestamp::MAX);
             (end, run.creation_timestamp().map(|time| time.0), written)
         });
@@ -514,12 +515,8 @@ impl<'a> AutoRunProgress<'a> {
         let Some(run) = last.filter(|run| exists || !is_automatic(run)) else {
             return "the update run no longer exists".to_owned();
         };
-        let (name, status) = (run.name_any(), run.status.as_ref());
-        let end = status.and_then(|it| {
-            let succeeded = runs::find(&it.conditions, RunCondition::Succeeded);
-            succeeded.or_else(|| runs::find(&it.conditions, RunCondition::Initialized))
-        });
-        match end.filter(|_| !has_succeeded(run)) {
+        let name = run.name_any();
+        match end_condition(run).filter(|_| !has_succeeded(run)) {
             Some(end) => end
                 .message
                 .split("; ")
@@ -552,8 +549,6 @@ fn is_withdrawn(run: &UpdateRun) -> bool {
 }
 
 fn ended_at(run: &UpdateRun) -> Option<Timestamp> {
-    let list = &run.status.as_ref().filter(|_| is_over(run))?.conditions;
-    let end = runs::find(list, RunCondition::Succeeded);
-    let end = end.or_else(|| runs::find(list, RunCondition::Initialized))?;
+    let end = end_condition(run).filter(|_| is_over(run))?;
     Some(end.last_transition_time.0)
 }

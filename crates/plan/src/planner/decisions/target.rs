@@ -35,6 +35,7 @@ use crate::planner::paused::PausedRollout;
 use crate::planner::rollback::{
     deciding_run, is_users_rollback, rolling_rollback_id, undone_version,
 };
+use crate::planner::stages::rollback_clusters;
 use crate::planner::version::ResolvedVersion;
 use crate::removal::is_selected;
 
@@ -46,7 +47,7 @@ pub(in crate::planner) fn report_current_target<'a>(
         return;
     }
     let finder = TargetFinder { context, draft };
-    draft.report.target = match context.observed.is_external() {
+    draft.plan.report.target = match context.observed.is_external() {
         true => finder.of_runs(),
         false => finder.of_rolling_update(),
     };
@@ -139,7 +140,7 @@ impl<'a> TargetFinder<'a, '_> {
 
     fn of_runs(&self) -> Option<CurrentTarget> {
         let observed = self.context.observed;
-        let all = runs_after_steps(self.context, &self.draft.runs);
+        let all = runs_after_steps(self.context, &self.draft.plan.runs);
         let run = deciding_run(&observed.placement, all.iter().map(|it| &**it))?;
         let is_requested = is_users_rollback(run, &observed.bindings);
         // A rollback that is undone brings the bad version back, so it keeps its target, and has failed.
@@ -198,11 +199,8 @@ impl<'a> TargetFinder<'a, '_> {
 
     fn of_undoing_run(&self, run: &UpdateRun) -> Option<CurrentTarget> {
         let status = run.status.as_ref()?;
-        let stages = status.rollback_status.iter().flatten();
-        let (back, forth) = (
-            by_cluster(stages.flat_map(|it| &it.clusters)),
-            by_cluster(clusters(run)),
-        );
+        let back = by_cluster(rollback_clusters(run));
+        let forth = by_cluster(clusters(run));
         if back.values().all(|it| has_nothing_to_go_back_to(it)) {
             return None;
         }

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
+use windlass_api::division::DEFAULT_PATH;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::may_be_divided;
 

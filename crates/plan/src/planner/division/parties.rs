@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use jiff::Timestamp;
-use windlass_api::binding::{BindingState, ReplicaConflict};
+use windlass_api::binding::{BindingState, ObservedWorkload, ReplicaConflict};
 use windlass_api::division::Shares;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::Rebalance;
@@ -13,7 +13,6 @@ use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;
 
 use super::counts::{DivisionRole, ReplicaAvailability, ReplicaCount};
-use crate::binding_status::replicas::WorkloadReplicaStatus;
 use crate::overrides::resolved::{Lists, placement_key};
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
@@ -69,7 +68,7 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// The last report about a workload.
-    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+    pub(crate) fn reported_replicas(&self, workload: &str) -> Option<&'a ObservedWorkload> {
         self.plan.stored?.reported_replicas(workload)
     }
 
@@ -92,15 +91,13 @@ impl<'a> DivisionParticipant<'a> {
         context: &PlanContext<'_>,
         workload: &str,
     ) -> ReplicaAvailability {
-        let (reported, count) = (
-            self.reported_replicas(workload).unwrap_or_default(),
-            self.stored_replica_count(workload),
-        );
-        let (running, all) = (reported.running, count.map_or(0, |it| it.all));
+        let none = ObservedWorkload::default();
+        let reported = self.reported_replicas(workload).unwrap_or(&none);
+        let all = self.stored_replica_count(workload).map_or(0, |it| it.all);
         let is_counted = self.role != DivisionRole::Outgoing { is_ill: true };
         let mut supply = ReplicaAvailability {
-            earlier: (running.rival == Some(ReplicaConflict::Earlier) && is_counted)
-                .then_some(running.replicas),
+            earlier: (reported.conflict == Some(ReplicaConflict::Earlier) && is_counted)
+                .then_some(reported.replicas),
             // With failover, that decides when the others take over.
             room: (context.failover_settings().is_none() && self.has_no_nodes(context))
                 .then_some(0),
@@ -116,10 +113,10 @@ impl<'a> DivisionParticipant<'a> {
         let is_late = self
             .availability_deadline(context)
             .is_some_and(|at| at <= context.observed.now);
-        supply.room = match running.rival {
-            Some(ReplicaConflict::Autoscaler) => Some(running.replicas),
-            _ => running.available.filter(|_| {
-                reported.has_unavailable_replicas() && (reported.is_unschedulable || is_late)
+        supply.room = match reported.conflict {
+            Some(ReplicaConflict::Autoscaler) => Some(reported.replicas),
+            _ => reported.available.filter(|_| {
+                reported.has_unavailable_replicas() && (reported.unschedulable || is_late)
             }),
         };
         if !context.observed.is_unknown(self.cluster()) && self.role != DivisionRole::FailedOver {
@@ -127,7 +124,7 @@ impl<'a> DivisionParticipant<'a> {
             supply.least = reported
                 .serving_replicas()
                 .unwrap_or(if is_ready { all } else { 0 });
-            supply.most = running.available.filter(|_| running.replicas == all);
+            supply.most = reported.available.filter(|_| reported.replicas == all);
         }
         supply
     }
@@ -140,9 +137,7 @@ impl<'a> DivisionParticipant<'a> {
     /// When the replicas that are not available count as lost. Only a class with `failover` has such a time.
     pub(crate) fn availability_deadline(&self, context: &PlanContext<'_>) -> Option<Timestamp> {
         let since = self.plan.stored?.reported.as_ref()?.short_since?;
-        since
-            .checked_add(context.failover_settings()?.timeout())
-            .ok()
+        since.checked_add(context.failover_settings()?.timeout).ok()
     }
 
     /// When its replicas count as available, if that can't be tracked.

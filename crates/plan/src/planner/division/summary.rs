@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_api::binding::ReplicaConflict;
-use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::text;
 
 use super::counts::{ClusterAllocation, DivisionRole, UnassignedReplicas};

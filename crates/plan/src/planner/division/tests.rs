@@ -9,6 +9,7 @@ mod versions;
 use std::sync::Arc;
 
 use serde_json::json;
+use windlass_api::registry::keys;
 use windlass_status::conditions::find;
 
 use self::fleet::Fleet;
@@ -103,7 +104,7 @@ fn counts_stay_while_their_inputs_are_unknown() {
 #[test]
 fn unreadable_record_is_written_again() {
     let mut fleet = Fleet::settled(&[1, 1], 4);
-    fleet.annotate("a", windlass_api::division::REPLICAS, Some("{"));
+    fleet.annotate("a", keys::REPLICAS, Some("{"));
     assert_eq!(fleet.settle(), ["2/2"]);
 }
 

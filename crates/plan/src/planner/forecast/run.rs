@@ -84,7 +84,7 @@ pub(super) fn initialized(
         context.observed,
         context.observed.auto_run_strategy.as_deref(),
     );
-    let facts = RunFacts::decided(observed, schedule, context.policy_snapshot, context.latest);
+    let facts = RunFacts::decided(context, schedule);
     let result = RunPlanner::new(context, &facts).initialize(run, strategy, &observed.overrides);
     let mut run = run.clone();
     run.status = Some(result.into_status());

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use windlass_api::class::{AUTO_RUN, AUTO_RUN_RECORD};
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{AUTO_RUN, AUTO_RUN_RECORD};
 use windlass_api::run::StageConfig;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, Time};
@@ -24,9 +24,9 @@ use crate::planner::bindings::on;
 use crate::planner::observed_state::ObservedState;
 use crate::snapshots::LatestSnapshot;
 
-/// Value of the label [`AUTO_RUN`] on the run of a new version.
+/// Value of the label [`keys::AUTO_RUN`] on the run of a new version.
 const VERSION: &str = "version";
-/// Value of the label [`AUTO_RUN`] on a run that brings some clusters to the last version that succeeded.
+/// Value of the label [`keys::AUTO_RUN`] on a run that brings some clusters to the last version that succeeded.
 const CATCH_UP: &str = "catch-up";
 
 /// What has started and succeeded.
@@ -236,7 +236,7 @@ impl RecordedVersion {
 
     /// Name of the version's resource snapshot, if that exists.
     pub(crate) fn snapshot(&self, observed: &ObservedState) -> Option<String> {
-        let (_, group) = observed.groups.iter().find(|(at, _)| **at == self.index)?;
+        let group = observed.groups.get(self.index)?;
         let is_it =
             group.is_complete() && group.hash().map(short_hash).as_ref() == Some(&self.hash);
         group.name().filter(|_| is_it)

@@ -2,12 +2,11 @@
 
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::conditions::Status;
-use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::registry::reasons;
-use windlass_api::scoped::Scope;
 use windlass_api::text;
-use windlass_status::conditions::{NewCondition, find, remove, set};
+use windlass_status::conditions::find;
 
 use crate::planner::observed_state::ObservedState;
 
@@ -139,23 +138,12 @@ impl DivisionReport {
 
     /// Sets or removes the condition.
     pub(crate) fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
-        let list = status.conditions.get_or_insert_default();
+        let mut list = observed.conditions(status);
         let row = REASONS.iter().find(|row| Some(row.0) == self.reason());
         let Some(((_, reason, status, _), (_, message))) = row.zip(self.note.as_ref()) else {
-            remove(list, REPLICAS_DIVIDED);
-            return;
+            return list.remove(REPLICAS_DIVIDED);
         };
-        let new = NewCondition {
-            type_: REPLICAS_DIVIDED,
-            status: *status,
-            reason,
-            message: message.clone(),
-            observed_generation: observed.placement.metadata.generation,
-        };
-        // The next roll-up sorts the conditions, and another order would cause a write.
-        if set(list, new, observed.now) {
-            windlass_aggregator::order(Scope::of(&*observed.placement), list);
-        }
+        list.put(REPLICAS_DIVIDED, *status, reason, message);
     }
 }
 

@@ -9,7 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
 use windlass_api::collections::CollectMap;
-use windlass_api::moves::REBALANCE;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
@@ -130,11 +130,8 @@ fn has_rolled_back(observed: &ObservedState) -> bool {
 }
 
 fn clusters_with_orphan(observed: &ObservedState, source: &dyn GateSource) -> BTreeSet<String> {
-    let wanted = observed
-        .policy()
-        .and_then(|it| usize::try_from(it.number_of_clusters?).ok());
     let bound = selected(&observed.bindings).count();
-    let may_add = match wanted {
+    let may_add = match observed.number_of_clusters() {
         Some(wanted) => bound < wanted,
         // PickAll takes the other clusters anyway.
         None => observed.clusters.iter().any(|it| is_cordoned(it)),

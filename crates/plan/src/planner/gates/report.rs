@@ -10,16 +10,15 @@ use windlass_api::decisions::by_user_suffix;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::{PlacementStatus, VersionStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
-use windlass_api::scoped::Scope;
-use windlass_api::{Condition, text};
+use windlass_api::text;
 use windlass_gates::Problem;
-use windlass_status::conditions::{NewCondition, remove, set};
 
 use self::target::CurrentTarget;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
 use super::move_report::MoveReport;
 use super::unused::{UnusedClassParts, class_applies_message};
+use crate::conditions::PlacementConditions;
 use crate::planner::observed_state::{ClusterShortage, ObservedState};
 
 /// Maximum number of clusters that a message names.
@@ -45,7 +44,7 @@ impl GateNote {
         }
     }
 
-    fn of_problem(problem: &Problem) -> Self {
+    pub(crate) fn of_problem(problem: &Problem) -> Self {
         Self::new(problem.reason, &problem.message)
     }
 
@@ -87,7 +86,7 @@ pub(crate) struct Report {
     /// The part of the class that can't apply.
     unused: Option<UnusedClassParts>,
     /// The pause, while it lasts.
-    pause: Option<GateNote>,
+    pub pause: Option<GateNote>,
     /// Who has ended the last pause.
     resumed: Option<String>,
     /// The condition Paused stays as it is, because the end of the pause has not taken effect.
@@ -164,10 +163,6 @@ impl Report {
         self.held = held;
     }
 
-    pub(crate) const fn pause_note(&self) -> Option<&GateNote> {
-        self.pause.as_ref()
-    }
-
     /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.
     pub(crate) fn rollout_blocker(&self, is_idle: bool) -> Option<&GateNote> {
         let per_cluster = [GateReason::DependencyNotReady, GateReason::DependencyFailed];
@@ -199,8 +194,8 @@ impl Report {
 
     /// Sets and removes the conditions.
     pub(crate) fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
-        let list = status.conditions.get_or_insert_default();
-        let mut is_set = self.write_decisions(observed, list);
+        let list = &mut observed.conditions(status);
+        self.write_decisions(list);
         for (type_, note) in [
             (GateCondition::ClassReady, &self.class),
             (GateCondition::AutoRun, &self.auto_run),
@@ -209,49 +204,36 @@ impl Report {
         ] {
             let Some(note) = note else {
                 if !self.kept.contains(&type_) {
-                    remove(list, type_.as_str());
+                    list.remove(type_.as_str());
                 }
                 continue;
             };
-            let new = NewCondition {
-                type_: type_.as_str(),
-                status: if note.is_true {
-                    Status::True
-                } else {
-                    Status::False
-                },
-                reason: note.reason.as_str(),
-                message: note.message.clone(),
-                observed_generation: observed.placement.metadata.generation,
+            let status = match note.is_true {
+                true => Status::True,
+                false => Status::False,
             };
-            is_set |= set(list, new, observed.now);
+            list.put(type_.as_str(), status, note.reason.as_str(), &note.message);
         }
+        let type_ = GateCondition::ClassApplied.as_str();
         match &self.unused {
-            Some(unused) => {
-                let new = unused.condition(observed.placement.metadata.generation);
-                is_set |= set(list, new, observed.now);
-            }
-            None => drop(remove(list, GateCondition::ClassApplied.as_str())),
+            Some(it) => list.put(type_, Status::False, it.reason, &it.message),
+            None => list.remove(type_),
         }
         for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {
             match self
                 .moves
                 .condition(type_, observed.placement.metadata.generation)
             {
-                Some(new) => is_set |= set(list, new, observed.now),
+                Some(it) => list.put(it.type_, it.status, it.reason, &it.message),
                 // While the selection is unknown, only an obstacle is reported.
                 None if observed.unselected.is_some() => {}
-                None => drop(remove(list, type_.as_str())),
+                None => list.remove(type_.as_str()),
             }
-        }
-        // The next roll-up sorts the conditions, and another order would cause a write.
-        if is_set {
-            windlass_aggregator::order(Scope::of(&*observed.placement), list);
         }
     }
 
-    /// Sets and removes the conditions about the decisions of users. Returns whether one was set.
-    fn write_decisions(&self, observed: &ObservedState, list: &mut Vec<Condition>) -> bool {
+    /// Sets and removes the conditions about the decisions of users.
+    fn write_decisions(&self, list: &mut PlacementConditions<'_>) {
         let pause = self
             .pause
             .as_ref()
@@ -264,7 +246,6 @@ impl Report {
             .skipped
             .as_ref()
             .map(|it| (Status::True, condition_types::GATES_SKIPPED, it));
-        let mut is_set = false;
         for (type_, state) in [
             (condition_types::PAUSED, pause),
             (condition_types::GATES_SKIPPED, skipped),
@@ -272,20 +253,11 @@ impl Report {
             if type_ == condition_types::PAUSED && self.keeps_pause {
                 continue;
             }
-            let Some((status, reason, message)) = state else {
-                remove(list, type_);
-                continue;
-            };
-            let new = NewCondition {
-                type_,
-                status,
-                reason,
-                message: message.clone(),
-                observed_generation: observed.placement.metadata.generation,
-            };
-            is_set |= set(list, new, observed.now);
+            match state {
+                Some((status, reason, message)) => list.put(type_, status, reason, message),
+                None => list.remove(type_),
+            }
         }
-        is_set
     }
 }
 

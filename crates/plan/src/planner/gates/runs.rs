@@ -7,14 +7,15 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingSpec;
 use windlass_api::class::CheckPhase;
-use windlass_api::names;
+use windlass_api::conditions::RunCondition;
 use windlass_api::registry::keys;
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
+use windlass_api::{Condition, names};
 use windlass_gates::Class;
 use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, index_used};
+use windlass_status::runs::{clusters, find, index_used};
 
 use super::auto_run_record::{AutoRunIntent, digest, is_automatic};
 use crate::removal::selected;
@@ -103,6 +104,17 @@ pub(crate) fn has_verdict(object: &MetricCheck) -> bool {
         .map(|it| it.phase)
         .unwrap_or_default();
     phase != CheckPhase::Measuring || object.spec.skipped_by.is_some() || object.spec.dry_run
+}
+
+/// Orders the runs whose times are the same second.
+pub(crate) fn write_order(run: &UpdateRun) -> Option<u64> {
+    run.resource_version()?.parse().ok()
+}
+
+/// The condition that says how a run has ended, if it has: a run that was refused has only Initialized.
+pub(crate) fn end_condition(run: &UpdateRun) -> Option<&Condition> {
+    let list = &run.status.as_ref()?.conditions;
+    find(list, RunCondition::Succeeded).or_else(|| find(list, RunCondition::Initialized))
 }
 
 #[cfg(test)]

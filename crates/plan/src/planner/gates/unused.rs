@@ -1,10 +1,8 @@
 //! The parts of a valid class that can't apply to a placement.
 
-use windlass_api::class::{ClassSpec, GateCondition, GateReason};
-use windlass_api::conditions::Status;
+use windlass_api::class::{ClassSpec, GateReason};
 use windlass_api::moves::MoveState;
 use windlass_gates::Class;
-use windlass_status::conditions::NewCondition;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::planner::observed_state::ObservedState;
@@ -57,8 +55,8 @@ pub(super) fn class_applies_message(class: &Class, observed: &ObservedState) -> 
 /// What the condition ClassApplied says.
 #[derive(Debug)]
 pub(super) struct UnusedClassParts {
-    reason: &'static str,
-    message: String,
+    pub reason: &'static str,
+    pub message: String,
 }
 
 impl UnusedClassParts {
@@ -80,15 +78,5 @@ impl UnusedClassParts {
             message: format!("{}. {}", first.message, next.message),
             ..first
         })
-    }
-
-    pub(super) fn condition(&self, observed_generation: Option<i64>) -> NewCondition<'static> {
-        NewCondition {
-            type_: GateCondition::ClassApplied.as_str(),
-            status: Status::False,
-            reason: self.reason,
-            message: self.message.clone(),
-            observed_generation,
-        }
     }
 }

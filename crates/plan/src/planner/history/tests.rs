@@ -2,6 +2,7 @@
 //! update failed, and `?` that it has not started. `<RUN` marks a rollback, and `undone` a run that rolled itself back.
 
 use serde_json::{Value, json};
+use windlass_api::registry::keys::OVERRIDES_BEFORE;
 
 use super::*;
 

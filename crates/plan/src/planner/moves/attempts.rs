@@ -8,9 +8,10 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_status::duration;
+use windlass_status::duration::saturating_add;
 
 use super::MoveDecisions;
-use super::scheduled_copy::{ClusterCopy, saturating_add_duration};
+use super::scheduled_copy::ClusterCopy;
 use crate::binding_status::replicas::is_unschedulable;
 use crate::planner::context::PlanContext;
 
@@ -25,9 +26,9 @@ pub(super) fn availability_deadline(
     context: &PlanContext<'_>,
     copy: &ClusterCopy<'_, '_>,
 ) -> Option<Timestamp> {
-    Some(saturating_add_duration(
+    Some(saturating_add(
         copy.record.tried_since?,
-        context.failover_settings()?.timeout(),
+        context.failover_settings()?.timeout,
     ))
 }
 
@@ -67,7 +68,7 @@ pub(super) fn replacement_failure_message(
     (!context.observed.is_unknown(copy.name)).then(|| {
         format!(
             "has not become available within {}",
-            duration::show(settings.timeout())
+            duration::show(settings.timeout)
         )
     })
 }

@@ -35,13 +35,7 @@ pub(super) fn catch_up_with_active_copy(
     else {
         return true;
     };
-    let index = |name: &str| {
-        context
-            .observed
-            .groups
-            .by_name(name)
-            .map(|(index, _)| index)
-    };
+    let index = |name: &str| context.observed.groups.index_of(name);
     let is_older = index(&version.snapshot) < has.and_then(|it| index(&it.snapshot));
     if is_older && is_being_rolled_out(context, copy) {
         return false;

@@ -11,9 +11,8 @@
 //! This only marks the other bindings. `removal` deletes them in a later plan, when that is safe.
 
 use windlass_api::class::OnReturn;
-use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
-use windlass_gates::Failover;
+use windlass_api::registry::keys::DELETION_PROTECTION;
 use windlass_status::ready::Readiness;
 
 use super::additions::is_tainted;
@@ -165,7 +164,7 @@ fn reactivate_recovered_copy(
 fn failback_policy(context: &PlanContext<'_>) -> OnReturn {
     context
         .failover_settings()
-        .map_or(OnReturn::Both, Failover::on_return)
+        .map_or(OnReturn::Both, |it| it.on_return)
 }
 
 /// The copy that stays, among those in service.

@@ -95,7 +95,7 @@ pub(super) fn handle_lost_copies(
     if record.has_volumes
         && !context
             .failover_settings()
-            .is_some_and(Failover::allows_volumes)
+            .is_some_and(|it| it.allows_volumes)
     {
         let sentence = format!(
             "{}, but the app has persistent volumes, and their data can't move. To start it elsewhere without the \
@@ -209,7 +209,7 @@ fn is_lost(
             (MoveState::Waiting, sentence)
         }
         FailoverTiming::Queued => {
-            let after = duration::show(settings.after());
+            let after = duration::show(settings.after);
             let sentence = format!(
                 "{unhealthy}; it waits for the fleet's rate limit, and fails over {after} later"
             );

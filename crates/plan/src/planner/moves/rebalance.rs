@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use windlass_api::moves::{MoveCondition, MoveReason, MoveState, REBALANCE, Replacement, Route};
+use windlass_api::moves::{MoveCondition, MoveReason, MoveState, Replacement, Route};
+use windlass_api::registry::keys::REBALANCE;
 use windlass_rollout::resolve;
 use windlass_scheduler::{ClusterView, Schedule};
 
@@ -121,15 +122,9 @@ pub(super) fn start_requested_moves(
         }
     }
     moves.plan.ends_rebalance = under_way == 0 && !is_waiting && open.is_empty();
-    let rolling = context
-        .observed
-        .strategy()
-        .and_then(|it| it.rolling_update.as_ref());
-    let limit = resolve(
-        rolling.and_then(|it| it.max_surge.as_ref()),
-        desired_cluster_count(context),
-    )
-    .max(1);
+    let rolling = context.observed.rolling_update();
+    let wanted = context.observed.number_of_clusters().unwrap_or_default();
+    let limit = resolve(rolling.and_then(|it| it.max_surge.as_ref()), wanted).max(1);
     for (route, at) in open {
         let scheduled_copy = &mut scheduled_copies[at];
         // The new copy would be outside the run, and its rollback.
@@ -150,14 +145,6 @@ pub(super) fn start_requested_moves(
             under_way += 1;
         }
     }
-}
-
-fn desired_cluster_count(context: &PlanContext<'_>) -> usize {
-    let number = context
-        .observed
-        .policy()
-        .and_then(|it| it.number_of_clusters);
-    usize::try_from(number.unwrap_or_default()).unwrap_or_default()
 }
 
 /// Adds the new copy of a move. Returns whether that is possible.

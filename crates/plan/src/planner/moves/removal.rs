@@ -11,9 +11,10 @@ use windlass_rollout::{
     EvictionBinding, EvictionTarget, EvictionView, Outcome, Readiness, plan_evictions,
 };
 use windlass_scheduler::Schedule;
+use windlass_status::duration::saturating_add;
 
 use super::MoveDecisions;
-use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name, saturating_add_duration};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name};
 use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use super::working::has_failed;
 use crate::move_plan::{Phase, Step};
@@ -199,8 +200,8 @@ fn why_keeper_is_unproven(
         }
     }
     let contact = observed.heartbeats.get(to);
-    let is_recent = contact.is_some_and(|at| saturating_add_duration(*at, RECENT) >= observed.now);
-    if !is_recent && !context.observed.skips_delay {
+    let is_recent = contact.is_some_and(|at| saturating_add(*at, RECENT) >= observed.now);
+    if !is_recent && !observed.skips_delay {
         moves.plan.awaits_contact.insert(to.to_owned());
         return Some(format!("after the next heartbeat of {to}"));
     }

@@ -1,8 +1,8 @@
 //! Checks whether a failover has worked, by what the clusters report.
 
-use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::{MoveCondition, MoveState};
+use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 
 use crate::planner::context::PlanContext;
 use crate::planner::draft::PlanDraft;
@@ -37,7 +37,7 @@ pub(in crate::planner) fn verify_failovers<'a>(
     context: &'a PlanContext<'a>,
     draft: &mut PlanDraft<'a>,
 ) {
-    let report = &mut draft.report;
+    let report = &mut draft.plan.report;
     if context.failover_settings().is_none() || !report.moves.has_condition(MoveCondition::Failover)
     {
         return;

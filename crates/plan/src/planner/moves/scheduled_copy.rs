@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
 
-use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::health::{Cause, UnhealthyState, unhealthy_state};
@@ -210,9 +209,4 @@ impl<'a, 'b> ScheduledCopy<'a, 'b> {
             false => MoveCondition::Failover,
         }
     }
-}
-
-/// `time + duration`, but at most the latest possible time.
-pub(super) fn saturating_add_duration(time: Timestamp, duration: SignedDuration) -> Timestamp {
-    time.checked_add(duration).unwrap_or(Timestamp::MAX)
 }

@@ -4,12 +4,14 @@ use jiff::Timestamp;
 use windlass_api::conditions::Status;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::health::{healthy_since, is_declared_lost};
-use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_api::registry::condition_types::FAILOVER_ALLOWED;
+use windlass_api::registry::keys::LOST;
 use windlass_api::registry::reasons;
 use windlass_gates::Failover;
 use windlass_status::conditions::{find, status};
+use windlass_status::duration::saturating_add;
 
-use super::scheduled_copy::{ClusterCopy, saturating_add_duration};
+use super::scheduled_copy::ClusterCopy;
 use crate::planner::context::PlanContext;
 
 /// Whether an unhealthy cluster fails over.
@@ -72,7 +74,7 @@ pub(super) fn failover_timing(
         {
             FailoverTiming::Unconfirmed
         }
-        Some(since) => match saturating_add_duration(since, settings.after()) {
+        Some(since) => match saturating_add(since, settings.after) {
             at if at <= context.observed.now => FailoverTiming::Now,
             at => FailoverTiming::At(at),
         },
@@ -102,7 +104,7 @@ pub(super) fn cluster_recovery_state(
     let since = failover_limit
         .released
         .map_or(since, |released| released.max(since));
-    match saturating_add_duration(since, settings.return_after()) {
+    match saturating_add(since, settings.return_after) {
         _ if failover_limit.is_engaged() => ClusterRecoveryState::RateLimited,
         at if at <= context.observed.now => ClusterRecoveryState::Done,
         at => ClusterRecoveryState::At(at),

@@ -72,10 +72,7 @@ pub(in crate::planner) fn version_for_vacancy(
         .success
         .as_ref()
         .is_some_and(|it| it.version.is_none());
-    if is_going_back
-        || context.observed.auto_run_settings().is_none()
-        || !context.observed.is_external()
-    {
+    if is_going_back || context.observed.auto_run_settings().is_none() {
         return None;
     }
     let mut runs = context.observed.all_runs.iter();
@@ -199,7 +196,7 @@ fn rolls_out(
     version: &ResolvedVersion,
 ) -> bool {
     let observed = context.observed;
-    let hash = |name: &str| observed.groups.by_name(name).and_then(|(_, it)| it.hash());
+    let hash = |name: &str| observed.groups.hash_of(name);
     match clusters(run).find(|it| it.cluster_name == cluster) {
         Some(entry) => context
             .version_from_run(run, entry)
@@ -272,13 +269,8 @@ pub(super) fn has_failed(
 /// can show that.
 pub(super) fn is_from_deleted_run(context: &PlanContext<'_>, copy: &StoredBinding<'_>) -> bool {
     let snapshot = &copy.binding.spec.resource_snapshot_name;
-    let index = context
-        .observed
-        .groups
-        .by_name(snapshot)
-        .map(|(index, _)| index);
+    let index = context.observed.groups.index_of(snapshot);
     context.observed.auto_run_settings().is_some()
-        && context.observed.is_external()
         && copy.record.update_run.is_some()
         && !context
             .observed

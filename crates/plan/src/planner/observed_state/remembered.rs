@@ -40,7 +40,7 @@ pub struct OtherClusters {
     pub(in crate::planner) unselected: Vec<Unselected>,
     pub(in crate::planner) wake_at: Option<Timestamp>,
     pub(in crate::planner) trouble: Vec<String>,
-    pub(in crate::planner) ineligible: BTreeSet<String>,
+    pub ineligible: BTreeSet<String>,
     pub(in crate::planner) shortage: Option<ClusterShortage>,
 }
 

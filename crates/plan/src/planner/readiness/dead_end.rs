@@ -20,10 +20,9 @@ use windlass_api::conditions::{ManifestReason, Status};
 use windlass_api::placement::{FailedResourcePlacement, PlacementStatus};
 use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
-use windlass_api::scoped::{Binding, Scope};
+use windlass_api::scoped::Binding;
 use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::{Cluster, is_cluster_scoped};
-use windlass_status::conditions::{NewCondition, remove, set};
 use windlass_status::freshness::lag;
 
 use super::{addon_of, cluster_shortage};
@@ -118,21 +117,11 @@ pub(super) fn report(
     dead_end: Option<&Readiness>,
     status: &mut PlacementStatus,
 ) {
-    let list = status.conditions.get_or_insert_default();
-    let Some(readiness) = dead_end else {
-        remove(list, CHANGE_REQUIRED);
-        return;
-    };
-    let new = NewCondition {
-        type_: CHANGE_REQUIRED,
-        status: Status::True,
-        reason: &readiness.reason,
-        message: "Waiting doesn't help; the condition Ready names the cause".to_owned(),
-        observed_generation: observed.placement.metadata.generation,
-    };
-    // The next roll-up sorts the conditions, and another order would cause a write.
-    if set(list, new, observed.now) {
-        windlass_aggregator::order(Scope::of(&*observed.placement), list);
+    let mut list = observed.conditions(status);
+    let message = "Waiting doesn't help; the condition Ready names the cause";
+    match dead_end {
+        Some(it) => list.put(CHANGE_REQUIRED, Status::True, &it.reason, message),
+        None => list.remove(CHANGE_REQUIRED),
     }
 }
 

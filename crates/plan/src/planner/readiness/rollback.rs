@@ -18,10 +18,11 @@ use std::collections::HashSet;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::reachable;
-use windlass_aggregator::summary::{READY_WHERE_REACHABLE, Summary};
+use windlass_aggregator::summary::Summary;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::decisions::Pause;
 use windlass_api::placement::{PlacementStatus, RollbackStatus};
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::text;

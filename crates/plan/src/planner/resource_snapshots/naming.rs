@@ -39,9 +39,7 @@ type Annotations = BTreeMap<String, String>;
 const DIGITS: usize = 12;
 
 fn short_digest(value: &Value) -> String {
-    let mut text = Digest::of_json(value).to_string();
-    text.truncate(DIGITS);
-    text
+    Digest::of_json(value).short(DIGITS)
 }
 
 /// What an Addon says about its render.
@@ -143,7 +141,7 @@ pub struct OfferedName {
 }
 
 impl OfferedName {
-    /// `renders` is the content's [`labels::ADDON_RENDERS`]. None while it is unknown which name that content has.
+    /// `renders` is the content's [`keys::ADDON_RENDERS`]. None while it is unknown which name that content has.
     fn of(placement: &Placement, addons: &[AddonRenderName], renders: &str) -> Option<Self> {
         let mut named = addons.iter().filter(|it| !it.signature.is_empty());
         let Some(first) = named.clone().next() else {
@@ -263,7 +261,7 @@ fn chart_version_of(addons: &[AddonRenderName], renders: &str) -> Option<String>
 pub(super) fn name_of_new_version(observed: &ObservedState, content: &Annotations) -> Annotations {
     let (placement, groups) = (&*observed.placement, &observed.groups);
     let value = |key: &str| content.get(key).map_or("", String::as_str);
-    let (addons, renders) = (&observed.addon_names, value(labels::ADDON_RENDERS));
+    let (addons, renders) = (&observed.addon_names, value(keys::ADDON_RENDERS));
     let latest = groups.latest().and_then(|(_, it)| it.master.as_deref());
     let seen = latest.map(NameRecord::of_master).unwrap_or_default();
     let offer = OfferedName::of(placement, addons, renders);

@@ -19,6 +19,7 @@ use windlass_status::{freshness, runs};
 
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{on, staying};
+use crate::planner::context::PlanContext;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::policy;
 use crate::removal::selected;
@@ -48,13 +49,9 @@ pub(crate) struct RunFacts<'a> {
 impl<'a> RunFacts<'a> {
     /// The facts for a scheduled placement. `policy_snapshot` names the latest policy snapshot.
     #[must_use]
-    pub(crate) fn decided(
-        observed: &'a ObservedState,
-        schedule: &'a Schedule,
-        policy_snapshot: &str,
-        latest: &'a LatestSnapshot,
-    ) -> Self {
-        let index = names::snapshot_index(&observed.key().name, policy_snapshot);
+    pub(crate) fn decided(context: &PlanContext<'a>, schedule: &'a Schedule) -> Self {
+        let (observed, latest) = (context.observed, context.latest);
+        let index = names::snapshot_index(&observed.key().name, context.policy_snapshot);
         let chosen = schedule.selected.iter();
         Self {
             picture: observed,

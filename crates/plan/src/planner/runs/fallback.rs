@@ -106,7 +106,7 @@ pub(crate) fn note_partial_installs<'a>(
             .iter()
             .filter_map(|(_, it)| it.master.as_deref()),
         observed.bindings.iter().map(|it| &**it),
-        context.observed.all_runs.iter().map(|it| &**it),
+        observed.all_runs.iter().map(|it| &**it),
     );
     for stored in context.selected_bindings() {
         // The binding knows better if the version before the run never arrived.
@@ -156,13 +156,7 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
             && is_new_version(other)
     });
     let failed = Vec::from_iter(failed.filter_map(|it| RolloutAttempt::of(it)));
-    let hash = |name: &str| {
-        context
-            .observed
-            .groups
-            .by_name(name)
-            .and_then(|(_, it)| it.hash())
-    };
+    let hash = |name: &str| context.observed.groups.hash_of(name);
     let evidence = Evidence::new(context);
     for stored in context.selected_bindings() {
         let (cluster, good) = (

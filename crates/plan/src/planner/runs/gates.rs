@@ -5,14 +5,13 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube_core::{Resource, ResourceExt};
+use kube_core::ResourceExt;
 use windlass_api::class::{CheckPhase, GateReason, MetricCheckSpec};
 use windlass_api::conditions::RunCondition;
 use windlass_api::decisions::SkippableGate;
 use windlass_api::labels;
 use windlass_api::run::{DELETION_STAGE, StageStatus, UpdateRunStatus};
-use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
+use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage, Standing};
 use windlass_gates::windows::Closed;
@@ -24,6 +23,7 @@ use windlass_status::runs;
 use super::measured::{
     MeasuredPlacement, MeasuredStages, StageEffect, find_metric_check, metric_check_object_name,
 };
+use crate::owner::run_reference;
 use crate::planner::cluster::admission::{asked_change, gated_change, unproven_clusters};
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
@@ -479,14 +479,6 @@ fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {
         dry_run: check.is_dry_run(),
         ..MetricCheckSpec::default()
     };
-    let scope = Scope::of(run);
-    let owner = OwnerReference {
-        api_version: UpdateRun::api_version(&scope).into_owned(),
-        kind: UpdateRun::kind(&scope).into_owned(),
-        name: run.name_any(),
-        uid: spec.run_uid.clone(),
-        ..OwnerReference::default()
-    };
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
     let mut object =
         MetricCheck::new(&metric_check_object_name(run, stage, check), spec).within(namespace);
@@ -494,6 +486,6 @@ fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {
         (labels::TARGET_RUN.to_owned(), run.name_any()),
         (labels::TARGET_STAGE.to_owned(), stage.to_owned()),
     ]);
-    object.metadata.owner_references = Some(vec![owner]);
+    object.metadata.owner_references = Some(vec![run_reference(run)]);
     object
 }

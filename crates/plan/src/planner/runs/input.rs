@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::decisions::{Pause, by_user_suffix};
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::UpdateRun;
@@ -73,14 +73,14 @@ pub(super) fn build_run_input<'a>(
     };
     for (plan, binding) in plans.iter().zip(view.bindings) {
         let name = binding.spec.target_cluster.as_str();
-        let mut new = RunCluster::ORDINARY;
+        let mut new = RunCluster::default();
         // A cluster has several plans while it has several bindings.
         reader.fill_run_cluster(
             plan,
             binding,
             input.clusters.get_mut(name).unwrap_or(&mut new),
         );
-        if new != RunCluster::ORDINARY {
+        if new != RunCluster::default() {
             input.clusters.insert(name, new);
         }
     }
@@ -245,12 +245,10 @@ fn is_recreated(stored: &StoredBinding<'_>, entry: &ClusterStatus, ran: &Cluster
 }
 
 fn is_failing(stored: &StoredBinding<'_>, binding: &RunBinding<'_>) -> bool {
-    let status = stored.binding.status.as_ref();
-    let conditions = status.and_then(|it| it.conditions.as_deref());
     matches!(
         binding.readiness,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
-    ) || stored.is_status_current() && conditions.is_some_and(|it| is_true(it, WORKLOAD_FAILING))
+    ) || stored.is_status_current() && is_true(stored.conditions(), WORKLOAD_FAILING)
 }
 
 fn unapplied_since(stored: &StoredBinding<'_>) -> Option<Timestamp> {

@@ -191,7 +191,7 @@ pub(super) fn report_newer_version(
         return;
     }
     let (observed, latest) = (context.observed, context.latest);
-    let waits = match context.observed.auto_run_settings() {
+    let waits = match observed.auto_run_settings() {
         Some(_) => wanted::is_latest_due_for_run(context) && context.auto_runs.started.is_some(),
         None => index_used(run).is_some_and(|index| {
             observed

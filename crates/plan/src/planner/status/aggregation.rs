@@ -95,8 +95,7 @@ pub(super) fn aggregate(
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
 /// because the bindings have not changed.
 fn reported_mode(observed: &ObservedState, outcome: &Outcome<'_>) -> Mode {
-    let wanted = observed.placement.spec.strategy.as_ref();
-    let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
+    let wanted = observed.apply_strategy();
     let generation = observed.placement.metadata.generation;
     if outcome.in_force.is_none() || outcome.in_force == generation {
         return Mode::of(wanted);

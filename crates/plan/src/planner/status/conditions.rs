@@ -3,26 +3,23 @@
 use std::collections::BTreeSet;
 
 use windlass_api::binding::BindingState;
-use windlass_api::conditions::Status;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::scoped::Scope;
-use windlass_status::conditions::{NewCondition, remove, set};
-use windlass_status::transitions::{
-    DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
+use windlass_api::registry::condition_types::{
+    CRDS_KEPT, PODS_OUTDATED, RESOURCES_MISSING, RESTART_REQUIRED, TRACKED_ON_CLUSTER,
 };
+use windlass_api::registry::reasons;
+use windlass_api::registry::reasons::{DELETION_NOT_REQUESTED, DELETION_PROTECTED};
+use windlass_api::scoped::Scope;
+use windlass_status::conditions::set;
+use windlass_status::transitions::placement_deletion_held;
 
-use crate::cluster::is_push;
-use crate::kept_crds::set_kept_crds_condition;
-use crate::outdated_pods::set_outdated_pods_condition;
 use crate::planner::gates::report::Report;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::protection::{held_clusters_message, is_protected};
 use crate::planner::retention;
-use crate::related;
 use crate::removal::selected;
 use crate::report_back::{self, ReportBackMode};
-use crate::restarts::set_restart_required_condition;
-use crate::tracked::set_tracked_condition;
+use crate::{kept_crds, outdated_pods, related, restarts, tracked};
 
 /// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
 fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
@@ -44,7 +41,7 @@ fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
 
 /// The selected clusters in push mode.
 fn push_mode_clusters(observed: &ObservedState) -> Vec<&str> {
-    let in_push_mode = observed.clusters.iter().filter(|cluster| is_push(cluster));
+    let in_push_mode = observed.clusters.iter().filter(|cluster| cluster.is_push());
     let in_push_mode: BTreeSet<&str> = in_push_mode
         .filter_map(|cluster| cluster.metadata.name.as_deref())
         .collect();
@@ -59,69 +56,38 @@ fn push_mode_clusters(observed: &ObservedState) -> Vec<&str> {
 /// Sets the condition that reports objects that are kept on the clusters, if there are any.
 pub(super) fn set_deletion_held(observed: &ObservedState, status: &mut PlacementStatus) {
     let type_ = placement_deletion_held(Scope::of(&*observed.placement));
-    let list = status.conditions.get_or_insert_default();
     let clusters = held_clusters_message(&observed.placement, &observed.bindings);
     let held = observed.kept.iter().cloned().chain(clusters);
-    match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
-        None => drop(remove(list, type_)),
-        Some(message) => {
-            let condition = NewCondition {
-                type_,
-                status: Status::True,
-                reason: match is_protected(&observed.placement) {
-                    true => DELETION_PROTECTED,
-                    false => DELETION_NOT_REQUESTED,
-                },
-                message,
-                observed_generation: observed.placement.metadata.generation,
-            };
-            set(list, condition, observed.now);
-        }
-    }
+    let message = held.reduce(|objects, clusters| format!("{objects}; {clusters}"));
+    let reason = match is_protected(&observed.placement) {
+        true => DELETION_PROTECTED,
+        false => DELETION_NOT_REQUESTED,
+    };
+    observed.conditions(status).notice(type_, reason, message);
 }
 
 pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut PlacementStatus) {
     set_reported_back(observed, status);
-    let (list, generation) = (
-        status.conditions.get_or_insert_default(),
-        observed.placement.metadata.generation,
-    );
-    related::set_missing_resources_condition(
-        selected(&observed.bindings),
-        list,
-        generation,
-        observed.now,
-    );
-    set_tracked_condition(
-        &observed.placement,
-        selected(&observed.bindings),
-        list,
-        observed.now,
-    );
-    set_kept_crds_condition(
-        &observed.placement,
-        selected(&observed.bindings),
-        list,
-        observed.now,
-    );
-    set_outdated_pods_condition(
-        &observed.placement,
-        selected(&observed.bindings),
-        list,
-        observed.now,
-    );
-    set_restart_required_condition(
-        &observed.placement,
-        selected(&observed.bindings),
-        list,
-        observed.now,
-    );
+    let bindings = &Vec::from_iter(selected(&observed.bindings));
+    let mut list = observed.conditions(status);
+    let missing = related::placement_message(bindings);
+    list.notice(RESOURCES_MISSING, reasons::NOT_SELECTED, missing);
+    let tracked = tracked::placement_message(bindings);
+    list.notice(TRACKED_ON_CLUSTER, reasons::TRACKING_MARKS_FOUND, tracked);
+    let kept = kept_crds::placement_message(bindings);
+    list.notice(CRDS_KEPT, reasons::CHART_CRD_NOT_APPLIED, kept);
+    let outdated = outdated_pods::placement_message(bindings);
+    list.notice(PODS_OUTDATED, reasons::UPDATE_STRATEGY_KEEPS_PODS, outdated);
+    let restarts = restarts::placement_message(&observed.placement, bindings);
+    list.notice(RESTART_REQUIRED, reasons::CONFIG_CHANGED, restarts);
 }
 
 pub(super) fn set_retained(observed: &ObservedState, gates: &Report, status: &mut PlacementStatus) {
-    let (message, list) = (
+    let list = status.conditions.get_or_insert_default();
+    retention::report(
+        &observed.placement,
         gates.retained.clone(),
-        status.conditions.get_or_insert_default(),
+        list,
+        observed.now,
     );
-    retention::report(&observed.placement, message, list, observed.now);
 }

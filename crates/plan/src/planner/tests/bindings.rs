@@ -12,14 +12,15 @@ use windlass_api::placement::{
     ApplyStrategy, RollingUpdateConfig, RolloutStrategy, RolloutStrategyType, WhenToApply,
     WhenToTakeOver,
 };
+use windlass_api::registry::condition_types::VERSION_KEPT;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, IntOrString, Time, labels};
 
 use super::overrides::say_refused;
-use crate::binding_status::kept::VERSION_KEPT;
 use crate::overrides::resolved::Resolved;
-use crate::planner::bindings::{BindingPlan, digest_of, of_leaving, staying};
+use crate::planner::bindings::{BindingPlan, Digests, of_leaving, staying};
 use crate::planner::context::PlanContext;
 use crate::planner::draft::PlanDraft;
 use crate::planner::observed_state::ObservedState;
@@ -107,7 +108,8 @@ impl Fleet {
     pub(super) fn report(&mut self, clusters: &[&str]) {
         for cluster in clusters {
             let binding = self.live.get_mut(*cluster).unwrap();
-            let digest = digest_of(binding, &Groups::default(), &self.latest, &self.overrides);
+            let digest =
+                Digests::default().of(binding, &Groups::default(), &self.latest, &self.overrides);
             let generation = binding.metadata.generation;
             let condition = |stage: Stage| Condition {
                 type_: stage.to_string(),
@@ -491,7 +493,7 @@ fn rollout_skips_a_cluster_that_keeps_an_unknown_version() {
         fleet.report(&["b"]);
 
         let annotations = fleet.live.get_mut("a").unwrap().annotations_mut();
-        annotations.insert(labels::REPLACE_VERSION.to_owned(), "d/u/5/h".to_owned());
+        annotations.insert(keys::REPLACE_VERSION.to_owned(), "d/u/5/h".to_owned());
         assert!(is_quiet(&fleet.plan()), "{served}: it comes to a now");
         fleet.report(&["a"]);
         assert_eq!(fleet.carry_out().replace.len(), 1, "{served}");

@@ -22,7 +22,7 @@ use crate::overrides::permission::{granted as given, must_wait};
 use crate::overrides::pinned::labels_for;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
-use crate::planner::bindings::{behind, digest_of};
+use crate::planner::bindings::{Digests, behind};
 use crate::render::Refusal;
 use crate::snapshots::Groups;
 
@@ -184,7 +184,7 @@ fn override_change_respects_the_budget_and_spares_unaffected_clusters() {
     // nothing to do.
     let digest = |fleet: &Fleet, cluster: &str| {
         let none = Groups::default();
-        digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides)
+        Digests::default().of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides)
     };
     let before = ["a", "b", "c"].map(|cluster| digest(&fleet, cluster));
     let v1 = cro("o-1", &[rule(&["a", "b"], "1"), rule(&["c"], "10")]);
@@ -223,7 +223,8 @@ fn refuse(fleet: &mut Fleet, cluster: &str) {
 /// Reports that the override can't be applied on the cluster. `left` is the rest of its status.
 fn refuse_with(fleet: &mut Fleet, cluster: &str, left: &[(Stage, &str)]) {
     let none = Groups::default();
-    let digest = digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides);
+    let digest =
+        Digests::default().of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides);
     let binding = fleet.live.get_mut(cluster).unwrap();
     let condition = |stage: Stage, status: &str| Condition {
         type_: stage.to_string(),
@@ -309,7 +310,9 @@ fn override_failure_on_first_delivery_does_not_block_others() {
 /// Sets the status that delivery writes if the content of a cluster can't be built.
 pub(crate) fn say_refused(fleet: &mut Fleet, cluster: &str, refusal: &Refusal) {
     let none = Groups::default();
-    let digest = digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides).unwrap();
+    let digest = Digests::default()
+        .of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides)
+        .unwrap();
     let binding = fleet.live.get_mut(cluster).unwrap();
     let name = fleet.latest.name.clone();
     let now = Timestamp::UNIX_EPOCH;
@@ -465,7 +468,7 @@ fn legacy_binding_gets_its_current_override_effect_recorded() {
     fleet.report(&["a", "b", "c"]);
     let statuses = |fleet: &Fleet| -> Vec<_> {
         let live = fleet.live.values();
-        live.map(|b| digest_of(b, &Groups::default(), &fleet.latest, &fleet.overrides))
+        live.map(|b| Digests::default().of(b, &Groups::default(), &fleet.latest, &fleet.overrides))
             .collect()
     };
     let before = statuses(&fleet);
@@ -486,7 +489,7 @@ fn label_change_is_not_rolled_out_under_external_strategy() {
     fleet.carry_out();
     let asked = |fleet: &Fleet| -> Vec<_> {
         let live = fleet.live.values();
-        live.map(|b| digest_of(b, &Groups::default(), &fleet.latest, &fleet.overrides))
+        live.map(|b| Digests::default().of(b, &Groups::default(), &fleet.latest, &fleet.overrides))
             .collect()
     };
     let before = asked(&fleet);

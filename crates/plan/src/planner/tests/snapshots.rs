@@ -10,6 +10,7 @@ use serde_json::json;
 use windlass_api::binding::BindingStatus;
 use windlass_api::labels;
 use windlass_api::placement::{RolloutStrategy, RolloutStrategyType};
+use windlass_api::registry::keys;
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::Manifest;
@@ -108,7 +109,7 @@ fn carry_out(store: &mut Store, plan: &SnapshotPlan, steps: usize) -> usize {
     for master in &plan.rolled_out {
         step(&mut || {
             let mut changed = (*store[&master.name_any()]).clone();
-            let mark = (labels::ROLLED_OUT.to_owned(), "true".to_owned());
+            let mark = (keys::ROLLED_OUT.to_owned(), "true".to_owned());
             changed.annotations_mut().extend([mark]);
             store.insert(changed.name_any(), Arc::new(changed));
         });

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use windlass_api::Time;
 use windlass_api::binding::BindingState::{self, Bound, Scheduled, Unscheduled};
 use windlass_api::eviction::{ClusterResourcePlacementEviction as Eviction, DisruptionBudgetSpec};
-use windlass_api::labels;
 use windlass_api::placement::PlacementPolicy;
+use windlass_api::registry::keys;
 use windlass_rollout::Readiness::{
     DiffReported, Failed, InProgress, Ready, ReadyAt, Refused, Unreachable, Withheld,
 };
@@ -81,7 +81,7 @@ fn eviction_restored_from_a_backup_is_invalid() {
     let marked = |uid: &str, mark: Option<&str>| {
         let mut eviction = eviction("a", true);
         eviction.metadata.uid = Some(uid.to_owned());
-        let mark = mark.map(|mark| (labels::EVICTION_UID.to_owned(), mark.to_owned()));
+        let mark = mark.map(|mark| (keys::EVICTION_UID.to_owned(), mark.to_owned()));
         eviction.metadata.annotations = Some(mark.into_iter().collect());
         eviction
     };

@@ -2,7 +2,7 @@
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::class::{CLASS, DEPENDS_ON};
+use windlass_api::registry::keys::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::Placement;
 
 use crate::placement::progress::progress;
@@ -32,7 +32,7 @@ fn texts(placement: &Placement) -> [String; 3] {
     let now = "2026-01-01T00:05:00Z".parse().unwrap();
     [
         of_clusters(placement, now, None, None, &Default::default()),
-        list_row(placement, false, now).join(" "),
+        list_row(placement, now).join(" "),
         progress(placement),
     ]
 }

@@ -15,7 +15,7 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, stdio};
-use windlass_cluster::{Cache, CacheOptions, clock};
+use windlass_cluster::{Cache, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::processing::reachable_since;
 use windlass_status::runs;
@@ -55,24 +55,21 @@ pub(crate) struct StepWatcher {
 impl StepWatcher {
     pub(super) fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
-        let options = CacheOptions {
-            on_change: Arc::new(wait::notify_on_change(&notifier)),
-            ..CacheOptions::default()
-        };
         let clusters_api = Api::all(hub.clone());
-        let members = Cache::start("clusters", clusters_api, Config::default(), options);
-        let api = api_in(hub.clone(), "");
-        let placement = wait::watch_one(
-            "placement",
-            api,
-            PLACEMENT,
+        let members = wait::watch_all(
+            "clusters",
+            clusters_api,
+            Config::default(),
             wait::notify_on_change(&notifier),
         );
-        let options = CacheOptions {
-            on_change: Arc::new(wait::notify_on_change(&notifier)),
-            ..CacheOptions::default()
-        };
-        let runs = Cache::start("runs", api_in(hub.clone(), ""), Config::default(), options);
+        let placement = wait::watch_placement(hub, &ObjectKey::cluster(PLACEMENT), &notifier);
+
+        let runs = wait::watch_all(
+            "runs",
+            api_in(hub.clone(), ""),
+            Config::default(),
+            wait::notify_on_change(&notifier),
+        );
         Self {
             members,
             placement,

@@ -2,6 +2,7 @@
 
 use kube::Client;
 use windlass_api::{ObjectKey, text};
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::version_diff::{differing_objects, list_versions, read_content};
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
@@ -22,7 +23,9 @@ pub(crate) async fn read_diff(
     filter: &ApiFilter,
 ) -> Result<String, Failure> {
     let failure = |error| api_failure("reading the versions", &ApiError::from_kube(error));
-    let groups = list_versions(hub, placement).await.map_err(failure)?;
+    let groups = list_versions(hub, placement)
+        .await
+        .context("reading the versions")?;
     let to = to.or_else(|| Some(groups.latest()?.0)).unwrap_or(from);
     let (old, new) = (find(&groups, from)?, find(&groups, to)?);
     let before = read_content(hub, placement, from, old, filter)

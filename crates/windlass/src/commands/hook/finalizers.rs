@@ -7,6 +7,7 @@ use windlass_aggregator::readiness;
 use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_client::kubernetes::{ApiErrorContext, wait};
@@ -22,7 +23,7 @@ use crate::terminal::list_watch::kinds_to_watch;
 const PARALLEL: usize = 32;
 /// The finalizers that a running hub would remove. The finalizers of Works belong to the members' agents.
 const FINALIZERS: [&str; 9] = [
-    labels::ADDON_FINALIZER,
+    keys::ADDON_CLEANUP,
     labels::MEMBER_FINALIZER,
     labels::OVERRIDE_FINALIZER,
     labels::PLACEMENT_FINALIZER,

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::class::{CLASS, ClassSpec, GateCondition, GateReason, PlacementClass, class_of};
+use windlass_api::class::{ClassSpec, GateCondition, GateReason, PlacementClass, class_of};
 use windlass_api::conditions::Status;
-use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::keys::CLASS;
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
@@ -15,7 +15,7 @@ use windlass_cluster::{ApiError, Writer, clock};
 use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_plan::planner::gates::parts_that_need_runs;
 use windlass_status::conditions::{find, status};
-use windlass_status::defaults::rollout_type;
+use windlass_views::placement::is_external;
 
 use super::store::{StoredApp, update_placement};
 use crate::app::policy::PolicyFlags;
@@ -265,18 +265,11 @@ pub(crate) fn print_warnings(placement: &Placement) {
 }
 
 fn condition(placement: &Placement, type_: GateCondition) -> Option<&Condition> {
-    find(
-        placement.status.as_ref()?.conditions.as_deref()?,
-        type_.as_str(),
-    )
+    find(placement.conditions(), type_.as_str())
 }
 
 /// The hub's message, if it says that the class needs strategy External.
 fn why_external(placement: &Placement) -> Option<&str> {
     let applied = condition(placement, GateCondition::ClassApplied)?;
     (applied.reason == GateReason::StrategyNotExternal.as_str()).then_some(applied.message.as_str())
-}
-
-fn is_external(placement: &Placement) -> bool {
-    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
 }

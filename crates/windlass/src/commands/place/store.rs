@@ -22,6 +22,7 @@ use windlass_api::version::SIGNATURE_KEYS;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::cache::once;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
@@ -63,15 +64,8 @@ fn name_of(envelope: &Value) -> &str {
 impl StoredApp {
     /// Fails if an envelope that is not the app's has a name that the version needs.
     pub(super) async fn read(hub: &Writer, version: &AppVersion) -> Result<Self, Failure> {
-        let (kind, client, app) = (
-            version.envelope_kind(),
-            hub.client().clone(),
-            &version.key.name,
-        );
-        let api: Api<DynamicObject> = match version.namespace() {
-            Some(namespace) => Api::namespaced_with(client, namespace, &kind),
-            None => Api::all_with(client, &kind),
-        };
+        let (kind, app) = (version.envelope_kind(), &version.key.name);
+        let api = dynamic_api(hub.client(), &kind, &version.key.namespace);
         let failed = |error| api_failure("listing the envelopes", &ApiError::from_kube(error));
         let others = ListParams::default().labels(&format!("{APP}!={app}"));
         let others = api.list_metadata(&others).await.map_err(failed)?;

@@ -11,10 +11,11 @@ use windlass_api::addon::Addon;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::objects::existing;
 use windlass_client::plan::proposal::{is_placement, key_of_manifest};
 use windlass_client::plan::review::is_app_object;
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::ObjectId;
@@ -209,7 +210,7 @@ async fn find_apps_containing(
     };
     let listed = api.list(&ListParams::default().labels(keys::APP)).await;
     let envelopes = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))
-        .map_err(|error| api_failure("listing the envelopes", &error))?;
+        .context("listing the envelopes")?;
     let found = envelopes.iter().flatten().filter(|it| {
         it.data["data"]
             .as_object()

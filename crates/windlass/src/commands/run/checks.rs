@@ -10,7 +10,7 @@ use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, checks};
-use windlass_cluster::{ApiError, Cache, CacheOptions, clock};
+use windlass_cluster::{ApiError, Cache, clock};
 use windlass_views::run::may_have_checks;
 use windlass_views::run::skip::Request;
 use windlass_views::table::line;
@@ -62,12 +62,13 @@ impl MetricCheckWatch {
     ) -> Vec<Arc<MetricCheck>> {
         if self.cache.is_none() && may_have_checks(run, placement) {
             let (api, selector) = checks::of_run(&self.hub, run);
-            let options = CacheOptions {
-                on_change: Arc::new(wait::notify_on_change(&self.notifier)),
-                ..CacheOptions::default()
-            };
             let only = watcher::Config::default().labels(&selector);
-            self.cache = Some(Cache::start("checks", api, only, options));
+            self.cache = Some(wait::watch_all(
+                "checks",
+                api,
+                only,
+                wait::notify_on_change(&self.notifier),
+            ));
         }
         self.cache.as_ref().map(Cache::list).unwrap_or_default()
     }
@@ -108,8 +109,12 @@ pub(crate) async fn skip(
         None => None,
     };
     let flags = of.at.suggested_flags();
-    let mut request = Request::new(check, stage);
-    (request.class, request.flags) = (class.as_ref(), &flags);
+    let request = Request {
+        check,
+        stage,
+        class: class.as_ref(),
+        flags: &flags,
+    };
     let skipped = checks::skip(&hub, &run, &request).await?;
     let (stage, by) = (&skipped.stage, line(&skipped.by));
     print_line(&match skipped.is_new {

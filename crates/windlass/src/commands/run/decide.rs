@@ -10,8 +10,8 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, retry, rollback};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
-use windlass_status::conditions::find;
 use windlass_views::naming::run_text;
+use windlass_views::placement::condition;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::step::over;
 use windlass_views::run::view;
@@ -104,7 +104,7 @@ pub(crate) async fn skip(mut of: RunRefArgs, gates: &[SkippableGate]) -> Result<
     }
     decisions::skip_gates_for_run(&hub, &run, gates).await?;
     print_line(&format!("{} passes the {which}", run_text(&view.key())));
-    if let Some(newer) = view.newer_version_note() {
+    if let Some(newer) = &view.newer_version {
         let (placement, flags) = (&view.placement, of.at.suggested_flags());
         print_line(&format!(
             "{newer}. To let that one pass, name the app instead: {placement}{flags}"
@@ -137,10 +137,8 @@ async fn skip_for_placement(
                 .is_some_and(|it| it == value)
         })
     };
-    let report = |it: &Placement| {
-        let list = it.status.as_ref()?.conditions.as_deref()?;
-        find(list, condition_types::GATES_SKIPPED).map(|it| line(&it.message))
-    };
+    let report =
+        |it: &Placement| condition(it, condition_types::GATES_SKIPPED).map(|it| line(&it.message));
     let is_settled =
         |it: &Placement| !has(it, SKIP_LATEST) && (has(it, SKIP_ENDED) || report(it).is_some());
     print_line(&match decisions::wait_for_placement(hub, &key, is_settled).await {

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use tokio::sync::watch;
+use windlass_aggregator::is_change_pending;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::ObjectKey;
 use windlass_api::class::{GateCondition, GateReason, class_of};
+use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, lease, retry, rollback};
 use windlass_cluster::{Writer, clock};
-use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::find;
 use windlass_status::decisions::rollback_condition;
+use windlass_status::runs::{has_succeeded, index_used};
 use windlass_views::placement::gates::auto_run;
-use windlass_views::placement::is_external;
+use windlass_views::placement::{entries, is_external};
 use windlass_views::run::has_ended;
 use windlass_views::table::line;
 
@@ -48,13 +50,7 @@ pub(crate) fn starts_soon(name: &str, flags: &str) -> String {
 /// Returns when a run is in progress, or none is due. Users who can't read the placement don't wait.
 pub(crate) async fn wait_for_automatic_run(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
-    let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
-    let cache = wait::watch_one(
-        "placement",
-        api,
-        &key.name,
-        wait::notify_on_change(&notifier),
-    );
+    let cache = wait::watch_placement(hub.client(), key, &notifier);
     let until = clock::monotonic() + DETAILS_TIMEOUT;
     drop(wait::for_cache_sync(&cache, "watching the placement", until, Some("no answer")).await);
     let waiting = async {
@@ -111,22 +107,30 @@ pub(crate) async fn refuse_earlier_run(
     if !has_ended(run) {
         return Ok(());
     }
-    let name = run.name_any();
     let placement = rollback::read_placement(hub, &app.placement).await;
     let waits = [GateReason::Paused.as_str(), reasons::ROLLOUT_PENDING];
     // After a rollback, the latest version waits on purpose.
     let placement = placement.ok().filter(|it| rollback_condition(it).is_none());
-    let readiness = placement.and_then(|it| Readiness::reported(&it));
     // The status may not have caught up with the end of this run.
-    match readiness.filter(|it| waits.contains(&&*it.reason) && !it.message.contains(&name)) {
+    let placement = placement.filter(|it| has_change_beyond(it, run));
+    let readiness = placement.and_then(|it| Readiness::reported(&it));
+    match readiness.filter(|it| waits.contains(&&*it.reason)) {
         Some(waiting) => Err(format!(
-            "the last update run, {name}, has ended, and {} still waits: {}",
+            "the last update run, {}, has ended, and {} still waits: {}",
+            run.name_any(),
             app.name,
             line(&waiting.message)
         )
         .into()),
         None => Ok(()),
     }
+}
+
+/// Whether there is a newer version than the run's, or its success has left changed overrides or a new cluster.
+fn has_change_beyond(placement: &Placement, run: &UpdateRun) -> bool {
+    let is_behind = |it: &Entry| is_change_pending(it) || it.observed_resource_index.is_none();
+    index_used(run) != placement.versions().last().map(|it| it.index)
+        || has_succeeded(run) && entries(placement).iter().any(is_behind)
 }
 
 /// Whether the hub wants to start a run, or has yet to decide that.
@@ -159,6 +163,38 @@ mod tests {
 
     use super::*;
     use crate::testing::placements::{condition, placement};
+    use crate::testing::runs::run;
+
+    #[test]
+    fn a_run_is_outdated_by_a_newer_version_or_by_what_its_success_has_left() {
+        let pending = condition("ChangePending", "True", "ChangePending", "");
+        let updated = json!({"clusterName": "a", "observedResourceIndex": "2"});
+        let overridden =
+            json!({"clusterName": "a", "observedResourceIndex": "2", "conditions": [pending]});
+        let new = json!({"clusterName": "a"});
+        for (index, succeeded, entry, expected) in [
+            ("2", "True", &updated, false),
+            ("2", "False", &overridden, false),
+            ("2", "True", &overridden, true),
+            ("2", "True", &new, true),
+            ("1", "True", &updated, true),
+            ("1", "False", &updated, true),
+        ] {
+            let versions = json!([{"index": 2, "clusters": 1, "started": 1}]);
+            let placement = placement(
+                "web",
+                &json!({"versions": versions, "placementStatuses": [entry]}),
+            );
+            let end = condition("Succeeded", succeeded, "Ended", "");
+            let status = json!({"resourceSnapshotIndexUsed": index, "conditions": [end]});
+            let run = run("Run", &status);
+            assert_eq!(
+                has_change_beyond(&placement, &run),
+                expected,
+                "{index} {succeeded} {entry}"
+            );
+        }
+    }
 
     #[test]
     fn the_last_run_counts_only_if_the_hub_needs_no_other() {

@@ -63,10 +63,6 @@ impl CurrentRun {
 }
 
 impl RunRefArgs {
-    pub(super) fn api(&self, hub: &Writer) -> Api<UpdateRun> {
-        api_in(hub.client().clone(), &self.at.namespace)
-    }
-
     /// The run's placement. Users who can't read it still see the run's own status.
     pub(crate) async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
         let api: Api<Placement> = api_in(hub.client().clone(), &self.at.namespace);

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kube::Api;
+use kube::Client;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -12,6 +12,7 @@ use windlass_client::kubernetes::wait;
 use windlass_client::stdio::PipeState;
 use windlass_client::{Failure, lease, objects};
 use windlass_cluster::{Cache, clock};
+use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::run_text;
 use windlass_views::run::state::Phase;
 use windlass_views::run::text;
@@ -33,25 +34,18 @@ pub(crate) struct FollowedRun {
 
 /// Follows a run. Fails unless it succeeds.
 pub(crate) async fn follow(
-    runs: Api<UpdateRun>,
-    placements: Api<Placement>,
+    hub: &Client,
     target: &FollowedRun,
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
     let key = &target.key;
-    let hub = runs.clone().into_client();
+    let runs = api_in(hub.clone(), &key.namespace);
     let checks = checks::MetricCheckWatch::new(hub.clone(), notifier.clone());
     let cache = wait::watch_one("run", runs, &key.name, wait::notify_on_change(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
-    let name = &target.placement.name;
-    let placement = wait::watch_one(
-        "placement",
-        placements,
-        name,
-        wait::notify_on_change(&notifier),
-    );
+    let placement = wait::watch_placement(hub, &target.placement, &notifier);
     let followed = follow_until_ended(
         &cache,
         &placement,
@@ -65,7 +59,7 @@ pub(crate) async fn follow(
         let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
         format!("the run did not end within {seconds} s: {last}")
     });
-    let result = lease::warn_during(&hub, result).await;
+    let result = lease::warn_during(hub, result).await;
     cache.stop();
     placement.stop();
     result

@@ -7,7 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::Placement;
 use windlass_client::plan::left_out;
-use windlass_client::{Failure, fleeting_marks, lease};
+use windlass_client::{Failure, fleeting_marks, lease, objects};
 use windlass_cluster::clock::now;
 use windlass_views::app_summary::{self, AppSummary};
 use windlass_views::groups::WIDE_HINT;
@@ -49,10 +49,9 @@ pub(crate) async fn show_placement(
             default_text(&warnings, &summary, &tables)
         }
     };
-    let view = view::of(placement, clocks)
-        .with_replicas(evidence.replicas.clone())
-        .with_retained(details.retained.clone())
-        .with_running(placement.versions().to_vec(), details.running.clone());
+    let versions = placement.versions().to_vec();
+    let mut view = view::of(placement, clocks).with_running(versions, details.running);
+    (view.replicas, view.retained) = (evidence.replicas.clone(), details.retained);
     args.output
         .print(&text, &view, [placement::name(placement)])
 }
@@ -90,7 +89,7 @@ pub(crate) async fn show_addon(
 /// Without the right to read its placement, an Addon still has its own status.
 async fn placement_of(client: &Client, addon: &Addon) -> Option<Placement> {
     let key = ObjectKey::cluster(addon.status.as_ref()?.placement.as_ref()?);
-    let mut placed = read::placement(client, &key).await.ok()??;
+    let mut placed = objects::existing(client, &key).await.ok()??;
     silence::mark_unreachable_clusters(client, vec![&mut placed]).await;
     Some(placed)
 }

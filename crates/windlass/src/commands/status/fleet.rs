@@ -50,7 +50,7 @@ pub(crate) async fn show(
         .await;
     }
     let report = source.report(false)?;
-    for warning in report.warnings().iter().filter(|_| !args.output.is_text()) {
+    for warning in report.warnings.iter().filter(|_| !args.output.is_text()) {
         eprintln!("windlass: warning: {}", line(warning));
     }
     let style = TextStyle {

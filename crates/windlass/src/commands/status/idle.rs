@@ -6,8 +6,9 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Placement;
+use windlass_client::Failure;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::objects::{self, list_metadata};
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
@@ -80,7 +81,7 @@ where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
 {
     let found = none_if_refused_or_missing(once::list(&Api::<K>::all(client.clone()), None).await)
-        .map_err(|error| api_failure("reading the overrides", &error))?
+        .context("reading the overrides")?
         .unwrap_or_default();
     objects::warn_unreadable(&found.unreadable);
     Ok(found.objects)

@@ -2,7 +2,7 @@
 
 use kube::{Client, Resource};
 use windlass_api::ObjectKey;
-use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::scoped::{Placement, Scope};
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::{Failure, lease};
 use windlass_cluster::cache::once::Found;
@@ -19,13 +19,13 @@ pub(crate) async fn show(
     query: &ImageQuery,
     args: &StatusArgs,
 ) -> Result<(), Failure> {
-    let found = list_placements::<Placement>(client, &args.namespace).await?;
+    let found = list_placements(client, &args.namespace).await?;
     let gone = missing::find_missing_placements(client, &args.namespace, &found).await?;
     let mut placements = found.complete().context("reading the placements")?;
     silence::mark_unreachable_clusters(client, placements.iter_mut().collect()).await;
     let mut search = ImageSearch::new(AppNames::among(placements.iter()));
     for placement in placements.iter().filter(|it| may_run(it, query)) {
-        let bindings = read::bindings::<Binding>(client, placement).await;
+        let bindings = read::bindings(client, placement).await;
         let bindings = bindings
             .and_then(Found::complete)
             .context("reading the bindings")?;

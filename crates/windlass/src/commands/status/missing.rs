@@ -2,38 +2,36 @@
 
 use std::collections::BTreeMap;
 
-use kube::{Client, Resource};
+use kube::Client;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
-use windlass_client::kubernetes::scoped_apis;
+use windlass_client::Failure;
+use windlass_client::kubernetes::{ApiErrorContext, scoped_apis};
 use windlass_client::objects::list_metadata;
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::cache::once::Found;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
 /// both scopes.
-pub(crate) async fn find_missing_placements<K: Resource + Sync>(
+pub(crate) async fn find_missing_placements(
     client: &Client,
     namespace: &str,
-    placements: &Found<K>,
+    placements: &Found<Placement>,
 ) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut missing =
         remove_existing_placements(count_bindings(client, namespace).await?, placements);
     if !missing.is_empty() {
         // List the placements again, because some may have been created since `placements` was read.
-        missing = remove_existing_placements(
-            missing,
-            &super::list_placements::<Placement>(client, namespace).await?,
-        );
+        missing =
+            remove_existing_placements(missing, &super::list_placements(client, namespace).await?);
     }
     Ok(missing)
 }
 
-fn remove_existing_placements<K: Resource>(
+fn remove_existing_placements(
     mut bound: BTreeMap<ObjectKey, usize>,
-    placements: &Found<K>,
+    placements: &Found<Placement>,
 ) -> BTreeMap<ObjectKey, usize> {
     for placement in &placements.objects {
         bound.remove(&ObjectKey::of(placement));
@@ -53,7 +51,7 @@ async fn count_bindings(
     for (_, api) in scoped_apis::<Binding>(client, namespace) {
         // Users who may read only placements still get their list.
         let bindings = none_if_refused_or_missing(list_metadata(&api).await)
-            .map_err(|error| api_failure("reading the bindings", &error))?;
+            .context("reading the bindings")?;
         for placement in bindings.iter().flatten().filter_map(placement_of) {
             *bound.entry(placement).or_default() += 1;
         }

@@ -8,15 +8,17 @@ use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
+use windlass_api::labels::placement_selector;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
-use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, placement_selector};
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_hub::caches::scoped::api_in;
 use windlass_views::app_summary::ClusterEvidence;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::placement::{is_external, retained};
@@ -68,16 +70,6 @@ pub(crate) async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<
     found.map(|it| it.objects).unwrap_or_default()
 }
 
-/// Reads a placement with the further fields of its status.
-pub(crate) async fn placement(
-    client: &Client,
-    key: &ObjectKey,
-) -> Result<Option<Placement>, Failure> {
-    objects::placement(client, key)
-        .await
-        .context("reading the placement")
-}
-
 /// What only the bindings of a placement tell.
 #[derive(Default)]
 pub(crate) struct BindingDetails {
@@ -94,7 +86,7 @@ pub(crate) async fn details(
     output: Output,
 ) -> BindingDetails {
     let mut details = BindingDetails::default();
-    let found = match bindings::<Binding>(client, placement).await {
+    let found = match bindings(client, placement).await {
         Ok(found) => found,
         Err(error) => {
             let parts = [
@@ -152,12 +144,12 @@ async fn runs(client: &Client, placement: &Placement) -> Vec<Arc<UpdateRun>> {
     own.map(Arc::new).collect()
 }
 
-pub(crate) async fn bindings<K: Scoped>(
+pub(crate) async fn bindings(
     client: &Client,
     placement: &Placement,
-) -> Result<Found<K>, ApiError> {
+) -> Result<Found<Binding>, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
-    let api: Api<K> = api_in(client.clone(), &namespace);
+    let api: Api<Binding> = api_in(client.clone(), &namespace);
     once::list(&api, Some(&placement_selector(&placement.name_any()))).await
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kube::Api;
+use kube::Client;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
@@ -26,26 +26,20 @@ use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 const SETTLE: Duration = Duration::from_secs(1);
 
 pub(crate) async fn follow(
-    api: Api<Placement>,
+    hub: &Client,
     key: &ObjectKey,
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
-    let hub = api.clone().into_client();
-    let cache = wait::watch_one(
-        "placement",
-        api,
-        &key.name,
-        wait::notify_on_change(&notifier),
-    );
+    let cache = wait::watch_placement(hub, key, &notifier);
     let followed = follow_until_complete(&cache, key, changes, Screen::for_stdout(output));
     let result = follow::with_timeout(limit, followed, |seconds| {
         let last = cache.get(key).map(|it| progress(&it));
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
         format!("the rollout did not complete within {seconds} s: {last}")
     });
-    let result = lease::warn_during(&hub, result).await;
+    let result = lease::warn_during(hub, result).await;
     cache.stop();
     result
 }

@@ -43,7 +43,7 @@ impl ClusterMetadataFlags {
             labels: self.labels.clone(),
             values: self.values.clone(),
             taints: self.taints.clone(),
-            annotation: None,
+            discovered_from: None,
         }
     }
 

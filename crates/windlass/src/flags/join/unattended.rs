@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use windlass_client::Failure;
-use windlass_cluster::kubeconfig::Files;
 use windlass_lifecycle::join::{AgentInstallOptions, UnattendedOptions};
 
 use super::marks::ClusterMetadataFlags;
@@ -17,7 +16,7 @@ use crate::flags::connection::HubConnectionFlags;
 #[derive(clap::Args)]
 pub(crate) struct UnattendedJoinFlags {
     #[command(flatten)]
-    hub: HubConnectionFlags,
+    pub hub: HubConnectionFlags,
     /// Rights of the hub or the agent on a new member: all, or a YAML file with a list of RBAC rules or a ClusterRole.
     /// The minimum rights that it needs are added to those in the file.
     #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
@@ -48,7 +47,7 @@ pub(crate) struct UnattendedJoinFlags {
 impl UnattendedJoinFlags {
     pub(crate) fn options(&self) -> UnattendedOptions {
         UnattendedOptions {
-            hub: self.hub_files(),
+            hub: self.hub.files(),
             rights: self.rights.clone(),
             marks: self.marks.options(),
             pull: self.pull,
@@ -61,10 +60,6 @@ impl UnattendedJoinFlags {
                 hub_certificate_authority: self.hub_certificate_authority.clone(),
             },
         }
-    }
-
-    pub(crate) fn hub_files(&self) -> Files {
-        self.hub.files()
     }
 
     /// Fails if flags contradict each other. `labels` and `values` are the keys that come from the sources.
@@ -92,7 +87,7 @@ impl UnattendedJoinFlags {
     pub(crate) fn check_hub_server(&self) -> Result<(), Failure> {
         let in_cluster = windlass_cluster::kubeconfig::in_cluster();
         let server = windlass_cluster::kubeconfig::server;
-        let own = server(&self.hub_files().read()?);
+        let own = server(&self.hub.files().read()?);
         if self.pull && self.hub_server.is_none() && in_cluster.is_some_and(|it| server(&it) == own)
         {
             let why = "--pull needs --hub-server here, because agents can't reach the address that a Pod on the hub uses";

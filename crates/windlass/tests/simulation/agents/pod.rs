@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use windlass_agent::AgentOptions;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
 use windlass_cluster::clock;
+use windlass_cluster::lease::step::Timing;
 use windlass_cluster::simulated::Process;
 use windlass_sim::{Server, text};
 
@@ -115,10 +116,14 @@ impl Pod {
     }
 
     fn options(&self) -> AgentOptions {
-        let mut options = AgentOptions::new(&self.member, self.file("hub"));
-        options.kubeconfig = Some(self.file("member"));
-        options.leader_election.take_if(|_| !self.elects);
-        options
+        AgentOptions {
+            name: self.member.clone(),
+            hub_kubeconfig: self.file("hub"),
+            kubeconfig: Some(self.file("member")),
+            context: None,
+            metrics_bind_address: None,
+            leader_election: self.elects.then(Timing::default),
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use windlass_addons::pack::{Mark, Rules, pack_for_namespace};
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_sim::{Server, text};
 use windlass_status::Digest;
 
@@ -92,7 +92,7 @@ fn write_render(trial: &Trial, objects: Vec<Value>, strategy: &Value) {
 fn write_placement(hub: &Server, owner: &Value, strategy: &Value) {
     let envelopes = |kind| {
         json!({ "group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": kind,
-            "labelSelector": { "matchLabels": { labels::ADDON: APP } } })
+            "labelSelector": { "matchLabels": { keys::ADDON: APP } } })
     };
     let release = json!({ "group": "", "version": "v1", "kind": "Namespace", "name": APP,
         "selectionScope": "NamespaceWithResourceSelectors" });
@@ -102,8 +102,8 @@ fn write_placement(hub: &Server, owner: &Value, strategy: &Value) {
         envelopes("ResourceEnvelope"),
     ];
     let placement = json!({ "apiVersion": API, "kind": "ClusterResourcePlacement",
-        "metadata": { "name": format!("addon-{APP}"), "ownerReferences": [owner], "labels": { labels::ADDON: APP },
-            "annotations": { labels::DELETION_CONFIRMED: "false" } },
+        "metadata": { "name": format!("addon-{APP}"), "ownerReferences": [owner], "labels": { keys::ADDON: APP },
+            "annotations": { keys::DELETION_CONFIRMED: "false" } },
         "spec": { "resourceSelectors": selectors, "strategy": strategy } });
     apply(hub, &path(&placement), &placement);
 }
@@ -185,7 +185,7 @@ async fn spread_over_namespaces(trial: &mut Trial) -> Verdict {
             let is_named = |fleet: &Fleet| {
                 placement(fleet)
                     .to_string()
-                    .contains("namespace late does not exist")
+                    .contains(r#"namespaces \"late\" not found"#)
             };
             trial
                 .until("the missing namespace is named", is_named)

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_gates::{Class, Problem};
 use windlass_render::manifest::Manifest;
@@ -16,7 +16,7 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 
 use crate::content::{Content, hashes_of};
-use crate::planner::bindings::digest_of;
+use crate::planner::bindings::Digests;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::{Missing, PlacementPlan};
@@ -205,7 +205,8 @@ impl Fleet {
         let latest = observed.groups.newest().unwrap();
         for binding in &mut observed.bindings {
             let cluster = binding.spec.target_cluster.as_str();
-            let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
+            let digest =
+                Digests::default().of(binding, &observed.groups, &latest, &observed.overrides);
             if digest.is_none()
                 || self.stuck.contains(cluster)
                 || observed.unreachable.contains(cluster)

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::division::EVICTING;
-use windlass_api::moves::REBALANCE;
+use windlass_api::registry::keys::{EVICTING, REBALANCE};
 use windlass_rollout::Outcome;
 
 use super::fleet::{Fleet, parse};

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use windlass_api::registry::keys;
 use windlass_api::scoped::Snapshot;
 
 use super::NameArrival::{AfterContent, Alone, Recent};
@@ -97,7 +98,7 @@ impl NamedApp {
         let content = [
             (labels::RESOURCE_HASH, hash.as_str()),
             (labels::NUMBER_OF_RESOURCE_SNAPSHOTS, "1"),
-            (labels::ADDON_RENDERS, self.renders),
+            (keys::ADDON_RENDERS, self.renders),
         ];
         let mut all = Annotations::from(content.map(|(key, it)| (key.to_owned(), it.to_owned())));
         all.extend(name_of_new_version(&observed, &all));

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use windlass_api::ObjectKey;
-use windlass_api::moves::{LOST, REBALANCE};
+use windlass_api::registry::keys::{LOST, REBALANCE};
 
 use super::world::{AFTER, World, claim, parse, pick, pick_among};
 

@@ -2,11 +2,10 @@
 
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::labels::DELETION_PROTECTION;
-use windlass_api::moves::{FAILED_OVER, MOVES_TO, REPLACES};
 
 use super::world::{AFTER, RETURN_AFTER, World, parse};
 use crate::removal::give_up;
+use windlass_api::registry::keys::{DELETION_PROTECTION, FAILED_OVER, MOVES_TO, REPLACES};
 
 #[test]
 fn on_return_decides_which_copy_stays_once_the_cluster_has_been_healthy_for_long_enough() {

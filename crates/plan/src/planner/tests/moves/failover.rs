@@ -3,7 +3,7 @@
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingState;
-use windlass_api::moves::{LOST, REPLACES};
+use windlass_api::registry::keys::{LOST, REPLACES};
 use windlass_api::registry::reasons;
 use windlass_api::{Condition, Time};
 

@@ -6,11 +6,12 @@ use jiff::SignedDuration;
 use kube_core::ResourceExt;
 use proptest::prelude::*;
 use serde_json::json;
-use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::moves::Route;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_status::ready::Readiness;
 
 use super::world::World;
-use crate::planner::bindings::digest_of;
+use crate::planner::bindings::Digests;
 use crate::planner::scheduled_copies;
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -42,7 +43,7 @@ fn event() -> impl Strategy<Value = Event> {
 fn is_available(world: &World, cluster: &str) -> bool {
     let (observed, binding) = (&world.observed, world.binding(cluster));
     let latest = observed.groups.newest().unwrap();
-    let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
+    let digest = Digests::default().of(binding, &observed.groups, &latest, &observed.overrides);
     observed.binding_readiness(binding, digest) == Readiness::Ready
 }
 

@@ -2,7 +2,9 @@
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::moves::Route;
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::REBALANCE;
 
 use super::world::{World, claim, parse, pick};
 use crate::planner::moves::rebalance;
@@ -196,7 +198,7 @@ fn only_pick_n_can_be_rebalanced() {
 #[test]
 fn protected_copies_stay_without_holding_up_the_other_moves() {
     let mut world = outdated(2, json!({}), &["a", "b"]);
-    world.annotate(windlass_api::labels::DELETION_PROTECTION, "all");
+    world.annotate(keys::DELETION_PROTECTION, "all");
     request(&mut world, false).unwrap();
     world.converge();
     assert_eq!(state(&world), is("a0 b0 d0 e0", "False RemovalBlocked"));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::labels;
+use windlass_api::registry::keys;
 
 use super::world::{World, claim, frozen, pick};
 use crate::record::SNAPSHOT_HASH;
@@ -64,7 +64,7 @@ fn the_name_decides_in_push_mode_and_without_a_hash_for_it() {
         |it| {
             it.cluster("e")
                 .annotations_mut()
-                .insert(labels::DELIVERY.into(), "push".into());
+                .insert(keys::DELIVERY.into(), "push".into());
         },
     ];
     for (row, change) in changes.into_iter().enumerate() {

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::moves::Route;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_status::runs::clusters;
 
 use super::world::{RETURN_AFTER, World, all_among, parse, pick, pick_among, selector};

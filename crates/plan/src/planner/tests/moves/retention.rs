@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::moves::{MOVES_TO, REBALANCE, Route};
+use windlass_api::moves::Route;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::{MOVES_TO, REBALANCE};
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::runs::clusters;
 

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::moves::Route;
 use windlass_api::registry::keys;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_status::runs::clusters;
 
 use super::super::overrides::{cro, rule};

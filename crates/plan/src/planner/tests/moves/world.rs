@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::REBALANCE;
+use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_gates::Class;
@@ -24,7 +24,7 @@ use crate::content::{Content, hashes_of};
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
 use crate::planner;
-use crate::planner::bindings::digest_of;
+use crate::planner::bindings::Digests;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::open::OpenRun;
@@ -315,7 +315,7 @@ impl World {
         let Some(binding) = binding.filter(|it| !it.spec.resource_snapshot_name.is_empty()) else {
             return false;
         };
-        let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
+        let digest = Digests::default().of(binding, &observed.groups, &latest, &observed.overrides);
         let conditions = [
             "RolloutStarted",
             "Overridden",

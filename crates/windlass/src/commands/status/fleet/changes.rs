@@ -41,7 +41,7 @@ pub(crate) struct PrintedLines {
 impl PrintedLines {
     /// One line for each warning, cluster and app that has changed since the last call.
     pub(super) fn changes(&mut self, report: &FleetReport) -> Vec<String> {
-        let warnings = report.warnings().iter().map(|it| format!("warning: {it}"));
+        let warnings = report.warnings.iter().map(|it| format!("warning: {it}"));
         let notes = Vec::from_iter(warnings.chain(report.empty_message()));
         let mut before = std::mem::take(&mut self.by_name);
         let mut changes = Vec::new();

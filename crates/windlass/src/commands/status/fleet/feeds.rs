@@ -18,7 +18,7 @@ use windlass_api::text;
 use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_cluster::{ApiError, Cache, CacheOptions};
+use windlass_cluster::{ApiError, Cache};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_views::fleet::{FleetObjects, FleetQuery, FleetSubject};
 
@@ -40,11 +40,8 @@ where
 {
     fn start(what: &'static str, apis: Vec<Api<K>>, changes: &watch::Sender<()>) -> Self {
         let start = |api| {
-            let options = CacheOptions {
-                on_change: Arc::new(wait::notify_on_change(changes)),
-                ..CacheOptions::default()
-            };
-            Cache::start("status", api, Config::default(), options)
+            let on_change = wait::notify_on_change(changes);
+            wait::watch_all("status", api, Config::default(), on_change)
         };
         let caches = apis.into_iter().map(start).collect();
         Self { what, caches }

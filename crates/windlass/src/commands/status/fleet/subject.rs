@@ -58,7 +58,7 @@ pub(crate) async fn of_unhealthy(
         }
         StatusTarget::Placement(reference) => {
             let key = reference::resolve_key(&reference, &args.namespace, &args.connection)?;
-            if read::placement(client, &key).await?.is_none() {
+            if objects::existing(client, &key).await?.is_none() {
                 let word = args.what.as_deref().unwrap_or_default();
                 return Err(app::missing(client, &key, word, "status --unhealthy")
                     .await
