@@ -610,6 +610,9 @@ spec:
                 required:
                 - index
                 type: object
+              scaledToZero:
+                description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                type: boolean
             type: object
         required:
         - spec
@@ -1210,6 +1213,9 @@ spec:
                 required:
                 - index
                 type: object
+              scaledToZero:
+                description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                type: boolean
             type: object
         required:
         - spec

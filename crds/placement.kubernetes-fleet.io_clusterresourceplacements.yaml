@@ -1166,6 +1166,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -2482,6 +2485,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:

@@ -513,6 +513,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -1172,6 +1175,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:

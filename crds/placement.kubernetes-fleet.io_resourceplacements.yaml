@@ -1160,6 +1160,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -2470,6 +2473,9 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:

@@ -317,7 +317,7 @@ impl StatusEntryBuilder<'_> {
 
     /// The details that accompany a condition:
     ///
-    /// | condition | overrides | failed | diffed | drifted, leftovers |
+    /// | condition | overrides | failed | diffed | drifted, leftovers, scaled to zero |
     /// |---|---|---|---|---|
     /// | RolloutStarted True | yes | | | |
     /// | Applied or Available True | | | | yes |
@@ -340,6 +340,7 @@ impl StatusEntryBuilder<'_> {
                 entry.drifted_placements = sort_and_truncate(drifted, |item| &item.identifier);
                 let leftovers = reported.leftover_placements.as_ref();
                 entry.leftover_placements = sort_and_truncate(leftovers, |item| &item.identifier);
+                entry.scaled_to_zero = reported.scaled_to_zero;
                 if status == Status::False {
                     let failed = reported.failed_placements.as_ref();
                     entry.failed_placements = sort_and_truncate(failed, |item| &item.identifier);

@@ -60,7 +60,10 @@ pub(crate) fn brief_entry(entry: &Entry) -> Entry {
     };
     let is_extension = |c: &&Condition| c.type_ != SCHEDULED && Stage::parse(&c.type_).is_none();
     let kept = earlier.iter().filter(is_extension).chain([last]);
-    entry_with_conditions(entry, Some(kept.cloned().collect()))
+    Entry {
+        scaled_to_zero: entry.scaled_to_zero,
+        ..entry_with_conditions(entry, Some(kept.cloned().collect()))
+    }
 }
 
 /// The name, the index and one condition without its message: Reachable if that is False, and else the last one.

@@ -34,6 +34,13 @@ pub struct ManifestOutcome {
     pub live: Option<Arc<DynamicObject>>,
 }
 
+impl ManifestOutcome {
+    #[must_use]
+    pub fn is_scaled_to_zero(&self) -> bool {
+        self.available == Some(Availability::ScaledToZero)
+    }
+}
+
 /// The conditions and failed objects to report for a binding.
 pub struct Summary<'a> {
     /// Applied, and also Available if everything is applied.
@@ -153,12 +160,10 @@ fn available_condition(
     (Stage::Available, Status::True, reason, message)
 }
 
-/// Returns the message suffix for objects that are scaled to zero. Components report this as a condition's reason, but
-/// the API fixes the reasons of bindings, so here it can only be part of the message.
+/// Returns the message suffix for objects that are scaled to zero.
 fn scaled_to_zero_suffix(manifests: &[ManifestOutcome]) -> String {
-    let is_zero = |m: &&ManifestOutcome| m.available == Some(Availability::ScaledToZero);
-    let zero = || manifests.iter().filter(is_zero).map(|m| &m.id);
-    let Some(first) = zero().min() else {
+    let zero = || manifests.iter().filter(|m| m.is_scaled_to_zero());
+    let Some(first) = zero().map(|m| &m.id).min() else {
         return String::new();
     };
     let more = and_more_suffix(zero().count());

@@ -453,6 +453,7 @@ fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
         drifted_placements: status.drifted_placements,
         diffed_placements: status.diffed_placements,
         leftover_placements: status.leftover_placements,
+        scaled_to_zero: status.scaled_to_zero,
         ..Entry::default()
     }
 }

@@ -19,7 +19,7 @@ use windlass_api::conditions::{Stage, placement_deleting, placement_scheduled};
 use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
 use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::{SCHEDULED, WORKLOAD_FAILING};
-use windlass_api::registry::reasons::{READY_WHERE_REACHABLE, SCALED_TO_ZERO};
+use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::planner::status::selected_before;
@@ -272,7 +272,7 @@ pub(crate) fn cluster_details(entry: &PerClusterPlacementStatus) -> impl Iterato
         shown.status != "True"
             || has_failing_workload(entry)
             || shown.type_ == Stage::DiffReported.as_str()
-            || shown.message.contains(SCALED_TO_ZERO)
+            || entry.scaled_to_zero
     };
     let message = cluster_summary_condition(entry)
         .filter(shows_message)

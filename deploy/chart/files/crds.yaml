@@ -3578,6 +3578,10 @@ spec:
                 required:
                 - index
                 type: object
+              scaledToZero:
+                description: 'Extension: whether an available object is scaled to
+                  zero. The message of Available names it.'
+                type: boolean
             type: object
         required:
         - spec
@@ -4235,6 +4239,10 @@ spec:
                 required:
                 - index
                 type: object
+              scaledToZero:
+                description: 'Extension: whether an available object is scaled to
+                  zero. The message of Available names it.'
+                type: boolean
             type: object
         required:
         - spec
@@ -8277,6 +8285,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -9812,6 +9824,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -10576,6 +10592,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -11315,6 +11335,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -21826,6 +21850,10 @@ spec:
                 required:
                 - index
                 type: object
+              scaledToZero:
+                description: 'Extension: whether an available object is scaled to
+                  zero. The message of Available names it.'
+                type: boolean
             type: object
         required:
         - spec
@@ -24911,6 +24939,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:
@@ -26437,6 +26469,10 @@ spec:
                       - Drift
                       - Leftovers
                       type: string
+                    scaledToZero:
+                      description: 'Extension: whether an available object is scaled
+                        to zero. The message of Available names it.'
+                      type: boolean
                   type: object
                 type: array
               rollback:

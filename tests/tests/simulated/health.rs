@@ -315,10 +315,12 @@ fn resource_scaled_to_zero_is_available_and_reported(fleet: &Fleet) {
     assert_eq!(condition(fleet, "shop", "Available", "status"), "True");
     let shown = status(fleet, "hub", &["shop"]).unwrap();
     assert!(shown.contains("; ScaledToZero: Site shop/a"), "{shown}");
+    assert_eq!(entry(fleet, "member-1", ".scaledToZero"), "true");
     says(fleet, "member-1", "sites/a", 1, &[READY]);
     eventually("it runs again", || {
         !available(fleet, "member-1", "message").contains("ScaledToZero")
     });
+    assert_eq!(entry(fleet, "member-1", ".scaledToZero"), "");
 }
 
 fn size(fleet: &Fleet, member: &str) -> String {

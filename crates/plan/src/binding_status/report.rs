@@ -172,6 +172,7 @@ impl Report<'_> {
             reading.failed = reported.failed_placements(self.previous_failures(), self.now);
             omitted.objects = reported.failed.len() - reading.failed.len();
             reading.conditions = reported.conditions;
+            self.status.scaled_to_zero = manifests.iter().any(ManifestOutcome::is_scaled_to_zero);
         }
         if let Some(before) = &self.binding.status {
             differences::keep_uncompared_entries(&mut reading, manifests, found, before);

@@ -110,8 +110,10 @@ fn cluster_table_shows_waiting_time_and_timeout() {
     let clocks = Clocks::from([("east".to_owned(), running(ends))]);
     let mut shown = rolling();
     let entries = shown.status.as_mut().unwrap().placement_statuses.as_mut();
-    let west = &mut entries.unwrap()[1].conditions.as_mut().unwrap()[2];
-    west.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
+    let west = &mut entries.unwrap()[1];
+    west.scaled_to_zero = true;
+    let available = &mut west.conditions.as_mut().unwrap()[2];
+    available.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
     let text = of_clusters(&shown, now(), None, Some(&clocks), &Default::default());
     let expected = "\
 CLUSTER        VERSION   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
