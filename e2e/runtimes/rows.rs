@@ -239,15 +239,14 @@ fn runtime_is_not_ready_during_a_rollout(bed: &Bed) {
     let watched = bed.recorder();
     bed.patch("plain", &json!({"podMetadata": crashing()}));
     bed.stands("plain", PROGRESSING, AVAILABLE);
-    let deployment = bed.object(&format!("deploy plain -n {NAMESPACE}"));
-    let status = &deployment["status"];
+    let counts = |path: &str| bed.get(&format!("deploy plain -n {NAMESPACE}"), path);
+    // The Deployment reports its new generation before it counts the new Pod.
+    eventually("a new pod is created", || {
+        counts("{.status.updatedReplicas}") == "1"
+    });
     assert_eq!(
-        (
-            &status["readyReplicas"],
-            &status["availableReplicas"],
-            &status["updatedReplicas"]
-        ),
-        (&json!(2), &json!(2), &json!(1)),
+        counts("{.status.readyReplicas} {.status.availableReplicas} {.status.updatedReplicas}"),
+        "2 2 1",
         "the old pods are as many, ready and available as asked for"
     );
     bed.stands("plain", TOO_LATE, AVAILABLE);
