@@ -611,7 +611,7 @@ spec:
                 - index
                 type: object
               scaledToZero:
-                description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                description: 'Extension: whether an available object is scaled to zero.'
                 type: boolean
             type: object
         required:
@@ -1214,7 +1214,7 @@ spec:
                 - index
                 type: object
               scaledToZero:
-                description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                description: 'Extension: whether an available object is scaled to zero.'
                 type: boolean
             type: object
         required:

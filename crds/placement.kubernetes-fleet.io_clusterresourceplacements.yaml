@@ -1167,7 +1167,7 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      description: 'Extension: whether an available object is scaled to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -2486,7 +2486,7 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      description: 'Extension: whether an available object is scaled to zero.'
                       type: boolean
                   type: object
                 type: array

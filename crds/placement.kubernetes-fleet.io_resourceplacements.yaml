@@ -1161,7 +1161,7 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      description: 'Extension: whether an available object is scaled to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -2474,7 +2474,7 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero. The message of Available names it.'
+                      description: 'Extension: whether an available object is scaled to zero.'
                       type: boolean
                   type: object
                 type: array

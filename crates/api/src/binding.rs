@@ -170,7 +170,7 @@ pub struct BindingStatus {
     /// Extension: what the cluster runs. Unset if it has applied no version that the hub knows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running: Option<RunningStatus>,
-    /// Extension: whether an available object is scaled to zero. The message of Available names it.
+    /// Extension: whether an available object is scaled to zero.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub scaled_to_zero: bool,
 }

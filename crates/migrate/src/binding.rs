@@ -17,6 +17,7 @@ pub(crate) fn upgrade(binding: &mut Binding) {
     let shares = annotations.and_then(|it| it.get(keys::REPLICAS));
     fill_observed_replicas(status, shares.map(String::as_str));
     fill_kept_version(status);
+    fill_scaled_to_zero(status);
     add_diff_incomplete(status);
 }
 
@@ -81,6 +82,12 @@ fn fill_kept_version(status: &mut BindingStatus) {
             .strip_prefix("The cluster keeps what it records as ");
         status.kept_version = name.map(str::to_owned);
     }
+}
+
+fn fill_scaled_to_zero(status: &mut BindingStatus) {
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    status.scaled_to_zero |= find(conditions, Stage::Available.as_str())
+        .is_some_and(|it| status_of(it) == Status::True && it.message.contains("; ScaledToZero: "));
 }
 
 /// Only the message of `DiffReported` said that differences are missing.
@@ -165,6 +172,20 @@ mod tests {
         let found =
             status(&json!({"conditions": [condition("VersionKept", "UnknownVersion", message)]}));
         assert_eq!(found["keptVersion"], "d/u/5/h");
+    }
+
+    #[test]
+    fn scaled_to_zero_in_a_message_becomes_a_field() {
+        for (message, expected) in [
+            ("All objects are available", None),
+            (
+                "All objects are available; ScaledToZero: Site shop/a",
+                Some(true),
+            ),
+        ] {
+            let found = status(&json!({"conditions": [condition("Available", "R", message)]}));
+            assert_eq!(found["scaledToZero"].as_bool(), expected, "{message}");
+        }
     }
 
     #[test]

@@ -3580,7 +3580,7 @@ spec:
                 type: object
               scaledToZero:
                 description: 'Extension: whether an available object is scaled to
-                  zero. The message of Available names it.'
+                  zero.'
                 type: boolean
             type: object
         required:
@@ -4241,7 +4241,7 @@ spec:
                 type: object
               scaledToZero:
                 description: 'Extension: whether an available object is scaled to
-                  zero. The message of Available names it.'
+                  zero.'
                 type: boolean
             type: object
         required:
@@ -8287,7 +8287,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -9826,7 +9826,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -10594,7 +10594,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -11337,7 +11337,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -21852,7 +21852,7 @@ spec:
                 type: object
               scaledToZero:
                 description: 'Extension: whether an available object is scaled to
-                  zero. The message of Available names it.'
+                  zero.'
                 type: boolean
             type: object
         required:
@@ -24941,7 +24941,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array
@@ -26471,7 +26471,7 @@ spec:
                       type: string
                     scaledToZero:
                       description: 'Extension: whether an available object is scaled
-                        to zero. The message of Available names it.'
+                        to zero.'
                       type: boolean
                   type: object
                 type: array

@@ -152,7 +152,7 @@ pub struct PerClusterPlacementStatus {
     /// Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omits: Option<OmittedDetail>,
-    /// Extension: whether an available object is scaled to zero. The message of Available names it.
+    /// Extension: whether an available object is scaled to zero.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub scaled_to_zero: bool,
     /// The cluster's conditions.

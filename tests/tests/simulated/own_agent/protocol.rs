@@ -75,7 +75,7 @@ pub(super) fn deleted_cluster_with_another_protocol_leaves_once_its_agent_is_rep
     reports(fleet, "stays", advice);
     let messages = || fleet.get("hub", &cluster, "{.status.conditions[*].message}");
     eventually("the cluster says what it waits for", || {
-        messages().contains("Leaving: the agent can't release the placed resources")
+        messages().contains("Leaving: the placed resources wait for the agent")
     });
     has_all(&messages(), &[CAUSE[0], advice]);
 

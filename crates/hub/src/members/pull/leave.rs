@@ -135,7 +135,7 @@ impl Members {
         let has_work = has_work && (!is_windlass || self.detect_leave_request(cluster).await?);
         let message = if has_work && let Some(pause) = self.protocol_pause(&name) {
             &format!(
-                "Leaving: the agent can't release the placed resources yet, because {}",
+                "Leaving: the placed resources wait for the agent, because {}",
                 pause.explain(&name)
             )
         } else if has_work && is_purged(cluster) {
