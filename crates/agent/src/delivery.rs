@@ -32,6 +32,7 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
 use tokio::sync::{RwLock, watch};
+use windlass_api::member::LeftData;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::process::Tasks;
@@ -215,6 +216,11 @@ impl Delivery {
 
     pub(crate) fn has_current_works(&self) -> bool {
         self.works.is_synced() && self.works.failure().is_none()
+    }
+
+    /// See [`windlass_member::Member::left_data`].
+    pub(crate) async fn left_data(&self) -> Option<Vec<LeftData>> {
+        self.engine.member.left_data().await
     }
 
     /// The placements that run here and are not known to have a Work, with their UIDs; none before the first list.

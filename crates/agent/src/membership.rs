@@ -219,6 +219,7 @@ impl MembershipController {
             };
             drop(tokio::time::timeout(LIST_WAIT, listed).await);
         }
+        let left_data = self.parts.delivery.left_data().await;
         let facts = AgentClusterFacts {
             uid: self.uid.clone(),
             usage: self.collector.usage(),
@@ -228,6 +229,7 @@ impl MembershipController {
             validity: self.parts.validity.lock().clone(),
             is_failing: self.is_failing,
             orphans: self.orphans(object),
+            left_data,
         };
         // A list of Pods that ends or fails notifies nobody.
         let is_listing = facts.usage.is_none() && facts.refusal.is_none();

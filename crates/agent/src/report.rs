@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
+use windlass_api::member::LeftData;
 use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::registry::keys::CLUSTER_UID;
@@ -49,6 +50,7 @@ pub(crate) struct AgentClusterFacts {
     pub is_failing: bool,
     /// The value of the property that lists the apps without a Work.
     pub orphans: String,
+    pub left_data: Option<Vec<LeftData>>,
 }
 
 impl AgentClusterFacts {
@@ -62,6 +64,7 @@ impl AgentClusterFacts {
         nodes(self) != nodes(other)
             || self.uid != other.uid
             || self.orphans != other.orphans
+            || self.left_data != other.left_data
             || self.is_failing != other.is_failing
             || self.refusal != other.refusal
             || self.custom.is_some() && self.custom != other.custom
@@ -171,6 +174,9 @@ pub(crate) fn joined_status(
         if let Some(value) = value {
             set_value(&mut status.properties, name, value, now);
         }
+    }
+    if let Some(left) = &facts.left_data {
+        status.left_data.clone_from(left);
     }
     if let Some(usage) = &facts.usage {
         status.resource_usage = Some(usage.observed(now));

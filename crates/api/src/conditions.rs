@@ -131,7 +131,7 @@ pub const fn placement_deleting(scope: Scope) -> &'static str {
     }
 }
 
-/// Extension: the condition type that names the objects that clusters retain because they hold data.
+/// Extension: the condition type that names the data that a placement has left on clusters.
 #[must_use]
 pub const fn placement_data_retained(scope: Scope) -> &'static str {
     match scope {

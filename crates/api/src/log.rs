@@ -157,6 +157,7 @@ words! {
         RunSuperseded = "RunSuperseded",
         CheckFailed = "CheckFailed",
         Moved = "Moved",
+        DataLeft = "DataLeft",
         Deleted = "Deleted",
     }
 }

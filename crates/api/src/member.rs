@@ -1,6 +1,6 @@
 //! MemberCluster: a cluster of the fleet.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -9,6 +9,7 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::ObjectKey;
 use crate::placement::TaintEffect;
 use crate::registry::{keys, reasons};
 use crate::{labels, schema};
@@ -190,6 +191,54 @@ pub struct MemberClusterStatus {
     /// Namespaces on the member, with the AppliedWork that owns each (empty when none does).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespaces: Option<BTreeMap<String, String>>,
+    /// Extension: the data that apps have left on the cluster, for at most 200 apps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_data: Vec<LeftData>,
+}
+
+/// The data that one app has left on a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LeftData {
+    /// The app's placement, as `NAME` or `NAMESPACE/NAME`. It may no longer exist.
+    pub placement: String,
+    /// How many claims, volumes and other objects with data are left.
+    pub count: i32,
+    /// The first 20 of them, such as `PersistentVolumeClaim shop/data`.
+    pub objects: Vec<String>,
+}
+
+impl LeftData {
+    const MAX_APPS: usize = 200;
+    const MAX_OBJECTS: usize = 20;
+
+    /// The value for a cluster's status, from the objects by placement.
+    #[must_use]
+    pub fn list(all: BTreeMap<String, BTreeSet<String>>) -> Vec<Self> {
+        let apps = all.into_iter().filter(|(_, objects)| !objects.is_empty());
+        let apps = apps.take(Self::MAX_APPS).map(|(placement, objects)| Self {
+            placement,
+            count: i32::try_from(objects.len()).unwrap_or(i32::MAX),
+            objects: objects.into_iter().take(Self::MAX_OBJECTS).collect(),
+        });
+        apps.collect()
+    }
+
+    /// The key of the app's placement.
+    #[must_use]
+    pub fn placement_key(&self) -> ObjectKey {
+        let (namespace, name) = self
+            .placement
+            .split_once('/')
+            .unwrap_or(("", &self.placement));
+        ObjectKey::namespaced(namespace, name)
+    }
+
+    /// The entries in a cluster's status.
+    #[must_use]
+    pub fn on(cluster: &MemberCluster) -> &[Self] {
+        cluster.status.as_ref().map_or(&[], |it| &it.left_data)
+    }
 }
 
 /// Value of a property.
@@ -227,7 +276,7 @@ pub struct ResourceUsage {
 
 /// The protocol in which the hub and our agent talk. Raise it only when one could misread the other: a cluster whose
 /// agent has another number is paused until it is upgraded.
-pub const AGENT_PROTOCOL: i32 = 1;
+pub const AGENT_PROTOCOL: i32 = 2;
 
 /// Status that one agent reported.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]

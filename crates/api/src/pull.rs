@@ -8,6 +8,7 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::member::LeftData;
 use crate::member::{AgentStatus, PropertyValue, ResourceUsage};
 use crate::placement::{ApplyStrategy, PatchDetail, ReportBackStrategy};
 use crate::raw::RawObject;
@@ -107,6 +108,9 @@ pub struct InternalMemberClusterStatus {
     /// Namespaces on the member, with the AppliedWork that owns each (empty when none does).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespaces: Option<BTreeMap<String, String>>,
+    /// Extension: the data that apps have left on the cluster, for at most 200 apps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_data: Vec<LeftData>,
 }
 
 /// Work holds some or all of the manifests of one placement for one cluster.

@@ -9,7 +9,6 @@ use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::Stage;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types::SCHEDULED;
-use windlass_api::registry::keys;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
@@ -17,7 +16,6 @@ use windlass_api::{Condition, ObjectKey, labels};
 
 use windlass_plan::owner::{placement_of, placement_of_run};
 use windlass_plan::record::{FAILED_OVER, REPLICAS};
-use windlass_render::data::DataRecord;
 
 use crate::feed::FeedKind;
 
@@ -54,13 +52,9 @@ impl FeedKind for Placement {
 impl FeedKind for Binding {
     fn trim(&mut self) {
         (self.metadata.finalizers, self.metadata.owner_references) = (None, None);
-        // Every binding of an app with data has a record, but pages show only what is retained.
-        let data = DataRecord::of(self);
-        let retains = !data.retained.is_empty() || data.remains.is_some();
         self.metadata.annotations.take_if(|all| {
             all.retain(|key, _| {
                 [REPLICAS.annotation, FAILED_OVER.annotation].contains(&key.as_str())
-                    || retains && key == keys::DATA
             });
             all.is_empty()
         });

@@ -33,7 +33,6 @@ mod withheld;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Duration;
 
 use windlass_api::placement::ReportBackStrategy;
 use windlass_api::scoped::{Binding, Placement};
@@ -90,8 +89,6 @@ pub(crate) struct Delivery {
     watched: LastPlacementCacheCheck,
     waiting: RemovalWaiters,
     discovery: Discovery,
-    /// How long a cluster retains data, unless a person has deleted it on purpose.
-    retention: Duration,
 }
 
 impl Delivery {
@@ -104,7 +101,6 @@ impl Delivery {
         writer: Writer,
         report_back: ReportBack,
         confinement: Confinement,
-        retention: Duration,
     ) -> Self {
         let queue = world.queues.bindings.clone();
         let resume = move |key| queue.add(key);
@@ -122,7 +118,6 @@ impl Delivery {
             confinement,
             watched: LastPlacementCacheCheck::default(),
             waiting: RemovalWaiters::default(),
-            retention,
         }
     }
 

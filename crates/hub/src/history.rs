@@ -1,6 +1,6 @@
 //! Looks up objects in the stored versions of a placement. Each snapshot is read at most once for this.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use dashmap::DashMap;
@@ -12,9 +12,6 @@ use windlass_plan::catalog::{Catalog, Listed};
 use windlass_render::deletion::has_keep_mark;
 use windlass_render::manifest::ManifestId;
 
-/// The names of objects.
-pub(crate) type ObjectNames = HashSet<String>;
-
 /// The cached lookups of one placement.
 #[derive(Default)]
 pub(crate) struct HistoryCacheEntry {
@@ -24,8 +21,6 @@ pub(crate) struct HistoryCacheEntry {
     kept: HashMap<ManifestId, bool>,
     /// The state of the placement for which the cache of placements was last checked against the API server.
     pub checked: String,
-    /// The name of a snapshot, and the hub's objects as they were listed after it, by kind and namespace.
-    pub existing: (String, HashMap<ManifestId, Option<ObjectNames>>),
 }
 
 /// Caches the lookups of each placement. Clones share their state.

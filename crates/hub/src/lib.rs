@@ -12,7 +12,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
-//! | `heartbeat`, `rate_limit`, `own_statuses`, `fleet_changes`, `failovers`, `log_inbox`, `queues`, `lanes`, `awaited`, `confirmed`, `installed`, `decisions`, `dependents`, `retainers`, `history`, `image_sets`, `owner`, `tool_deletions` | heartbeats, queues, rate limits and owner references; the failover rate limit; statuses that wait for agents; the check of the installed CRDs and rights; what placements have decided, what their snapshots contain, and which images their clusters get; whether Argo CD or Flux has deleted a placement |
+//! | `heartbeat`, `rate_limit`, `own_statuses`, `fleet_changes`, `failovers`, `log_inbox`, `queues`, `lanes`, `awaited`, `confirmed`, `installed`, `decisions`, `dependents`, `retainers`, `history`, `image_sets`, `owner` | heartbeats, queues, rate limits and owner references; the failover rate limit; statuses that wait for agents; the check of the installed CRDs and rights; what placements have decided, what their snapshots contain, and which images their clusters get |
 //! | `observe`, `worker` | metrics, events, log lines, traces; the loop around every actor |
 //! | `caches` | watched objects by kind, with indexes |
 //! | `restores` | how a hub without leader election notices a restore |
@@ -106,7 +106,6 @@ mod retainers;
 pub mod run;
 mod select;
 mod storage;
-mod tool_deletions;
 mod triggers;
 mod worker;
 mod world;

@@ -1,6 +1,7 @@
 //! Collects facts for the logs of placements as the watches report them. The caches only have the last state, so a
 //! pause that is resumed at once, or a run that is deleted, would otherwise leave no entry.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -8,18 +9,24 @@ use std::time::Duration;
 use dashmap::DashMap;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
+use windlass_api::member::LeftData;
 use windlass_cluster::{Change, Queue, clock};
 use windlass_plan::log::{Fact, MOST_ENTRIES, Sighting, placement};
 use windlass_plan::move_plan::Step;
+use windlass_plan::planner::left_data;
 
-/// How long the steps of moves are collected for one entry, because clusters often fail together.
-const MOVES_DELAY: Duration = Duration::from_secs(2);
+/// How long moves and left data are collected for one entry, because many clusters report them together.
+const BATCH_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 struct UnwrittenFacts {
     facts: Vec<Fact>,
-    /// The steps of moves, and the time of the first.
-    moves: Option<(Vec<Step>, Timestamp, clock::Instant)>,
+    /// The steps of moves.
+    moves: Vec<Step>,
+    /// The data that clusters have left, by cluster.
+    left: BTreeMap<String, LeftData>,
+    /// When the first of these steps and clusters came.
+    first: Option<(Timestamp, clock::Instant)>,
 }
 
 impl UnwrittenFacts {
@@ -89,15 +96,26 @@ impl LogInbox {
 
     /// Collects the step of a move, after its binding was written.
     pub(crate) fn add_move(&self, placement: &ObjectKey, step: &Step) {
+        self.add_to_batch(placement, |it| it.moves.push(step.clone()));
+    }
+
+    /// Collects the data that a cluster has begun to report as left.
+    pub(crate) fn add_left_data(&self, cluster: &str, left: LeftData) {
+        if self.is_open.load(Ordering::Relaxed) {
+            self.add_to_batch(&left.placement_key(), |it| {
+                it.left.insert(cluster.to_owned(), left);
+            });
+        }
+    }
+
+    fn add_to_batch(&self, placement: &ObjectKey, add: impl FnOnce(&mut UnwrittenFacts)) {
         let mut unwritten = self.unwritten.entry(placement.clone()).or_default();
-        let first = || (Vec::new(), clock::precise_now(), clock::monotonic());
         unwritten
-            .moves
-            .get_or_insert_with(first)
-            .0
-            .push(step.clone());
+            .first
+            .get_or_insert_with(|| (clock::precise_now(), clock::monotonic()));
+        add(&mut unwritten);
         drop(unwritten);
-        self.queue.add_after(placement.clone(), MOVES_DELAY);
+        self.queue.add_after(placement.clone(), BATCH_DELAY);
     }
 
     /// Removes the facts of a placement. Also returns how long further ones still wait.
@@ -107,13 +125,18 @@ impl LogInbox {
         };
         let now = clock::monotonic();
         let mut facts = std::mem::take(&mut unwritten.facts);
-        if let Some((steps, time, _)) = unwritten.moves.take_if(|it| it.2 + MOVES_DELAY <= now) {
-            facts.extend(placement::of_moves(&steps, time));
+        if let Some((time, _)) = unwritten.first.take_if(|it| it.1 + BATCH_DELAY <= now) {
+            facts.extend(placement::of_moves(
+                &std::mem::take(&mut unwritten.moves),
+                time,
+            ));
+            let left = Some(std::mem::take(&mut unwritten.left)).filter(|it| !it.is_empty());
+            facts.extend(left.map(|it| placement::of_left_data(&left_data::describe(&it), time)));
         }
-        let due = unwritten.moves.as_ref().map(|it| it.2 + MOVES_DELAY);
+        let due = unwritten.first.map(|it| it.1 + BATCH_DELAY);
         drop(unwritten);
         self.unwritten
-            .remove_if(placement, |_, it| it.facts.is_empty() && it.moves.is_none());
+            .remove_if(placement, |_, it| it.facts.is_empty() && it.first.is_none());
         (facts, due.map(|it| it.saturating_duration_since(now)))
     }
 

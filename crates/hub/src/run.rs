@@ -93,8 +93,6 @@ pub struct HubOptions {
     pub helm_binary: Option<PathBuf>,
     /// Times of the leader election; none: this process leads without an election.
     pub leader_election: Option<Timing>,
-    /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
-    pub data_retention: Duration,
     /// The programs that may supply the credentials of member clusters.
     pub providers: Providers,
     /// How many bytes the etcd of the hub's cluster may hold.
@@ -309,7 +307,6 @@ impl HubControllers {
                 writer.with_concurrency(PARALLEL_WRITES),
                 report_back,
                 confinement,
-                options.data_retention,
             )),
             world,
             members,

@@ -43,6 +43,7 @@ use windlass_api::class::class_of;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
+use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::profile::ClusterProfile;
 use windlass_api::registry::keys;
@@ -154,6 +155,7 @@ impl Triggers {
                 AUTO_RUN_RECORD,
                 REBALANCE,
                 keys::SKIP_DELETE_HOOKS,
+                keys::DISPOSABLE_DATA,
                 keys::ALLOW_RECREATE,
                 keys::RESTART_ON_CONFIG_CHANGE,
             ]
@@ -263,6 +265,7 @@ impl Triggers {
                 return;
             }
             let (old, new) = (change.old.as_deref(), change.new.as_deref());
+            this.report_left_data(change, &placements);
             let concerns = ClusterChange::of(old, new);
             let is_reachable_again = new.and_then(reachable_since) > old.and_then(reachable_since);
             let relabelled = old.map(ResourceExt::labels) != new.map(ResourceExt::labels);
@@ -414,6 +417,38 @@ impl Triggers {
     pub(crate) fn properties_handler(&self, cluster: &str) -> Arc<dyn Fn() + Send + Sync> {
         let (queue, cluster) = (self.queues.clusters.clone(), cluster.to_owned());
         Arc::new(move || queue.add_after(cluster.clone(), NODE_DEBOUNCE))
+    }
+
+    /// Updates the status of each placement whose left data has changed, and tells its log about new data.
+    fn report_left_data(
+        &self,
+        change: &Change<MemberCluster>,
+        placements: &ScopedCache<Placement>,
+    ) {
+        let [old, new] =
+            [&change.old, &change.new].map(|it| it.as_deref().map_or(&[][..], LeftData::on));
+        for left in old
+            .iter()
+            .chain(new)
+            .filter(|it| !old.contains(it) || !new.contains(it))
+        {
+            self.queues
+                .placements
+                .add_after(left.placement_key(), NODE_DEBOUNCE);
+        }
+        for mut left in new.iter().filter(|it| !old.contains(it)).cloned() {
+            if let Some(before) = old.iter().find(|it| it.placement == left.placement) {
+                left.objects.retain(|it| !before.objects.contains(it));
+            }
+            if left.objects.is_empty() {
+                continue;
+            }
+            if let Some(placement) = placements.get(&left.placement_key()) {
+                self.observer
+                    .report_left_data(&placement, &change.key.name, &left);
+            }
+            self.queues.log.add_left_data(&change.key.name, left);
+        }
     }
 
     /// Handles changes of ClusterProfiles.

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::class::class_of;
+use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
@@ -43,6 +44,9 @@ use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::restores::RestoreDetector;
 use crate::triggers::Triggers;
+
+/// Index of the clusters by the placements that have left data on them.
+pub(crate) const BY_LEFT_DATA: &str = "left data";
 
 /// All caches and queues of the hub, and the state that its actors share. Clones share their state.
 #[derive(Clone)]
@@ -137,7 +141,16 @@ impl World {
             vec![copy.name_any()]
         });
         let clusters = triggers.cluster(placements.clone(), bindings.clone());
-        let clusters = unindexed_options(addons.with_variant_trigger(&queues, clusters));
+        let clusters = indexed_options(
+            addons.with_variant_trigger(&queues, clusters),
+            BY_LEFT_DATA,
+            |cluster| {
+                LeftData::on(cluster)
+                    .iter()
+                    .map(|it| it.placement.clone())
+                    .collect()
+            },
+        );
         let overrides = Overrides::start(client, caches, triggers, &bindings);
         let runs = Runs::start(client, caches, triggers, &bindings);
         Self {

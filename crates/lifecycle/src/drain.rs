@@ -27,7 +27,6 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::waiting::wait_reason;
-use windlass_render::data::is_only_retaining_data;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
@@ -358,7 +357,7 @@ impl Drain {
         }
     }
 
-    /// Reads the item's binding. Returns `None` if it was deleted or recreated, or only retains objects.
+    /// Reads the item's binding. Returns `None` if it was deleted or recreated.
     async fn read_live_binding(
         &self,
         item: &PlacementToDrain,
@@ -369,9 +368,7 @@ impl Drain {
         let params = ListParams::default().fields(&format!("metadata.name={name}"));
         let live = api.list(&params).await.map_err(ApiError::from_kube)?;
         let live = live.items.into_iter().next();
-        Ok(live.filter(|live| {
-            live.uid().as_deref() == Some(&item.uid) && !is_only_retaining_data(live)
-        }))
+        Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid)))
     }
 
     fn timeout_error(

@@ -35,7 +35,7 @@
 //! - **A cluster's properties, in both modes:** `properties`.
 //! - **The order of a removal; when an old workload goes first:** `removal/order.rs` and
 //!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
-//! - **What a deletion by Argo CD or Flux leaves for a successor:** `removal/leave.rs` and `client/left_objects.rs`.
+//! - **Data that stays:** `removal/leave.rs` and `client/left_objects.rs`; its report: `left_data.rs`.
 //! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
 //! - **Restarts for a changed ConfigMap or Secret:** the tables in `sync/restarts.rs` and
 //!   `crates/render/src/config.rs`; with KubeFleet's agent: `crates/plan/src/works/restarts.rs`.
@@ -58,6 +58,7 @@
 
 mod client;
 mod join;
+mod left_data;
 mod member;
 pub mod properties;
 mod removal;

@@ -1,11 +1,12 @@
 //! A connected member cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
+use windlass_api::member::LeftData;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::cause::{Diagnoses, Diagnosis};
 use windlass_render::deletion::{Protection, is_crd};
@@ -17,9 +18,11 @@ use windlass_render::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
+use crate::client::works::LEFT_SUFFIX;
 use crate::join::claim::{Elsewhere, Hub};
 use crate::join::install::Rights;
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
+use crate::left_data::find_left_data;
 use crate::properties::Collector;
 use crate::removal::preview::{RemovalPreview, preview_removal};
 use crate::removal::regroup::{AppliedWorkRegrouper, Share};
@@ -33,6 +36,7 @@ use crate::sync::deliver::WorkSync;
 use crate::sync::order::{Desired, Order};
 use crate::sync::preview::{ObjectPreview, Previewer, Question};
 use crate::sync::waiting_copy::{ObservedCopy, observe_copy};
+use crate::watch::placed::SYNC_TIMEOUT;
 use crate::watch::placed::Wake;
 use crate::watch::watchers::Watchers;
 
@@ -57,6 +61,8 @@ pub struct Member {
     watchers: Watchers,
     lock_client: OwnershipLockClient,
     promised: OrphanedObjects,
+    /// Reports that [`Self::left_data`] may have changed.
+    on_left_data: Arc<OnceLock<Arc<dyn Fn() + Send + Sync>>>,
 }
 
 impl Member {
@@ -70,6 +76,12 @@ impl Member {
             options.gate,
             options.concurrency,
         ));
+        let on_left_data = Arc::<OnceLock<Arc<dyn Fn() + Send + Sync>>>::default();
+        let listener = Arc::clone(&on_left_data);
+        let wake = Arc::new(move |work: &str, delay| match work.ends_with(LEFT_SUFFIX) {
+            true => listener.get().into_iter().for_each(|changed| changed()),
+            false => wake(work, delay),
+        });
         let watchers = Watchers::new(client, wake);
         let echoes = watchers.placed.own_write_filter().clone();
         let works = Arc::new(AppliedWorkStore::start(connection.writer.clone(), echoes));
@@ -77,20 +89,30 @@ impl Member {
             lock_client: OwnershipLockClient::new(Arc::clone(&connection), Arc::clone(&works)),
             watchers,
             promised: OrphanedObjects::default(),
+            on_left_data,
             connection,
             works,
         })
     }
 
     /// Starts to collect the cluster's properties. Call it once, before the first delivery: the engine learns about
-    /// crashes from the collector's watch of Pods.
+    /// crashes from the collector's watch of Pods. `changed` also reports changes of [`Self::left_data`].
     #[must_use]
     pub fn start_collector(&self, changed: Arc<dyn Fn() + Send + Sync>) -> Collector {
+        self.on_left_data.get_or_init(|| Arc::clone(&changed));
         let crashes = &self.watchers.crashes;
         let listener = crashes.listener(self.watchers.placed.owner_waker());
         let collector = Collector::start(self.connection.writer.client(), changed, listener);
         crashes.set_source(collector.pods());
         collector
+    }
+
+    /// The data that placements have left on the cluster; none if that is unknown now.
+    pub async fn left_data(&self) -> Option<Vec<LeftData>> {
+        let found = find_left_data(&self.connection, &self.works, &self.watchers.claims);
+        // A cluster that hangs must not delay the report that it does.
+        let found = tokio::time::timeout(SYNC_TIMEOUT, Box::pin(found)).await;
+        found.ok().flatten().map(LeftData::list)
     }
 
     /// Promises that the caller delivers or removes each Work without being woken. First lists then wake nobody.

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use windlass_api::gitops::has_tracking_marks;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, class};
 use windlass_render::app_overrides::is_override;
 use windlass_render::chart_crds::may_be_minimum;
@@ -28,8 +27,6 @@ pub struct Listed {
     pub is_enveloped: bool,
     /// The start of the UID of the hub's object.
     pub source_uid: Option<String>,
-    /// Whether the object has a tracking mark of Argo CD or Flux.
-    pub is_tracked: bool,
     /// Whether the object may be from a chart's folder `crds/`.
     pub may_be_minimum: bool,
 }
@@ -39,7 +36,6 @@ impl Listed {
     #[must_use]
     pub fn of(manifest: &Manifest) -> Self {
         Self {
-            is_tracked: has_tracking_marks(&manifest.object),
             may_be_minimum: may_be_minimum(manifest),
             is_allowed: manifest.problem.is_none(),
             is_kept: is_kept(&manifest.object),
@@ -47,13 +43,6 @@ impl Listed {
             is_enveloped: manifest.envelope.is_some(),
             source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
         }
-    }
-
-    /// Whether the object has existed on the hub, so that its absence there proves a deletion. An object in an envelope
-    /// may never have existed by itself.
-    #[must_use]
-    pub const fn was_on_hub(&self) -> bool {
-        !self.is_enveloped
     }
 }
 

@@ -1,4 +1,4 @@
-//! Where a PickN placement had data when Argo CD or Flux deleted it. Its successor picks those clusters first; elsewhere,
+//! Where a PickN placement had data when it was deleted. Its successor picks those clusters first; elsewhere,
 //! it would start with empty claims.
 //!
 //! The record is on the MemberCluster, because it must outlive the placement and precede the successor's first pick. It
@@ -17,7 +17,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::data::{AffectedVolumes, DEFAULT_RETENTION, DataRecord};
+use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::{is_container, is_workload};
 use windlass_render::volumes::is_volume;
 use windlass_status::defaults::placement_type;
@@ -25,12 +25,15 @@ use windlass_status::defaults::placement_type;
 use crate::catalog::Catalog;
 use crate::cluster::is_cordoned;
 use crate::record::FAILED_OVER;
-use crate::removal::tools::short_hash;
+use crate::removal::deleted_placement::short_hash;
 
 /// How many objects of one app are recorded.
 const MAX_OF_APP: usize = 20;
 /// How many objects one cluster records. The oldest entries go first.
 const MAX_OF_CLUSTER: usize = 400;
+
+/// For how long a successor's pick passes a cordon.
+const RECENT_SECONDS: u64 = 24 * 3600;
 
 /// The second in which a placement was deleted, by the hash of an object's name.
 type Record = BTreeMap<String, i64>;
@@ -85,7 +88,7 @@ impl AppIdentity {
         for cluster in clusters {
             let record = record_of(cluster);
             if let Some(second) = self.0.iter().filter_map(|it| record.get(it)).max() {
-                let is_old = now.as_second().abs_diff(*second) > DEFAULT_RETENTION.as_secs();
+                let is_old = now.as_second().abs_diff(*second) > RECENT_SECONDS;
                 let name = (!is_old || !is_cordoned(cluster)).then(|| cluster.name_any());
                 by_second.entry(*second).or_default().extend(name);
             }
@@ -116,18 +119,18 @@ pub fn has_data(binding: &Binding) -> bool {
     has_volumes && binding.spec.state != BindingState::Unscheduled && !FAILED_OVER.is_set(binding)
 }
 
-/// Whether a tool may be replacing `old` with `new`, so that no cluster has the record yet. With another policy, `new`
+/// Whether `new` may be replacing `old`, so that no cluster has the record yet. With another policy, `new`
 /// may be meant to run beside `old`.
 #[must_use]
 pub fn may_replace(new: &Placement, old: &Placement) -> bool {
     let metadata = &old.metadata;
     let is_managed =
         GitOpsTool::of(metadata).is_some() || SyncUnit::presumed_application(metadata).is_some();
-    is_managed
-        && picks_some(old)
+    picks_some(old)
         && new.metadata.namespace == metadata.namespace
         && new.metadata.name != metadata.name
-        && (metadata.deletion_timestamp.is_some() || new.spec.policy == old.spec.policy)
+        && (metadata.deletion_timestamp.is_some()
+            || is_managed && new.spec.policy == old.spec.policy)
 }
 
 #[cfg(test)]

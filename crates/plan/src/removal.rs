@@ -6,14 +6,12 @@
 //! counts after somebody has removed the placement's finalizer.
 
 pub mod causes;
-pub mod tools;
+pub mod deleted_placement;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use kube_core::ResourceExt;
+use kube_core::{ObjectMeta, ResourceExt};
 use windlass_api::binding::BindingState;
-use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     DeletePropagationPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
@@ -22,18 +20,16 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
-use windlass_render::data::{DataRecord, DataRetention, RETENTION_WHILE_PAUSED};
+use windlass_render::data::DataRecord;
 use windlass_render::deletion::{Cause, Protection};
 use windlass_rollout::resolve;
 use windlass_status::defaults::{placement_type, rollout_type};
 use windlass_status::ready::{Left, left};
 
 pub use self::causes::cause;
-pub use self::tools::is_deleted_by_tool;
 use crate::cluster::{has_untolerated_taint, is_cordoned};
 use crate::record::{
-    DELETE_STRATEGY, EVICTED, EVICTING, EvictionTaintState, MOVES_TO, PREVIOUS_STATE,
-    STOPPED_REMOVAL,
+    DELETE_STRATEGY, EVICTED, EVICTING, EvictionTaintState, PREVIOUS_STATE, STOPPED_REMOVAL,
 };
 
 /// Whether a binding is neither unscheduled nor being deleted.
@@ -74,48 +70,53 @@ pub fn note_orphaning(placement: &mut Placement) {
     placement.annotations_mut().extend([note]);
 }
 
-/// The hub's `--data-retention` for one cluster. A pause deletes nothing, so no retention ends during one.
+/// Whether a person has named a placement's data for a removal with this cause: the app declares it disposable, or the
+/// command for this very removal had `--delete-data`. Protection wins over both.
 #[must_use]
-pub fn retention_on(cluster: Option<&MemberCluster>, length: Duration) -> Duration {
-    match cluster.and_then(Pause::of) {
-        Some(_) if !length.is_zero() => RETENTION_WHILE_PAUSED,
-        _ => length,
-    }
+pub fn deletes_data(
+    cause: Cause,
+    placement: &Placement,
+    binding: &Binding,
+    cluster: Option<&MemberCluster>,
+) -> bool {
+    let names = |request: &ObjectMeta, subject: &ObjectMeta| {
+        let named = request
+            .annotations
+            .as_ref()
+            .and_then(|it| it.get(keys::DELETE_DATA));
+        named.is_some() && named == subject.uid.as_ref()
+    };
+    let is_requested = match cause {
+        Cause::PlacementDeleted => {
+            placement.metadata.deletion_timestamp.is_some()
+                && names(&placement.metadata, &placement.metadata)
+        }
+        Cause::Evicted => names(&binding.metadata, &placement.metadata),
+        Cause::Purged => cluster.is_some_and(|it| names(&it.metadata, &it.metadata)),
+        _ => false,
+    };
+    Protection::of(placement) == Protection::Off && (is_requested || has_disposable_data(placement))
 }
 
-/// How long an object stays if its removal would delete a bound claim or a volume. `length` is the hub's
-/// `--data-retention`.
+/// Whether an app declares that its data goes with the objects that hold it.
 #[must_use]
-pub fn data_retention(
-    cause: Cause,
-    placement: Option<&Placement>,
-    binding: &Binding,
-    length: Duration,
-) -> DataRetention {
-    let is_deselected = binding.spec.state == BindingState::Unscheduled && !EVICTED.is_set(binding);
-    let has_no_version = binding.spec.resource_snapshot_name.is_empty();
-    let cause = match cause {
-        // A placement that is missing is no proof that somebody has deleted it.
-        Cause::PlacementDeleted if placement.is_none() && is_deselected => Cause::Deselected,
-        cause => cause,
-    };
-    match cause {
-        Cause::PlacementDeleted if placement.is_some_and(is_deleted_by_tool) => {
-            DataRetention::Unlimited
-        }
-        Cause::Deselected if MOVES_TO.is_set(binding) => DataRetention::Unlimited,
-        Cause::Removed | Cause::Override | Cause::Deselected if !length.is_zero() => {
-            let confirmed = placement.and_then(|it| it.annotations().get(keys::DELETE_RETAINED));
-            DataRetention::Limited {
-                seconds: length.as_secs().max(1),
-                confirmed: confirmed.and_then(|text| text.trim().parse().ok()),
-                wanted: binding
-                    .creation_timestamp()
-                    .map(|it| it.0)
-                    .filter(|_| has_no_version),
-            }
-        }
-        _ => DataRetention::Off,
+pub fn has_disposable_data(placement: &Placement) -> bool {
+    let declared = placement.annotations().get(keys::DISPOSABLE_DATA);
+    declared.is_some_and(|it| it == "true")
+}
+
+/// Records on an evicted binding whether its eviction asks to delete data. That of an earlier one must not count.
+pub fn copy_data_request(binding: &mut Binding, eviction: &ObjectMeta) {
+    let request = eviction
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(keys::DELETE_DATA));
+    if let Some(uid) = request {
+        binding
+            .annotations_mut()
+            .insert(keys::DELETE_DATA.to_owned(), uid.clone());
+    } else if let Some(annotations) = &mut binding.metadata.annotations {
+        annotations.remove(keys::DELETE_DATA);
     }
 }
 
@@ -141,7 +142,7 @@ pub fn blocks_dependency_removal(
     } else {
         is_unscheduled && is_rolling && !protection.prevents_deletion(Cause::Deselected)
     };
-    leaves && DataRecord::of(binding).remains.is_none()
+    leaves && !DataRecord::of(binding).waits_for_placement
 }
 
 /// Whether a binding is deselected, and the app is not yet available on any selected cluster. `all` are the bindings
@@ -324,7 +325,7 @@ pub(crate) fn give_up(binding: &mut Binding) {
 }
 
 /// As [`give_up`], and records whether an eviction is the cause. The mark of an eviction that was not executed would
-/// turn off the retention of data.
+/// let its request to delete data count.
 pub fn mark_for_removal(binding: &mut Binding, cause: Cause, cluster: &MemberCluster) {
     give_up(binding);
     if cause == Cause::Evicted {
@@ -368,40 +369,48 @@ mod tests {
     }
 
     #[test]
-    fn only_removals_that_nobody_has_asked_for_retain_data() {
-        let (placement, minute) = (Placement::default(), Duration::from_secs(60));
-        let mut deselected = Binding::default();
-        give_up(&mut deselected);
-        let mut moved = deselected.clone();
-        let mark = (keys::MOVES_TO.to_owned(), "east".to_owned());
-        moved.annotations_mut().extend([mark]);
-        let limited = DataRetention::Limited {
-            seconds: 60,
-            confirmed: None,
-            wanted: None,
-        };
-        let (exists, off) = (Some(&placement), DataRetention::Off);
-        for (cause, placement, binding, length, expected) in [
-            (Cause::Removed, exists, &deselected, minute, limited),
-            (Cause::Override, exists, &deselected, minute, limited),
-            (Cause::Deselected, exists, &deselected, minute, limited),
-            (Cause::Deselected, exists, &deselected, Duration::ZERO, off),
-            (
-                Cause::Deselected,
-                exists,
-                &moved,
-                Duration::ZERO,
-                DataRetention::Unlimited,
+    fn data_goes_only_if_it_is_disposable_or_named_for_this_removal() {
+        use Cause::{Deselected, Evicted, PlacementDeleted, Purged, Removed};
+        let (disposable, named) = (keys::DISPOSABLE_DATA, keys::DELETE_DATA);
+        let protected = (keys::DELETION_PROTECTION, "true");
+        let all = [Removed, Deselected, Evicted, PlacementDeleted, Purged];
+        let metadata = |uid: &str, annotations: &[(&str, &str)]| ObjectMeta {
+            uid: Some(uid.to_owned()),
+            deletion_timestamp: Some(Time(jiff::Timestamp::UNIX_EPOCH)),
+            annotations: Some(
+                annotations
+                    .iter()
+                    .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
+                    .collect(),
             ),
-            (Cause::PlacementDeleted, exists, &moved, minute, off),
-            (Cause::PlacementDeleted, None, &deselected, minute, limited),
-            (Cause::Evicted, exists, &deselected, minute, off),
-            (Cause::Purged, exists, &deselected, minute, off),
-        ] {
+            ..ObjectMeta::default()
+        };
+        // The annotations of the placement, the eviction and the cluster, and the causes that delete data.
+        #[rustfmt::skip]
+        let rows = [
+            (vec![], vec![], vec![], vec![]),
+            (vec![(disposable, "true")], vec![], vec![], all.to_vec()),
+            (vec![(disposable, "false")], vec![], vec![], vec![]),
+            (vec![(disposable, "true"), protected], vec![], vec![], vec![]),
+            (vec![(named, "app")], vec![], vec![], vec![PlacementDeleted]),
+            (vec![(named, "restored")], vec![], vec![], vec![]),
+            (vec![], vec![(named, "app")], vec![], vec![Evicted]),
+            (vec![], vec![(named, "predecessor")], vec![], vec![]),
+            (vec![], vec![], vec![(named, "east")], vec![Purged]),
+            (vec![(named, "app"), protected], vec![(named, "app")], vec![(named, "east")], vec![]),
+        ];
+        for (of_placement, of_eviction, of_cluster, expected) in rows {
+            let (mut placement, mut binding, mut cluster) =
+                <(Placement, Binding, MemberCluster)>::default();
+            placement.metadata = metadata("app", &of_placement);
+            cluster.metadata = metadata("east", &of_cluster);
+            copy_data_request(&mut binding, &metadata("earlier", &[(named, "app")]));
+            copy_data_request(&mut binding, &metadata("eviction", &of_eviction));
+            let mut found = all.to_vec();
+            found.retain(|it| deletes_data(*it, &placement, &binding, Some(&cluster)));
             assert_eq!(
-                data_retention(cause, placement, binding, length),
-                expected,
-                "{cause:?}"
+                found, expected,
+                "{of_placement:?} {of_eviction:?} {of_cluster:?}"
             );
         }
     }

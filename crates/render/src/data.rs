@@ -1,52 +1,20 @@
-//! What a cluster reports about a placement's data: which objects hold any, and which are retained.
+//! What a cluster reports about a placement's data: which objects hold any.
 //!
 //! The apply engine makes the [`DataRecord`], and delivery stores it in the binding's annotation
 //! `windlass.dev/data`. So it is also known while the cluster is away, and after a restore of the hub. The names of its
 //! fields and variants are a storage format.
 
-use std::time::Duration;
-
-use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
-use windlass_api::collections::StableSort;
-use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use crate::manifest::ManifestId;
 
-/// The default of the hub's flag `--data-retention`.
-pub const DEFAULT_RETENTION: Duration = Duration::from_hours(24);
-/// The retention on a paused cluster. It ends after the last [`Timestamp`], so agents of any release keep the data.
-pub const RETENTION_WHILE_PAUSED: Duration = Duration::from_hours(24 * 366 * 10_000);
 /// The most objects in each list of a record.
 pub const MAX_LISTED: usize = 200;
 /// The longest record. All annotations of an object may have 256 KiB together.
 const MAX_BYTES: usize = 128 * 1024;
-
-/// How long an object stays if deleting it would delete a bound claim or a volume.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum DataRetention {
-    /// A person has asked for this very deletion, or the hub retains nothing.
-    #[default]
-    Off,
-    /// The object stays for a while.
-    #[serde(rename_all = "camelCase")]
-    Limited {
-        /// How long it stays.
-        seconds: u64,
-        /// A person has confirmed the deletion of the objects that were retained at this time.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        confirmed: Option<Timestamp>,
-        /// The placement wanted the object again at this time, but no version has reached the cluster since. A
-        /// retention that began earlier starts again.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        wanted: Option<Timestamp>,
-    },
-    /// The hub has chosen the removal by itself, or a tool has deleted the placement. The data is never deleted.
-    Unlimited,
-}
 
 /// The claims and volumes that would be deleted with an object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -70,60 +38,6 @@ pub struct VolumeHolder {
     pub volumes: AffectedVolumes,
 }
 
-/// An object that is no longer placed, and stays for now because it holds data.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RetainedObject {
-    /// The object.
-    pub id: ManifestId,
-    /// When the cluster could first have deleted it.
-    pub since: Timestamp,
-    /// When it is deleted.
-    pub until: Timestamp,
-}
-
-impl RetainedObject {
-    /// Returns a message that names the object, its deadline, how to keep it, and how to delete it now.
-    #[must_use]
-    pub fn explain(&self) -> String {
-        format!(
-            "{}, which holds data and is retained until {}; {}",
-            self.id,
-            deadline_text(self.until),
-            retention_advice(self.since)
-        )
-    }
-}
-
-/// The end of a retention, as it reads after "until" or "at".
-#[must_use]
-pub fn deadline_text(until: Timestamp) -> String {
-    match until.as_second() == Timestamp::MAX.as_second() {
-        true => "the end of the cluster's pause or later".to_owned(),
-        false => format!("{until:.0}"),
-    }
-}
-
-/// How to keep retained objects, and how to delete those that were retained at `since`.
-#[must_use]
-pub fn retention_advice(since: Timestamp) -> String {
-    format!(
-        "to keep it, place it there again, or annotate it on the cluster with {}=true; to delete it now, with its \
-         data, annotate the placement with {}={since} {LASTING_HINT}",
-        keys::KEEP,
-        keys::DELETE_RETAINED
-    )
-}
-
-/// What is left of a placement that is being removed from a cluster, if that concerns others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RemainingObjectsState {
-    /// Only retained objects, and what they need. For rollouts, the removal is done.
-    Retained,
-    /// A Namespace or CRD that holds objects of another placement, so that placement must not wait for this one.
-    Shared,
-}
-
 /// What a cluster last reported about a placement's data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -135,15 +49,12 @@ pub struct DataRecord {
     /// it holds only through a CRD, don't count.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_volumes: bool,
-    /// The retained objects, sorted by deadline.
+    /// The bound claims and volumes that a removal with `--delete-data` may delete, sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub retained: Vec<RetainedObject>,
-    /// What is left of a removal.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub remains: Option<RemainingObjectsState>,
-    /// The hub's `--data-retention`, for previews. Delivery sets it if there are holders.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retention_seconds: Option<u64>,
+    pub claims: Vec<ManifestId>,
+    /// A removal waits for another placement's objects in a Namespace or CRD, so that placement must not wait for it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_placement: bool,
 }
 
 impl DataRecord {
@@ -177,9 +88,9 @@ pub struct DataReport {
     /// None if the sync has not seen the cluster's claims.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holdings: Option<VolumeInventory>,
-    /// None if the sync could not decide about every dropped object.
+    /// None if the sync could not decide about every object of a removal.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<DroppedObjects>,
+    pub waits_for_placement: Option<bool>,
 }
 
 /// The claims and volumes of a placement, as in [`DataRecord`].
@@ -192,67 +103,34 @@ pub struct VolumeInventory {
     /// See [`DataRecord::has_volumes`].
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_volumes: bool,
-}
-
-/// What is left of the objects that a placement no longer places, as in [`DataRecord`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct DroppedObjects {
-    /// See [`DataRecord::retained`].
+    /// See [`DataRecord::claims`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub retained: Vec<RetainedObject>,
-    /// See [`DataRecord::remains`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub remains: Option<RemainingObjectsState>,
-}
-
-impl DroppedObjects {
-    /// Sorts the objects by deadline. If there are too many, it omits some in the middle: the first one is deleted
-    /// next, and the last one says how to confirm the deletion of all.
-    #[must_use]
-    pub fn new(mut retained: Vec<RetainedObject>, remains: Option<RemainingObjectsState>) -> Self {
-        retained.stable_sort_by(|a, b| (a.until, &a.id).cmp(&(b.until, &b.id)));
-        if retained.len() > MAX_LISTED {
-            retained.drain(MAX_LISTED - 1..retained.len() - 1);
-        }
-        Self { retained, remains }
-    }
+    pub claims: Vec<ManifestId>,
 }
 
 impl DataReport {
     /// The record after this report. What the sync has not seen stays as it was last seen.
     #[must_use]
-    pub fn updated_record(&self, previous: &DataRecord, retention: Duration) -> DataRecord {
+    pub fn updated_record(&self, previous: &DataRecord) -> DataRecord {
         let mut record = previous.clone();
         // An agent can write anything.
         if let Some(holdings) = &self.holdings {
             record.holders = holdings.holders.iter().take(MAX_LISTED).cloned().collect();
+            record.claims = holdings.claims.iter().take(MAX_LISTED).cloned().collect();
             record.has_volumes = holdings.has_volumes;
         }
-        if let Some(dropped) = &self.dropped {
-            record.retained = dropped.retained.iter().take(MAX_LISTED).cloned().collect();
-            record.remains = dropped.remains;
+        if let Some(waits) = self.waits_for_placement {
+            record.waits_for_placement = waits;
         }
         while record
             .to_annotation()
             .is_some_and(|text| text.len() > MAX_BYTES)
         {
-            match record.holders.len() {
-                0 => record.retained.truncate(record.retained.len() / 2),
-                holders => record.holders.truncate(holders / 2),
-            }
+            record.holders.truncate(record.holders.len() / 2);
+            record.claims.truncate(record.claims.len() / 2);
         }
-        record.retention_seconds = (!record.holders.is_empty()).then_some(retention.as_secs());
         record
     }
-}
-
-/// Whether a deleted binding only waits for the end of a retention. The app has left its cluster, so nothing waits for
-/// such a binding, and no budget counts it.
-#[must_use]
-pub fn is_only_retaining_data(binding: &Binding) -> bool {
-    binding.metadata.deletion_timestamp.is_some()
-        && DataRecord::of(binding).remains == Some(RemainingObjectsState::Retained)
 }
 
 #[cfg(test)]
@@ -261,29 +139,16 @@ mod tests {
 
     use super::*;
 
-    fn retained(second: i64) -> RetainedObject {
-        let at = |second| Timestamp::from_second(second).unwrap();
-        let id = ManifestId {
-            kind: "PersistentVolumeClaim".to_owned(),
-            name: "data".to_owned(),
-            ..ManifestId::default()
-        };
-        let (since, until) = (at(second), at(second + 60));
-        RetainedObject { id, since, until }
-    }
-
     #[test]
     fn the_stored_form_of_a_record_is_stable() {
         let id = json!({"group": "", "version": "", "kind": "PersistentVolumeClaim", "namespace": null, "name": "data"});
         let stored = json!({
             "holders": [{"id": id, "volumes": "Bound"}],
             "hasVolumes": true,
-            "retained": [{"id": id, "since": "1970-01-01T00:00:00Z", "until": "1970-01-01T00:01:00Z"}],
-            "remains": "Retained",
-            "retentionSeconds": 60,
+            "claims": [id],
+            "waitsForPlacement": true,
         });
         let record: DataRecord = serde_json::from_value(stored.clone()).unwrap();
-        assert_eq!(record.retained, [retained(0)]);
         assert_eq!(json!(record), stored);
         assert_eq!(DataRecord::default().to_annotation(), None);
     }
@@ -292,24 +157,19 @@ mod tests {
     fn a_report_changes_only_what_its_sync_has_seen() {
         let previous = DataRecord {
             has_volumes: true,
-            retained: vec![retained(0)],
+            waits_for_placement: true,
             ..DataRecord::default()
         };
-        let after = |holdings, dropped| {
-            let record =
-                DataReport { holdings, dropped }.updated_record(&previous, DEFAULT_RETENTION);
-            (record.has_volumes, record.retained.len())
+        let after = |holdings, waits_for_placement| {
+            let report = DataReport {
+                holdings,
+                waits_for_placement,
+            };
+            let record = report.updated_record(&previous);
+            (record.has_volumes, record.waits_for_placement)
         };
-        assert_eq!(after(None, None), (true, 1));
-        assert_eq!(after(Some(VolumeInventory::default()), None), (false, 1));
-        assert_eq!(after(None, Some(DroppedObjects::default())), (true, 0));
-    }
-
-    #[test]
-    fn a_long_list_keeps_its_first_and_its_last_deadline() {
-        let listed = DroppedObjects::new((0..500).rev().map(retained).collect(), None).retained;
-        assert_eq!(listed.len(), MAX_LISTED);
-        assert_eq!(listed.first(), Some(&retained(0)));
-        assert_eq!(listed.last(), Some(&retained(499)));
+        assert_eq!(after(None, None), (true, true));
+        assert_eq!(after(Some(VolumeInventory::default()), None), (false, true));
+        assert_eq!(after(None, Some(false)), (true, false));
     }
 }

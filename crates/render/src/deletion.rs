@@ -12,10 +12,12 @@
 //! | must be replaced | delete |
 //! | is still wanted by its own placement | hold |
 //! | is wanted by another placement, and is not being deleted | hand over |
-//! | was adopted, has a mark that keeps it, or is needed by the hub | orphan |
+//! | was adopted, or is needed by the hub | orphan; leave if it holds data |
 //! | is from a chart's folder `crds/`, and its placement stays on the cluster | orphan |
+//! | has a mark that keeps it | leave |
 //! | has an owner that is not a placement, and its placement stays on the cluster | hold |
 //! | has another owner | orphan |
+//! | belongs to a protected placement that is deleted | leave |
 //! | is being deleted | hold |
 //! | may be wanted by a placement that has not decided yet | hold |
 //! | is protected from this cause | hold |
@@ -24,20 +26,16 @@
 //! | serves, or is needed by what serves, and is dropped by such a version, unless it may go first | hold |
 //! | is configuration that an unfinished Pod refers to | hold |
 //! | must outlive objects that are not deleted yet | hold |
-//! | would take a claim or volume with it, and the hub has chosen the removal | hold; orphan if its placement leaves |
-//! | is needed by a retained object, and would take no bound claim or volume with it | hold |
-//! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
-//! | is a Namespace or CRD with objects that must stay | orphan; hold in a rollback |
-//! | is a Namespace or CRD that contains somebody else's objects | hold |
-//! | would take a bound claim or a volume with it, and its retention has not ended | retain; from then on, hold |
-//! | is needed by a retained object, or contains one | hold |
+//! | would take data with it, and no person has named that data | leave |
+//! | is needed by an object that is left | leave |
+//! | is a Namespace, CRD or volume whose contents are unknown | inspect, and decide again |
+//! | is a Namespace, CRD or volume with objects that must stay | leave |
+//! | is a Namespace or CRD that contains somebody else's objects | hold; leave if its placement is deleted |
 //! | any other | delete |
 //!
-//! If Argo CD or Flux has deleted the placement, no placement remains that could hold an object for long. So an object
-//! is left for a successor if it is protected or kept, may take a bound claim, a volume or a snapshot with it, is
-//! needed by an object that is left, or contains objects of others.
+//! A removal that deletes data lists nothing as left: it orphans instead.
 //!
-//! While a fact is unknown that could prevent the deletion, the verdict is "inspect" instead of "delete" or "retain".
+//! While a fact is unknown that could prevent the deletion, the verdict is "inspect" instead of "delete".
 
 pub mod facts;
 mod hold;
@@ -45,14 +43,12 @@ mod kinds;
 
 use std::fmt;
 
-use jiff::{SignedDuration, Timestamp};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, gitops, labels};
-use windlass_status::duration::saturating_add;
 
 use self::facts::{DeletionFacts, SurveyedFact};
 pub use self::hold::Hold;
@@ -60,12 +56,8 @@ use self::kinds::is_needed_for_serving;
 pub use self::kinds::{
     can_block_other_objects, contains, is_crd, is_pod_dependency, may_hold_data_without_claims,
 };
-pub use self::kinds::{holds_data, is_container, is_job, is_workload};
-use crate::data::DataRetention;
+pub use self::kinds::{has_contents, holds_data, is_container, is_job, is_workload};
 use crate::manifest::{ManifestId, is_own};
-
-/// How far the clocks of two clusters may differ.
-const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(10);
 
 /// Why an object is deleted. These are the only causes. A hub flag, a hub upgrade, a deleted CustomResourceDefinition,
 /// a new UID or an outdated decision never deletes an object.
@@ -84,7 +76,7 @@ pub enum Cause {
     Deselected,
     /// The placement was evicted from the cluster.
     Evicted,
-    /// The cluster is leaving the fleet, and a user asked to purge it.
+    /// A user asked to purge a cluster that leaves the fleet, or an orphan.
     Purged,
     /// The object is a hook that has done its work, or that must run again.
     HookEnded,
@@ -184,7 +176,7 @@ pub enum CoOwner {
     Other(String),
 }
 
-/// The objects that would be deleted together with a Namespace or CustomResourceDefinition.
+/// The objects that would be deleted together with a Namespace or CustomResourceDefinition, or the claim of a volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Contents {
     /// The contents have not been listed yet.
@@ -192,14 +184,12 @@ pub enum Contents {
     Unknown,
     /// No object inside prevents the deletion.
     Nothing,
-    /// The contents include an object that outlives its placement: a kept object, or a StatefulSet's PVC.
+    /// The contents include an object that outlives its placement, such as a kept or left one.
     Staying,
     /// The contents include an object that no placement created, given as kind and name.
     Foreign(String),
     /// The contents include an object that belongs to another placement.
     Placed(String),
-    /// The contents include an object that another placement retains.
-    Retained(String),
 }
 
 /// The permission to delete one object. Only a [`Verdict`] carries it.
@@ -253,13 +243,6 @@ pub enum Verdict {
     Hold(Hold),
     /// Read the unknown facts, such as the contents, from the cluster, and decide again.
     Inspect,
-    /// Record on the object that its retention begins, and leave it with the placement.
-    Retain {
-        /// When the retention begins.
-        since: Timestamp,
-        /// When it ends.
-        until: Timestamp,
-    },
     /// As [`Self::Release`], and record on the cluster that any placement may take the object back.
     Leave,
 }
@@ -279,23 +262,18 @@ pub fn decide_deletion(facts: &DeletionFacts<'_>) -> Verdict {
         Cause::HookEnded => hook_deletion_blocker(facts)
             .map(Verdict::Hold)
             .or_else(inspection),
-        _ if facts.hub.is_deleted_by_tool() => tool_deletion_verdict(facts).or_else(inspection),
         _ => verdict_if_kept_or_shared(facts, cause)
-            .or_else(|| {
-                premature_deletion_hold(facts, cause).map(|hold| retain_or_hold(facts, hold))
-            })
-            .or_else(|| automatic_removal_verdict(facts, cause))
+            .or_else(|| facts.leaves_everything().then(|| staying(facts)))
+            .or_else(|| premature_deletion_hold(facts, cause).map(Verdict::Hold))
+            .or_else(|| (facts.keeps_data() || facts.serves_left).then(|| staying(facts)))
             .or_else(|| contained_objects_verdict(facts))
-            .or_else(inspection)
-            .or_else(|| retention_verdict(facts))
-            .or_else(|| hold_for_retained_data(facts).map(Verdict::Hold)),
+            .or_else(inspection),
     };
     objection.unwrap_or_else(|| {
         Verdict::Delete(Permit {
             id: facts.object.id.clone(),
             uid: facts.object.uid.clone(),
             cause,
-
             claims: facts.survey.claims.clone(),
         })
     })
@@ -335,22 +313,25 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     let keeps_inherited =
         facts.hub.keeps_inherited && facts.owners.is_inherited && !is_own(facts.object.id);
     if keeps_inherited || wanting().any(|placement| placement == facts.placement) {
-        return Some(Verdict::Hold(
-            match facts.hub.is_rolled_back() && facts.object.holds_data {
-                true => Hold::RolledBack,
-                false => Hold::Wanted,
-            },
-        ));
+        return Some(Verdict::Hold(Hold::Wanted));
     }
     if let Some(successor) = wanting().min().filter(|_| !facts.object.is_terminating) {
         return Some(Verdict::HandOver(successor.clone()));
     }
+    let object = &facts.object;
+    // What existed before the placement is no orphan, unless a successor may need it in order to get the data back.
+    let is_others = facts.owners.is_adopted
+        && !facts.leaves_everything()
+        && !facts.serves_left
+        && (!object.holds_data || is_container(object.id));
+    let is_dropped_definition =
+        cause.is_pruning() && is_crd(object.id) && (object.is_minimum || facts.is_kept());
     // KubeFleet may have placed the objects that the hub needs. Orphan them, or they would go with their owner.
-    if facts.owners.is_adopted || facts.is_kept() || is_own(facts.object.id) {
+    if is_others || is_dropped_definition || is_own(object.id) {
         return Some(Verdict::Release);
     }
-    if facts.object.is_minimum && cause.is_pruning() {
-        return Some(Verdict::Release);
+    if facts.owners.is_adopted || facts.is_kept() {
+        return Some(staying(facts));
     }
     match &facts.owners.co_owner {
         CoOwner::Nobody => None,
@@ -361,37 +342,14 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     }
 }
 
-/// A tool's sync waits for the deletion, and may bring the successor only afterwards.
-fn tool_deletion_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
-    let (object, cause) = (&facts.object, facts.hub.cause);
-    let is_protected = facts.protection != Protection::Off;
-    let can_be_left =
-        !object.is_terminating && !is_own(object.id) && facts.owners.co_owner == CoOwner::Nobody;
-    // What existed before the placement is no orphan, unless a successor may need it in order to get the data back.
-    let is_apps = !facts.owners.is_adopted
-        || facts.serves_retained
-        || object.holds_data && !is_container(object.id);
-    match verdict_if_kept_or_shared(facts, cause) {
-        Some(Verdict::Release) | None if can_be_left && is_protected => {
-            return Some(Verdict::Leave);
-        }
-        Some(Verdict::Release) if can_be_left && is_apps => return Some(Verdict::Leave),
-        Some(verdict) => return Some(verdict),
-        None => {}
-    }
-    if let Some(hold) = premature_deletion_hold(facts, cause) {
-        return Some(Verdict::Hold(hold));
-    }
-    if facts.survey.has_bound_volumes()
-        || facts.serves_retained
-        || kinds::may_hold_data_without_claims(object.id)
-    {
-        return Some(Verdict::Leave);
-    }
-    match facts.survey.contents {
-        Contents::Nothing => None,
-        Contents::Unknown => is_container(object.id).then_some(Verdict::Inspect),
-        _ => Some(Verdict::Leave),
+/// The verdict about an object that stays without its placement.
+fn staying(facts: &DeletionFacts<'_>) -> Verdict {
+    let can_be_listed = !facts.hub.deletes_data
+        && !facts.object.is_terminating
+        && facts.owners.co_owner == CoOwner::Nobody;
+    match can_be_listed {
+        true => Verdict::Leave,
+        false => Verdict::Release,
     }
 }
 
@@ -422,90 +380,16 @@ fn premature_deletion_hold(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Ho
     }
 }
 
-/// A removal that nobody has asked for never deletes data.
-fn automatic_removal_verdict(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
-    let has_data =
-        facts.survey.has_volumes() || facts.object.holds_data && !is_container(facts.object.id);
-    let stays = facts.hub.retention == DataRetention::Unlimited && has_data;
-    stays.then_some(match cause.is_pruning() {
-        true => Verdict::Hold(Hold::RolledBack),
-        false => Verdict::Release,
-    })
-}
-
-/// This comes after every other reason to stay, so that only objects that would be deleted now get a deadline.
-fn retention_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
-    retention_period_verdict(facts).filter(|_| facts.survey.has_bound_volumes())
-}
-
-/// An object whose retention runs is reported as retained, also while a rollout or an undecided placement holds it.
-fn retain_or_hold(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
-    match (&hold, retention_period_verdict(facts)) {
-        (
-            Hold::NotApplied | Hold::NotAvailable | Hold::Dependents | Hold::Undecided(_),
-            Some(retained @ Verdict::Hold(_)),
-        ) => retained,
-        _ => Verdict::Hold(hold),
-    }
-}
-
-/// The retention of an object if it holds data; none if that has ended, or doesn't apply.
-fn retention_period_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
-    let DataRetention::Limited {
-        seconds,
-        confirmed,
-        wanted,
-    } = facts.hub.retention
-    else {
-        return None;
-    };
-    // Messages show whole seconds, and a person confirms with the time from a message.
-    let now = Timestamp::from_second(facts.now.as_second()).unwrap_or(facts.now);
-    // A clock that is behind the hub's must not start the retention again and again.
-    let is_current = |since: &Timestamp| wanted.is_none_or(|it| *since >= it || now < it);
-    let began = facts.object.retained_since.filter(is_current);
-    let since = began.unwrap_or(now);
-    let length = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
-    let until = saturating_add(since, length);
-    // A time in the future, such as the deadline, would also confirm the next mistake.
-    let confirmed = confirmed.filter(|it| it.duration_since(now) <= MAX_CLOCK_SKEW);
-    if now >= until || confirmed.is_some_and(|confirmed| since <= confirmed) {
-        return None;
-    }
-    match began {
-        Some(_) => Some(Verdict::Hold(Hold::Retained { since, until })),
-        None => (!facts.hub.is_deleted_on_hub).then_some(Verdict::Retain { since, until }),
-    }
-}
-
-fn hold_for_retained_data(facts: &DeletionFacts<'_>) -> Option<Hold> {
-    match &facts.survey.contents {
-        _ if facts.serves_retained => Some(Hold::ForRetained),
-        Contents::Retained(what) => Some(Hold::RetainedInside(what.clone())),
-        _ => None,
-    }
-}
-
 fn contained_objects_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     match &facts.survey.contents {
-        _ if !is_container(facts.object.id) => None,
-        // It stays whatever it contains, and needs no new deadline.
-        Contents::Unknown
-            if facts.serves_retained
-                && (!facts.survey.has_bound_volumes() || facts.object.retained_since.is_some()) =>
-        {
-            None
-        }
+        _ if !has_contents(facts.object.id) => None,
         Contents::Unknown => Some(Verdict::Inspect),
-        Contents::Staying | Contents::Foreign(_) | Contents::Placed(_)
-            if facts.hub.is_rolled_back() =>
-        {
-            Some(Verdict::Hold(Hold::RolledBack))
-        }
-        Contents::Staying => Some(Verdict::Release),
+        Contents::Nothing => None,
+        Contents::Staying => Some(staying(facts)),
+        // A GitOps tool waits for the deletion, and may bring the successor only afterwards.
+        _ if facts.hub.cause == Cause::PlacementDeleted => Some(staying(facts)),
         Contents::Foreign(what) => Some(Verdict::Hold(Hold::Contents(what.clone()))),
         Contents::Placed(what) => Some(Verdict::Hold(Hold::Placed(what.clone()))),
-        Contents::Nothing | Contents::Retained(_) => None,
     }
 }
 

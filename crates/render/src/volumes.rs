@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::data::AffectedVolumes;
 use crate::deletion::{contains, is_container, is_workload};
 use crate::manifest::ManifestId;
+use crate::pods::items;
 
 /// The kind of claims.
 pub const CLAIM: &str = "PersistentVolumeClaim";
@@ -141,6 +142,34 @@ pub fn is_volume(id: &ManifestId) -> bool {
     id.group.is_empty() && [CLAIM, VOLUME].contains(&id.kind.as_str())
 }
 
+/// The start of the names of the claims that an object creates, `TEMPLATE-SET-`, if it is a StatefulSet.
+pub fn claim_prefixes<'a>(id: &'a ManifestId, object: &'a Value) -> impl Iterator<Item = String> {
+    let templates = items(&object["spec"]["volumeClaimTemplates"]);
+    let names = templates.filter_map(|it| it["metadata"]["name"].as_str());
+    let names = names.filter(|_| id.group == "apps" && id.kind == "StatefulSet");
+    names.map(|it| format!("{it}-{}-", id.name))
+}
+
+/// Whether a claim has the name that a StatefulSet gives its claims. Kubernetes records nothing else.
+#[must_use]
+pub fn is_claim_of(set: &ManifestId, object: &Value, claim: &ManifestId) -> bool {
+    let has_prefix = |prefix: String| {
+        let ordinal = claim.name.strip_prefix(&prefix);
+        ordinal.is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    claim.kind == CLAIM
+        && claim.namespace == set.namespace
+        && claim_prefixes(set, object).any(has_prefix)
+}
+
+/// Whether some StatefulSet may have created an object. Only its name shows that, `TEMPLATE-SET-ORDINAL`, because the
+/// StatefulSet may be long gone.
+#[must_use]
+pub fn may_be_stateful_set_claim(kind: &str, name: &str) -> bool {
+    let parts = name.rsplit_once('-').filter(|_| kind == CLAIM);
+    parts.is_some_and(|(rest, ordinal)| rest.contains('-') && ordinal.parse::<u32>().is_ok())
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -235,6 +264,30 @@ mod tests {
         for (at, (change, expected)) in rows.into_iter().enumerate() {
             let found = volumes(claim(change).as_ref(), "v1", "Namespace", "shop", "n");
             assert_eq!(found, expected, "{at}");
+        }
+    }
+
+    #[test]
+    fn a_stateful_set_has_the_claims_with_its_template_its_name_and_an_ordinal() {
+        let set = Manifest::of_snapshot(json!({"apiVersion": "apps/v1", "kind": "StatefulSet",
+            "metadata": {"name": "db", "namespace": "shop"},
+            "spec": {"volumeClaimTemplates": [{"metadata": {"name": "data"}}]}}));
+        for (namespace, name, expected) in [
+            ("shop", "data-db-0", true),
+            ("shop", "data-db-12", true),
+            ("other", "data-db-0", false),
+            ("shop", "logs-db-0", false),
+            ("shop", "data-db-replica-0", false),
+            ("shop", "data-db-", false),
+        ] {
+            let found = claim(|it| {
+                it["metadata"] = json!({"name": name, "namespace": namespace, "uid": "u"})
+            });
+            assert_eq!(
+                is_claim_of(&set.id, &set.object, &found.unwrap().id),
+                expected,
+                "{name}"
+            );
         }
     }
 

@@ -20,7 +20,6 @@ use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::running;
 use windlass_plan::planner::rollback::rollback_target_of;
-use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{Freshness, lag};
@@ -285,7 +284,6 @@ impl PlacementWithEntries {
             .collect();
         let leaving = leaving.into_iter().filter(|binding| {
             !binding.spec.resource_snapshot_name.is_empty()
-                && !is_only_retaining_data(binding)
                 && known.insert(&binding.spec.target_cluster)
         });
         let leaving = leaving

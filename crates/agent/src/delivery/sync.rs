@@ -271,6 +271,7 @@ impl AgentSyncEngine {
                     // Only the hub checks released objects, in push mode.
                     is_cluster_leaving: false,
                     skips_delete_hooks: sent.skips_delete_hooks,
+                    deletes_data: sent.deletes_data,
                     late_hooks: sent.late_hooks.as_deref().cloned(),
                 }))
             }

@@ -48,7 +48,7 @@ entries! {
             CLUSTER_RESOURCE_PLACEMENT_DELETING = "ClusterResourcePlacementDeleting", Condition;
             /// `ClusterResourcePlacementDeleting` for a ResourcePlacement.
             RESOURCE_PLACEMENT_DELETING = "ResourcePlacementDeleting", Condition;
-            /// True, with the reason `DeletionScheduled`, while a cluster [retains objects](deletion.md#data-waits). It
+            /// True, with the reason `DataLeft`, while a cluster has [data that the app has left](deletion.md#what-stays). It
             /// doesn't affect `Ready`. Absent otherwise.
             CLUSTER_RESOURCE_PLACEMENT_DATA_RETAINED = "ClusterResourcePlacementDataRetained", Condition;
             /// `ClusterResourcePlacementDataRetained` for a ResourcePlacement.

@@ -106,13 +106,18 @@ entries! {
             /// `true` or `all`: [protects what is placed](deletion.md#protection).
             DELETION_PROTECTION = "windlass.dev/deletion-protection", Annotation(Enum);
             /// The code from the condition `DeletionHeld`: [deletes the held
-            /// objects](deletion.md#what-deletes-an-object) and their data, or confirms [an edit that selects
+            /// objects](deletion.md#what-deletes-an-object), or confirms [an edit that selects
             /// nothing](../operations/why-is-my-placement-stuck.md#an-edit-that-selects-nothing). A code is valid for
             /// one set of objects in one version, so the annotation can stay.
             DELETE_HELD = "windlass.dev/delete-held", Annotation(Text);
-            /// A time from its status: [deletes the objects that were retained by then](deletion.md#data-waits), and
-            /// their data.
-            DELETE_RETAINED = "windlass.dev/delete-retained", Annotation(Time);
+            /// `true`: [its data is deleted](deletion.md#delete-data) with the objects that hold it, unless the placement
+            /// is protected. An Addon passes it on to its own placement.
+            DISPOSABLE_DATA = "windlass.dev/disposable-data", Annotation(Boolean);
+        }
+        on "a placement, an eviction, a binding or a MemberCluster" by "`--delete-data`" {
+            /// The UID of the placement that is deleted or evicted, or of the cluster that is purged: that removal
+            /// [deletes data](deletion.md#delete-data). The hub copies it from an eviction to its binding.
+            DELETE_DATA = "windlass.dev/delete-data", Annotation(Uid);
         }
         on "a placed object" by "you" {
             /// `true`: it [stays on the clusters](deletion.md#keep-one-object).
@@ -213,8 +218,8 @@ entries! {
             /// Set before the hub asks the cluster to remove its rights, so that it can interpret a denied request
             /// after a restart. `refused`: the cluster did not remove them.
             RIGHTS_ASKED_BACK = "windlass.dev/rights-asked-back", Annotation(Text);
-            /// The PickN apps whose [deletion by Argo CD or Flux](deletion.md#deletions-by-argo-cd-or-flux) has left data
-            /// on the cluster: short hashes of their objects' names, with the deletion's Unix time. At most 400.
+            /// The PickN apps whose deletion has [left data](deletion.md#what-stays) on the
+            /// cluster: short hashes of their objects' names, with the deletion's Unix time. At most 400.
             LEFT_APPS = "windlass.dev/left-apps", Annotation(Json);
         }
         on "the ConfigMap that records a discovered cluster" by "`discover`" {
@@ -280,7 +285,7 @@ entries! {
         }
         on "`fleet-member-NAME`" by "the hub" {
             /// The Works and Namespaces that have [left objects on the
-            /// cluster](kubefleet-agent.md#deletions-and-hand-overs).
+            /// cluster](kubefleet-agent.md#deletions-and-hand-overs), and the data among those objects.
             LEFT_ON_CLUSTER = "windlass.dev/left-on-cluster", Annotation(List);
         }
         on "an InternalMemberCluster" by "our agent" {
@@ -299,8 +304,6 @@ entries! {
             /// Its own UID, once the hub knows that somebody deleted the placement, and not its CRD. `false`: the hub
             /// must confirm the deletion of its Addon first.
             DELETION_CONFIRMED = "windlass.dev/deletion-confirmed", Annotation(Uid);
-            /// Its own UID, if its deletion counts as one [by Argo CD or Flux](deletion.md#deletions-by-argo-cd-or-flux).
-            DELETED_BY_TOOL = "windlass.dev/deleted-by-tool", Annotation(Uid);
         }
         on "a placement or a binding" by "the hub" {
             /// `Abandon`. A placement was deleted with `--cascade=orphan`. A binding's objects stay if it is deleted
@@ -310,12 +313,11 @@ entries! {
         on "a binding" by "the hub" {
             /// What its cluster last reported about data. `holders`: the objects that would take a claim or volume with
             /// them; with KubeFleet's agent, those that declare one. `hasVolumes`: one of those belongs to the app.
-            /// `retained`: the [retained objects](deletion.md#data-waits), with `since` and `until`. Each list has at
-            /// most 200 entries. `remains`: a removal waits only for a retention (`Retained`), or for another
-            /// placement's objects (`Shared`). `retentionSeconds`: the hub's flag. Absent if all is empty.
+            /// `claims`: the app's bound claims and volumes. Each list has at most 200 entries. `waitsForPlacement`: a
+            /// removal waits for another placement's objects. Absent if all is empty.
             DATA = "windlass.dev/data", Annotation(Json);
-            /// The metadata of its placement, whose [deletion by Argo CD or
-            /// Flux](deletion.md#deletions-by-argo-cd-or-flux) has not waited for the unreachable cluster.
+            /// The metadata of its placement, whose [deletion](deletion.md#while-a-placement-is-deleted) has not waited
+            /// for the unreachable cluster.
             DELETED_PLACEMENT = "windlass.dev/deleted-placement", Annotation(Json);
             /// Why its cluster was chosen, for [a restore](restores.md#more-copies-than-the-policy-asks-for) that loses
             /// the policy snapshots. `snapshot` and `hash` identify the policy. With PickN, `placement` and `number`
@@ -433,9 +435,6 @@ entries! {
             /// The same for the CRD of each custom resource. If the CRD has another UID now, the object may have been
             /// deleted with the old one, so it stays on the clusters.
             DEFINITION_UIDS = "windlass.dev/definition-uids", Annotation(List);
-            /// A short hash of the name of each selected object that Argo CD or Flux has managed while the snapshot was
-            /// the latest, separated by spaces. Above 1,000 objects, `*` stands for all.
-            MANAGED_BY_TOOLS = "windlass.dev/managed-by-tools", Annotation(List);
             /// The objects that [belong to the app](selection.md#what-an-app-lacks), and that the version lacks.
             RELATED = "windlass.dev/related", Annotation(Json);
         }
@@ -524,7 +523,7 @@ entries! {
             /// The last [event](hooks.md#events), a digest of its manifests, its progress, and the manifests of
             /// `pre-delete` hooks.
             HOOKS = "windlass.dev/hooks", Annotation(Json);
-            /// The deleted placement that has [left](deletion.md#deletions-by-argo-cd-or-flux) the listed objects. Such
+            /// The placement that has [left](deletion.md#what-stays) the listed objects. Such
             /// an AppliedWork owns none of them.
             LEFT_BY = "windlass.dev/left-by", Annotation(Text);
             /// The workloads whose Pods are older than [a value that they use](config-changes.md).
@@ -560,11 +559,6 @@ entries! {
             /// Short digests of the manifest's values that [a controller may
             /// replace](drift.md#what-a-controller-completes). They show whether a new version changes one.
             APPLIED_VALUES = "windlass.dev/applied-values", Annotation(List);
-        }
-        on "retained objects" by "the hub or our agent" {
-            /// When the hub could first have deleted the object. With KubeFleet's agent, the manifest in the Work has
-            /// it, too.
-            RETAINED_SINCE = "windlass.dev/retained-since", Annotation(Time);
         }
         on "objects that stayed without their placement" by "the hub or our agent" {
             /// UID of the placement that created them, which recognizes them if the cluster joins again.

@@ -35,8 +35,8 @@ entries! {
             DELETION_NOT_REQUESTED = "DeletionNotRequested", Reason;
         }
         on "a placement's `…DataRetained`" by "the hub" {
-            /// A cluster retains objects before it deletes them.
-            DELETION_SCHEDULED = "DeletionScheduled", Reason;
+            /// A cluster has data that the placement no longer places.
+            DATA_LEFT = "DataLeft", Reason;
         }
         on "`…StatusReportedBack`" by "the hub" {
             /// No status has been copied yet.
@@ -651,7 +651,7 @@ entries! {
             MOVE_BLOCKED = "MoveBlocked", Reason;
             /// An object that is no longer placed remains on a cluster.
             RESOURCE_NOT_DELETED = "ResourceNotDeleted", Reason;
-            /// A cluster retains an object, because it holds data.
+            /// A cluster keeps data that the placement no longer places.
             DATA_RETAINED = "DataRetained", Reason;
             /// A PersistentVolumeClaim was deleted on a cluster.
             CLAIM_DELETED = "ClaimDeleted", Reason;
@@ -665,7 +665,7 @@ entries! {
             PLACEMENT_KIND_DELETED = "PlacementKindDeleted", Reason;
             /// The placement was deleted without a confirmed deletion of its Addon, so the objects stay.
             ADDON_MISSING = "AddonMissing", Reason;
-            /// A deletion by Argo CD or Flux leaves objects on a cluster with KubeFleet's agent.
+            /// A removal leaves objects on a cluster with KubeFleet's agent.
             OBJECTS_LEFT = "ObjectsLeft", Reason;
         }
         on "an override" by "the hub" {

@@ -27,9 +27,9 @@ pub(crate) fn text(deletions: &[Deletion]) -> String {
     format!("\nDELETIONS\n{}{}\n", table(&rows), summary(deletions))
 }
 
-/// Whether the hub deletes data, now or when its retention ends.
+/// Whether the hub deletes data.
 pub fn loses_data(deletion: &Deletion) -> bool {
-    deletion.effect.loses_data() || deletion.effect.action == Action::Retain
+    deletion.effect.loses_data()
 }
 
 /// Says whether data is lost.
@@ -37,11 +37,6 @@ pub fn summary(deletions: &[Deletion]) -> &'static str {
     let deletes = |one: &Deletion| matches!(one.effect.action, Action::Delete | Action::Recreate);
     if deletions.iter().any(|one| one.effect.loses_data()) {
         "This would delete objects that hold data. The hub can't restore that data."
-    } else if deletions
-        .iter()
-        .any(|one| one.effect.action == Action::Retain)
-    {
-        "This would delete objects that hold data when their retention ends. After that, the hub can't restore that data."
     } else if deletions.iter().any(deletes) {
         "This would delete no claim, volume, Namespace or CustomResourceDefinition."
     } else {

@@ -5,7 +5,6 @@ use windlass_aggregator::{is_change_pending, unlisted_objects};
 use windlass_api::placement::{ResourceIdentifier, VersionStatus};
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
-use windlass_render::data::deadline_text;
 use windlass_status::decisions::rollback_condition;
 use windlass_views::overview::{ClusterCopyView, CopyState, Overview};
 use windlass_views::placement::{cluster_summary_condition, notes, policy_and_strategy, retained};
@@ -28,8 +27,6 @@ use crate::route::{DashboardPage, PageRoute, PlacementAction, Tab};
 const FAILURES: usize = 5;
 /// The maximum size of a failed object's message, in bytes. The object's own page shows more.
 const FAILURE_LENGTH: usize = 600;
-/// How many retained objects are listed.
-const RETAINED: usize = 20;
 /// How many update runs are listed.
 const RUNS: usize = 3;
 
@@ -60,7 +57,7 @@ pub(crate) fn page(app: &App<'_>, runs: &[View], current: &Tab, tab: &Markup) ->
                 "Preview a change"
             }
         }
-        (retained_objects_section(overview))
+        (left_data_section(overview))
         (summary(overview, runs))
         nav.tabs #tabs aria-label="Placement" {
             @for (tab, name) in tabs {
@@ -153,26 +150,13 @@ fn gate_lines(overview: &Overview<'_>) -> Markup {
     }
 }
 
-/// The objects that are deleted with their data unless somebody acts.
-fn retained_objects_section(overview: &Overview<'_>) -> Markup {
-    let all = retained::rows(overview.bindings.iter().map(AsRef::as_ref));
-    let retention = retained::condition(overview.placement).map(|it| &*it.message);
-    let rows = html! {
-        @for one in all.iter().take(RETAINED) {
-            tr {
-                th scope="row" { (truncate_long(&id_of(&one.id).to_string())) }
-                td { (cluster_link(&one.cluster)) }
-                td { (deadline_text(one.until.0)) }
-            }
-        }
-    };
+/// The data that the placement has left on clusters.
+fn left_data_section(overview: &Overview<'_>) -> Markup {
     html! {
-        @if retention.is_some() || !all.is_empty() {
+        @if let Some(left) = retained::condition(overview.placement) {
             section.card #retained {
-                h2 { "Retained data" }
-                @if let Some(message) = retention { p.notice.warning { (truncate_long(message)) } }
-                @if !all.is_empty() { (table("Retained objects", &["Object", "Cluster", "Deleted at"], &rows)) }
-                @if all.len() > RETAINED { p.muted { "and " (all.len() - RETAINED) " more" } }
+                h2 { "Left data" }
+                p.notice.warning { (truncate_long(&left.message)) }
             }
         }
     }

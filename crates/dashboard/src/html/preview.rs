@@ -82,7 +82,7 @@ fn deletions_section(all: &[Deletion]) -> Markup {
 fn deletion(deletion: &Deletion) -> Markup {
     let effect = &deletion.effect;
     let tone = match effect.action {
-        Action::Delete | Action::Recreate | Action::Retain => Tone::Bad,
+        Action::Delete | Action::Recreate => Tone::Bad,
         Action::Hold => Tone::Waiting,
         _ => Tone::Good,
     };

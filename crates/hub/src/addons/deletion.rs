@@ -6,7 +6,6 @@
 //! placement is deleted without this record, its resources stay on the clusters (`placement::deletion`). The
 //! finalizer then stays until the resources have left the clusters, so that `kubectl delete` returns when they have.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,9 +20,7 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, finalizers, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
-use windlass_plan::binding_status::pruning::may_have_dropped_objects;
 use windlass_plan::removal::{ORPHAN, confirm};
-use windlass_plan::snapshots::Group;
 use windlass_status::conditions::find;
 
 use super::addon::AddonActor;
@@ -34,7 +31,6 @@ use super::wording::PlacementSubject;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
-use crate::tool_deletions::{is_addon_managed, note_if_by_tool};
 
 /// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
 /// Nor does any event tell a waiting Addon that its CustomResourceDefinition is being deleted.
@@ -84,14 +80,7 @@ impl AddonActor {
                     self.update_last_render(&addon).await?;
                     self.delete_placement(&addon, own).await?
                 }
-                Some(users) if addon.spec.placement.reference.is_some() => {
-                    // The user's placement stays. It drops the render when the Addon lists nothing.
-                    known.envelopes = Some(Vec::new());
-                    // Protection, a window or a run can hold that rollout for good, and a tool's sync must go on.
-                    let waits = self.is_render_in_use(&addon)
-                        && !is_addon_managed(self.writer.client(), &addon.name_any()).await?;
-                    waits.then_some(users)
-                }
+                // A user's placement stays. Protection, a window or a run can hold its rollout for good, so nothing waits.
                 _ => None,
             }
         };
@@ -122,7 +111,6 @@ impl AddonActor {
         mut placement: Placement,
     ) -> Result<Option<Placement>, ApiError> {
         let mut changed = placement.clone();
-        note_if_by_tool(self.writer.client(), &mut changed).await?;
         confirm(&mut changed);
         gates::copy_gate_annotations(addon, &mut changed);
         if changed != placement {
@@ -143,34 +131,6 @@ impl AddonActor {
             }
         }
         Ok(Some(placement))
-    }
-
-    /// Whether the placement's last version, or one on a cluster, contains a render of the Addon, or a cluster may
-    /// not have deleted an earlier one yet.
-    fn is_render_in_use(&self, addon: &Addon) -> bool {
-        let key = ObjectKey::cluster(addon_placement_name(addon));
-        let (groups, bindings) = (self.world.groups_of(&key), self.world.bindings_of(&key));
-        let names = bindings.iter().flat_map(|binding| {
-            let observed = binding
-                .status
-                .as_ref()
-                .and_then(|it| it.observed_resource_snapshot_name.as_ref());
-            observed
-                .into_iter()
-                .chain([&binding.spec.resource_snapshot_name])
-        });
-        let in_use = BTreeSet::from_iter(names)
-            .into_iter()
-            .filter_map(|it| groups.by_name(it));
-        let prefix = format!("{}=", addon.name_any());
-        let is_rendered = |group: &Group| {
-            let annotations = group.master.as_ref().map(|it| it.annotations());
-            let renders = annotations.and_then(|it| it.get(keys::ADDON_RENDERS));
-            renders.is_some_and(|all| all.split(',').any(|it| it.starts_with(&prefix)))
-        };
-        in_use.chain(groups.latest()).any(|(_, it)| is_rendered(it))
-            || groups.iter().any(|(_, it)| is_rendered(it))
-                && bindings.iter().any(|it| may_have_dropped_objects(it))
     }
 
     /// The placement of an Addon. The watch of placements may lag behind that of Addons.

@@ -40,10 +40,11 @@ pub(crate) const BY_ADDON: &str = "addon";
 /// Index of Addons: an empty text if they have `clusterValues`.
 const WITH_RULES: &str = "rules";
 /// The annotations that an Addon passes on to its placement.
-pub(crate) const COPIED: [&str; 5] = [
+pub(crate) const COPIED: [&str; 6] = [
     CLASS,
     DEPENDS_ON,
     keys::SKIP_DELETE_HOOKS,
+    keys::DISPOSABLE_DATA,
     keys::ALLOW_RECREATE,
     keys::RESTART_ON_CONFIG_CHANGE,
 ];

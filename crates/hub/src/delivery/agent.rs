@@ -259,7 +259,7 @@ impl Delivery {
     /// Puts the desired state on the placement's first Work, and returns that. A placement without a Work gets an empty
     /// one, because it may have received objects from another placement. None while no Work can be written.
     async fn request_agent_removal(
-        &self,
+        self: &Arc<Self>,
         binding: &Binding,
         live: Option<&Placement>,
         mode: RemovalMode,
@@ -282,6 +282,9 @@ impl Delivery {
             task,
         );
         desired_state.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
+        desired_state.deletes_data = self
+            .wants_for_removal(binding, live, mode)
+            .removal_deletes_data();
         let late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
         desired_state.late_hooks = late_hooks.map(Box::new);
         let desired_state = desired_state.text();

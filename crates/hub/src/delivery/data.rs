@@ -8,11 +8,11 @@ use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::ApiError;
-use windlass_render::data::{DataRecord, DataReport, RetainedObject};
+use windlass_render::data::{DataRecord, DataReport};
 use windlass_render::manifest::ManifestId;
 use windlass_status::transitions::Transition;
 
-use super::{Delivery, placement_key_of};
+use super::Delivery;
 
 /// How many objects an event names.
 const NAMED: usize = 5;
@@ -29,7 +29,7 @@ impl Delivery {
             return Ok(Cow::Borrowed(binding));
         };
         let previous = DataRecord::of(binding);
-        let record = report.updated_record(&previous, self.retention);
+        let record = report.updated_record(&previous);
         if record == previous {
             return Ok(Cow::Borrowed(binding));
         }
@@ -42,18 +42,11 @@ impl Delivery {
         };
         let live = self.writer.replace(&changed).await?;
         self.world.bindings.observe(live.clone());
-        let is_known = |new: &&RetainedObject| {
-            let mut known = previous.retained.iter();
-            known.any(|old| old.id == new.id && old.since == new.since)
-        };
-        for retained in record.retained.iter().filter(|it| !is_known(it)) {
-            self.report_retained_object(&live, retained);
-        }
         self.wake_dependencies(&ObjectKey::of(binding));
         Ok(Cow::Owned(live))
     }
 
-    /// Names what a tool's deletion leaves on a cluster with KubeFleet's agent, where no command can list it.
+    /// Names what a removal leaves on a cluster with KubeFleet's agent, where no command can list it.
     pub(super) fn report_left_objects(
         &self,
         placement: &Placement,
@@ -64,7 +57,7 @@ impl Delivery {
             return;
         }
         let note = format!(
-            "A deletion by Argo CD or Flux leaves these objects on cluster {cluster}: {}. To get them back, place \
+            "These objects stay without their app on cluster {cluster}: {}. To get them back, place \
              them again; if their data is not needed, delete them on the cluster",
             text::some_of(left, NAMED)
         );
@@ -73,23 +66,5 @@ impl Delivery {
             ..Transition::warning(reasons::OBJECTS_LEFT, "Keep", note)
         };
         self.world.observer.record_event(placement, transition);
-    }
-
-    fn report_retained_object(&self, binding: &Binding, retained: &RetainedObject) {
-        let cluster = &binding.spec.target_cluster;
-        let note = format!(
-            "No longer placed on cluster {cluster}: {}",
-            retained.explain()
-        );
-        let transition = Transition {
-            cluster: Some(cluster.clone()),
-            index: format!("{}/{}", retained.id, retained.since),
-            ..Transition::warning(reasons::DATA_RETAINED, "Retain", note)
-        };
-        let observer = &self.world.observer;
-        match self.world.placements.get(&placement_key_of(binding)) {
-            Some(placement) => observer.record_event(&*placement, transition),
-            None => observer.record_event(binding, transition),
-        }
     }
 }

@@ -15,13 +15,11 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::first_status::{AwaitedStatus, defines_status};
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
-use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Group};
 use windlass_plan::works::restarts::UsedConfig;
-use windlass_plan::works::retain::is_reported;
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back, shares};
-use windlass_render::data::RemainingObjectsState;
+use windlass_render::data::DataReport;
 use windlass_render::deletion::Hold;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::report::ManifestOutcome;
@@ -29,7 +27,7 @@ use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
-use super::retain::{DeletionVerdicts, is_retention, report_deletions};
+use super::retain::{DeletionVerdicts, declared_data_report, report_deletions};
 use super::withheld::strategy_for_kubefleet;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::mirror;
@@ -103,7 +101,7 @@ impl Delivery {
             }
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
             Ok(Delivered::Reported(reading)) => {
-                let data = verdicts.report_with_holders(&desired, binding);
+                let data = declared_data_report(&desired, binding);
                 let binding = &*self.record_data(binding, Some(&data)).await?;
                 let copied = if self.is_mirrored(&content.placement) {
                     let works = self.pull.current(cluster, &desired);
@@ -235,9 +233,9 @@ impl Delivery {
                 )
                 .await?;
             if !verdicts.holds.is_empty() {
-                return self.report_held_objects(binding, &works, &verdicts).await;
+                return self.report_held_objects(binding, &verdicts).await;
             }
-            if let Some(live) = live.filter(|it| removal::is_deleted_by_tool(it)) {
+            if let Some(live) = live {
                 self.report_left_objects(live, cluster, &verdicts.kept);
             }
             if !verdicts.staying.is_empty() {
@@ -255,35 +253,20 @@ impl Delivery {
 }
 
 impl Delivery {
-    /// Reports the objects that a removal must leave in `works` for now.
+    /// Reports the objects that a removal must leave in its Works for now.
     async fn report_held_objects(
         &self,
         binding: &Binding,
-        works: &[Arc<WorkMeta>],
         verdicts: &DeletionVerdicts,
     ) -> Result<Next, ApiError> {
         let holds = || verdicts.holds.iter();
-        let blocking = holds().find(|(_, hold)| !is_retention(hold));
-        // Until the agent has seen the smaller Works, the app may still run.
-        let is_shrunk = verdicts.permits.is_empty() && works.iter().all(|work| is_reported(work));
-        let remains = match blocking {
-            None => is_shrunk.then_some(RemainingObjectsState::Retained),
-            Some(_) => holds()
-                .any(|(_, hold)| matches!(hold, Hold::Placed(_)))
-                .then_some(RemainingObjectsState::Shared),
+        let data = DataReport {
+            holdings: None,
+            waits_for_placement: Some(holds().any(|(_, hold)| matches!(hold, Hold::Placed(_)))),
         };
-        let binding = &*self
-            .record_data(binding, Some(&verdicts.data_report(remains)))
-            .await?;
-        let first = blocking.or_else(|| holds().next());
-        let what = first.map(|(id, hold)| hold.explain(id)).unwrap_or_default();
-        let message = format!("removing; waiting for {what}");
-        if blocking.is_none() {
-            let next = self
-                .report_removal_wait(binding, RemovalWait::Routine(message))
-                .await?;
-            return Ok(next.sooner(verdicts.retry));
-        }
+        let binding = &*self.record_data(binding, Some(&data)).await?;
+        let what = holds().next().map(|(id, hold)| hold.explain(id));
+        let message = format!("removing; waiting for {}", what.unwrap_or_default());
         let next = self
             .report_removal_wait(binding, RemovalWait::Blocked(message))
             .await?;

@@ -9,7 +9,6 @@
 //! Whatever fails on the way counts as "undecided", and the object stays for now.
 
 mod placements;
-mod retention;
 mod watched;
 
 use std::sync::Arc;
@@ -25,7 +24,7 @@ use windlass_member::wants::{Assessment, Wants};
 use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
-use windlass_plan::removal::{causes, is_deleted_by_tool, skips_delete_hooks, tools};
+use windlass_plan::removal::{causes, deleted_placement, deletes_data, skips_delete_hooks};
 use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -52,9 +51,9 @@ pub(super) struct HubWants {
     binding: Arc<Binding>,
     placement: ObjectKey,
     occasion: DropTrigger,
-    /// The placement, if a tool has deleted it. The cache may lack it: a tool that replaces it drops its finalizer, and
-    /// its deletion doesn't wait for an unreachable cluster.
-    tool_deletion: Option<Arc<Placement>>,
+    /// The placement, if it is deleted. The cache may lack it: a tool that replaces it drops its finalizer, and its
+    /// deletion doesn't wait for an unreachable cluster.
+    deleted: Option<Arc<Placement>>,
 }
 
 impl Delivery {
@@ -70,8 +69,8 @@ impl Delivery {
             binding: Arc::new(binding.clone()),
             placement: placement_key_of(binding),
             occasion: DropTrigger::Removal(causes::cause(mode, placement, binding)),
-            tool_deletion: placement
-                .filter(|it| is_deleted_by_tool(it))
+            deleted: placement
+                .filter(|it| it.metadata.deletion_timestamp.is_some())
                 .cloned()
                 .map(Arc::new),
         })
@@ -87,7 +86,7 @@ impl Delivery {
             binding: Arc::clone(sending.binding),
             placement: placement_key_of(sending.binding),
             occasion: DropTrigger::Version(Arc::clone(&sending.content)),
-            tool_deletion: None,
+            deleted: None,
         })
     }
 }
@@ -103,9 +102,19 @@ impl HubWants {
             .is_some_and(|it| skips_delete_hooks(&it))
     }
 
+    pub(super) fn removal_deletes_data(&self) -> bool {
+        matches!(self.occasion, DropTrigger::Removal(cause) if self.deletes_data(cause))
+    }
+
+    fn deletes_data(&self, cause: Cause) -> bool {
+        let cluster = self.delivery.world.cluster(self.cluster());
+        let placement = self.own_placement();
+        placement.is_some_and(|it| deletes_data(cause, &it, &self.binding, cluster.as_deref()))
+    }
+
     fn own_placement(&self) -> Option<Arc<Placement>> {
         let cached = || self.delivery.world.placements.get(&self.placement);
-        self.tool_deletion.clone().or_else(cached)
+        self.deleted.clone().or_else(cached)
     }
 
     fn cluster(&self) -> &str {
@@ -140,8 +149,7 @@ impl HubWants {
             wants: Vec::new(),
             is_kept: false,
             keeps_inherited: false,
-            retention: self.retention(cause),
-            is_deleted_on_hub: false,
+            deletes_data: self.deletes_data(cause),
         }
     }
 
@@ -153,7 +161,6 @@ impl HubWants {
         for (id, assessment) in ids.iter().zip(&mut *all) {
             assessment.is_kept = self.has_keep_annotation(id).await?;
         }
-        self.add_deletions_on_hub(ids, all).await?;
         // Every placement leaves a cluster that is purged.
         if matches!(self.occasion, DropTrigger::Removal(Cause::Purged)) {
             return Ok(());
@@ -193,9 +200,9 @@ impl HubWants {
             ..
         } = &*self.delivery;
         if self
-            .tool_deletion
+            .deleted
             .as_ref()
-            .is_some_and(|it| tools::was_kept(it, id))
+            .is_some_and(|it| deleted_placement::was_kept(it, id))
         {
             return Ok(true);
         }
@@ -286,7 +293,7 @@ impl Wants for HubWants {
                 }
             }
             // Failed requests and timers also leave a placement undecided, so no event is sure to follow. Without this
-            // retry, a retained object would wait for its deadline.
+            // retry, the object could stay for good.
             let mut wants = all.iter().flat_map(|it| &it.wants);
             if wants.any(|it| matches!(it, Want::Undecided(_))) {
                 let queue = &self.delivery.world.queues.bindings;

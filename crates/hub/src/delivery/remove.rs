@@ -14,21 +14,17 @@ use windlass_member::{Order, Removal, failure_report};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::binding_status::report::RemovalWait;
-use windlass_plan::planner::protection::{holds, is_protected};
 use windlass_plan::removal;
-use windlass_plan::removal::tools::deleted_placement_of;
+use windlass_plan::removal::deleted_placement::deleted_placement_of;
 use windlass_plan::removal::{Fate, Unproven};
 use windlass_plan::works::agent::report::unreadable_report_message;
 use windlass_render::sync::{Report, State};
 
 use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
-use crate::tool_deletions::is_namespace_pruned;
 
 /// The finalizers of bindings: the hub's, and one of KubeFleet's scheduler.
 const FINALIZERS: [&str; 2] = [labels::WORK_FINALIZER, labels::SCHEDULER_BINDING_FINALIZER];
-
-const PROTECTED: &str = "protected: the placed resources stay";
 
 /// What a removal on an unreachable cluster waits for.
 pub(super) fn unreachable_wait_message(cluster: &str, mode: RemovalMode) -> String {
@@ -76,18 +72,15 @@ impl Delivery {
         // A new placement of that name may never select the cluster, so it doesn't end the removal of the deleted one.
         let deleted = deleted_placement_of(binding).map(Arc::new);
         let live = deleted.or_else(|| self.world.placements.get(&placement));
-        if live.as_deref().is_some_and(|live| holds(live, &known)) {
-            let message = PROTECTED.to_owned();
-            return self
-                .report_removal_wait(binding, RemovalWait::Blocked(message))
-                .await;
-        }
         let mode = match removal::fate(&known, live.as_deref(), binding) {
             Fate::Removed(mode) => mode,
-            Fate::Kept(_) if self.is_namespace_deleted(binding).await? => {
-                return self
-                    .remove_with_namespace(binding, live.as_deref(), kind)
-                    .await;
+            // The placement is deleted next, and its deletion says what stays.
+            Fate::Kept(_) if live.is_some() && self.is_namespace_deleted(binding).await? => {
+                let message =
+                    "waiting for the placement to be deleted with its Namespace".to_owned();
+                self.report_removal_wait(binding, RemovalWait::Routine(message))
+                    .await?;
+                return Ok(Next::Backoff(None));
             }
             Fate::Kept(why) => {
                 if let Some(live) = &live
@@ -109,42 +102,6 @@ impl Delivery {
                 .await;
         }
         self.remove_after_dependents(binding, live.as_deref(), kind, mode)
-            .await
-    }
-
-    /// Handles a binding that its Namespace has taken along, and whose placement is not being deleted.
-    async fn remove_with_namespace(
-        self: &Arc<Self>,
-        binding: &Binding,
-        live: Option<&Placement>,
-        kind: DeliveryKind,
-    ) -> Result<Next, ApiError> {
-        if let Some(live) = live {
-            // The placement is deleted next, and its deletion says what stays.
-            let wait = match is_protected(live) {
-                true => RemovalWait::Blocked(PROTECTED.to_owned()),
-                false => RemovalWait::Routine(
-                    "waiting for the placement to be deleted with its Namespace".to_owned(),
-                ),
-            };
-            self.report_removal_wait(binding, wait).await?;
-            return Ok(Next::Backoff(None));
-        }
-        let placement = placement_key_of(binding);
-        let why = if has_other_placement(binding) {
-            Unproven::OtherPlacement
-        } else if is_namespace_pruned(self.writer.client(), &placement.namespace).await? {
-            Unproven::NoPlacement
-        } else {
-            return Box::pin(self.remove_after_dependents(
-                binding,
-                None,
-                kind,
-                RemovalMode::Placement,
-            ))
-            .await;
-        };
-        self.finalize_keeping_objects(binding, &placement, why)
             .await
     }
 
@@ -250,6 +207,7 @@ impl Delivery {
                     is_cluster_leaving: known
                         .is_none_or(|it| it.metadata.deletion_timestamp.is_some()),
                     skips_delete_hooks: wants.skips_delete_hooks(),
+                    deletes_data: wants.removal_deletes_data(),
                     late_hooks,
                 };
                 member.sync(&Order::Remove(Box::new(removal)), wants).await

@@ -9,22 +9,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::ApiError;
 use windlass_member::wants::Wants;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
 use windlass_render::config::is_optional_for;
-use windlass_render::data::{
-    AffectedVolumes, DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject,
-    VolumeInventory,
+use windlass_render::data::{AffectedVolumes, DataRecord, DataReport, VolumeInventory};
+use windlass_render::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
-use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Permit, Rollout, Verdict, Want, decide_deletion, is_container,
+    Cause, Contents, Hold, Permit, Rollout, Verdict, decide_deletion, is_container,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -48,8 +46,9 @@ pub(super) struct DeletionVerdicts {
     pub staying: Vec<Arc<Manifest>>,
     /// The objects in `staying` that stay permanently, without a placement.
     pub kept: Vec<ManifestId>,
-    /// The objects in `staying` that hold data, and stay until a deadline.
-    pub retained: Vec<RetainedObject>,
+    /// The data that stays without a placement.
+    left_data: Vec<ManifestId>,
+    deleted_data: Vec<ManifestId>,
     /// The objects whose deletion is only postponed, with the reason.
     pub holds: Vec<(ManifestId, Hold)>,
     /// The manifests that stay permanently or for a long time, with the reason.
@@ -79,21 +78,17 @@ impl Delivery {
         let (containers, others): (Vec<_>, Vec<_>) =
             assessed.partition(|(manifest, _)| is_container(&manifest.id));
         let ending = [dropped, unseen].concat();
+        let all = [dropped, desired].concat();
         for (manifest, assessment) in others.into_iter().chain(containers) {
-            let id = &manifest.id;
-            let mut contents = verdicts.contents_of(manifest, &ending, desired);
+            let (id, hub) = (&manifest.id, assessment.facts);
+            let mut contents = verdicts.contents_of(manifest, &ending, desired, &hub);
             if id.kind == "Namespace" && contents == Contents::Nothing {
                 contents = self.other_placements_objects(&id.name, cluster, wants.placement());
             }
-            let mut hub = assessment.facts;
-            if hub.is_rolled_back() && is_container(id) {
-                // This agent can't show that it is empty.
-                hub.wants.push(Want::Wanted(wants.placement().clone()));
-            }
-            let has_staying = contents == Contents::Staying;
-            let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
-            let serves_retained = hub.is_deleted_by_tool() && retain::may_own_unseen_claims(id)
-                || is_container(id) && retained.any(|it| retain::contains(manifest, &it.id));
+            let (volumes, deletes_data) = (verdicts.volumes_of(manifest, unseen), hub.deletes_data);
+            let must_be_marked = contents == Contents::Staying && volumes == AffectedVolumes::None;
+            let serves_left = retain::may_own_unseen_claims(id, &hub)
+                || !deletes_data && retain::is_generated_beside_data(manifest, &all);
             let verdict = decide_deletion(&DeletionFacts {
                 object: ObjectFacts::of(id, &manifest.object),
                 placement: wants.placement(),
@@ -101,29 +96,28 @@ impl Delivery {
                 hub,
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
-                survey: SurveyFacts::without_survey(
-                    verdicts.volumes_of(manifest, unseen),
-                    contents,
-                ),
+                survey: SurveyFacts::without_survey(volumes, contents),
                 rollout,
                 may_go_first: rollout == Rollout::Applied
                     && (retain::may_block_desired_workload(manifest, desired)
                         || wants.restarts_on_config_change()
                             && desired.iter().any(|it| is_optional_for(it, id))),
-                has_dependents: is_container(id) && holds.any(|(_, hold)| !is_retention(hold)),
-                serves_retained,
-                now: clock::now(),
+                has_dependents: is_container(id) && !verdicts.holds.is_empty(),
+                serves_left,
             });
-            let must_be_marked =
-                matches!(verdict, Verdict::Release | Verdict::Leave) && has_staying;
-            verdicts.add(
-                if must_be_marked {
-                    retain::marked(manifest)
-                } else {
-                    Arc::clone(manifest)
-                },
-                verdict,
-            );
+            let stays = matches!(verdict, Verdict::Release | Verdict::Leave);
+            let is_deleted = matches!(verdict, Verdict::Delete(_));
+            if is_deleted && deletes_data {
+                verdicts
+                    .deleted_data
+                    .extend(retain::declared_data(manifest));
+            } else if is_deleted || stays {
+                verdicts.left_data.extend(retain::declared_data(manifest));
+            }
+            match stays && (must_be_marked || serves_left && id.kind == "Secret") {
+                true => verdicts.add(retain::marked(manifest), verdict),
+                false => verdicts.add(Arc::clone(manifest), verdict),
+            }
         }
         verdicts
     }
@@ -147,37 +141,20 @@ impl Delivery {
     }
 }
 
-/// Whether an object waits only for the end of a retention.
-pub(super) const fn is_retention(hold: &Hold) -> bool {
-    matches!(hold, Hold::Retained { .. } | Hold::ForRetained)
+/// What the manifests in a binding's Works declare about data.
+pub(super) fn declared_data_report(works: &DesiredWorks, binding: &Binding) -> DataReport {
+    let holdings = VolumeInventory {
+        // Moves decide by this, and only a cluster can report it.
+        has_volumes: DataRecord::of(binding).has_volumes,
+        ..retain::holdings(works)
+    };
+    DataReport {
+        holdings: Some(holdings),
+        waits_for_placement: Some(false),
+    }
 }
 
 impl DeletionVerdicts {
-    /// What is retained. `remains` is what is left of a removal.
-    pub(crate) fn data_report(&self, remains: Option<RemainingObjectsState>) -> DataReport {
-        DataReport {
-            holdings: None,
-            dropped: Some(DroppedObjects::new(self.retained.clone(), remains)),
-        }
-    }
-
-    /// What is retained, and what would be. Without that record, a preview can't know whether the hub retains at all.
-    pub(crate) fn report_with_holders(
-        &self,
-        works: &DesiredWorks,
-        binding: &Binding,
-    ) -> DataReport {
-        let holdings = VolumeInventory {
-            holders: retain::holders(works),
-            // Moves decide by this, and only a cluster can report it.
-            has_volumes: DataRecord::of(binding).has_volumes,
-        };
-        DataReport {
-            holdings: Some(holdings),
-            ..self.data_report(None)
-        }
-    }
-
     /// The volumes that the agent may delete with an object.
     fn volumes_of(&self, manifest: &Manifest, unseen: &[Arc<Manifest>]) -> AffectedVolumes {
         match retain::volumes_deleted_with(manifest, &self.staying) {
@@ -188,42 +165,25 @@ impl DeletionVerdicts {
         }
     }
 
-    /// What the placement's own manifests leave in a Namespace or CRD, except the retained ones.
+    /// What the placement's own manifests leave in a Namespace or CRD.
     fn contents_of(
         &self,
         container: &Manifest,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
+        hub: &HubFacts,
     ) -> Contents {
         if !is_container(&container.id) {
-            return Contents::Unknown;
+            return Contents::Nothing;
         }
-        let is_retained = |id: &ManifestId| self.retained.iter().any(|it| it.id == *id);
-        let staying = self.staying.iter().filter(|it| !is_retained(&it.id));
-        retain::contents(container, staying.chain(desired), dropped)
+        let staying = self.staying.iter().chain(desired).map(Arc::as_ref);
+        retain::expected_contents(container, staying, dropped.iter().map(Arc::as_ref), hub)
     }
 
-    fn add(&mut self, mut manifest: Arc<Manifest>, verdict: Verdict) {
+    fn add(&mut self, manifest: Arc<Manifest>, verdict: Verdict) {
         let id = manifest.id.clone();
-        let is_wanted = matches!(
-            verdict,
-            Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted | Hold::RolledBack)
-        );
-        if is_wanted && manifest.object["metadata"]["annotations"][keys::RETAINED_SINCE].is_string()
-        {
-            manifest = retain::with_annotation(&manifest, keys::RETAINED_SINCE, None);
-        }
         let (why, retry) = match verdict {
             Verdict::Delete(permit) => return self.permits.push(permit),
-            // The Work is the record of the time.
-            Verdict::Retain { since, until } => {
-                let marked = retain::with_annotation(
-                    &manifest,
-                    keys::RETAINED_SINCE,
-                    Some(&since.to_string()),
-                );
-                return self.add(marked, Verdict::Hold(Hold::Retained { since, until }));
-            }
             Verdict::HandOver(new_owner) => {
                 let why = format!(
                     "{id}, which placement {new_owner} wants; the agent hands it over only when this placement is \
@@ -239,12 +199,6 @@ impl DeletionVerdicts {
                 let retry = match hold {
                     Hold::Undecided(_) => Some(SOON),
                     Hold::Wanted | Hold::Placed(_) => Some(AGAIN),
-                    Hold::Retained { since, until } => {
-                        let id = id.clone();
-                        self.retained.push(RetainedObject { id, since, until });
-                        let left = Duration::try_from(until.duration_since(clock::now()));
-                        Some(left.unwrap_or_default() + Duration::from_secs(1))
-                    }
                     _ => None,
                 };
                 let why = (!is_routine).then(|| hold.explain(&id));
@@ -302,6 +256,9 @@ impl Delivery {
             Some(_) => Vec::new(),
         };
         let mut verdicts = DeletionVerdicts::default();
+        let manifests = desired.groups.iter().flat_map(|it| &it.manifests);
+        let mut placed_data = Vec::from_iter(manifests.flat_map(|it| retain::declared_data(it)));
+        placed_data.retain(|_| !is_report_diff(&desired));
         if !carried.is_empty() {
             let mut dropped = retain::dropped(&desired, &carried);
             dropped.retain(|manifest| !shared.contains(&manifest.id.any_version()));
@@ -324,6 +281,9 @@ impl Delivery {
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
+        placed_data.append(&mut verdicts.deleted_data);
+        self.record_left_data(cluster, wants, &verdicts.left_data, &placed_data)
+            .await?;
         if !shared.is_empty() {
             verdicts.retry = verdicts.retry.or(Some(AGAIN));
         }
@@ -374,13 +334,14 @@ impl Delivery {
             .decide_deletions(cluster, wants, &all, &[], &unseen, Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
-        let waits_for_others =
-            |hold: &Hold| is_retention(hold) || matches!(hold, Hold::Placed(_) | Hold::Dependents);
+        let waits_for_others = |hold: &Hold| matches!(hold, Hold::Placed(_) | Hold::Dependents);
         if verdicts
             .holds
             .iter()
             .all(|(_, hold)| waits_for_others(hold))
         {
+            self.record_left_data(cluster, wants, &verdicts.left_data, &verdicts.deleted_data)
+                .await?;
             let ending = WorkTeardown {
                 cluster,
                 cause,
@@ -393,6 +354,22 @@ impl Delivery {
             report_deletions(wants, &verdicts.permits);
         }
         Ok(verdicts)
+    }
+
+    /// Keeps the list of left data in the cluster's status up to date, because this agent reports none.
+    async fn record_left_data(
+        &self,
+        cluster: &str,
+        wants: &HubWants,
+        left: &[ManifestId],
+        no_longer_left: &[ManifestId],
+    ) -> Result<(), ApiError> {
+        let change =
+            |record: &mut LeftoverRecord| record.set_data(wants.placement(), left, no_longer_left);
+        if LeftoverRecord::update(&self.pull, cluster, change).await? {
+            self.world.queues.clusters.add(cluster.to_owned());
+        }
+        Ok(())
     }
 
     /// Wakes the other placements' bindings on a cluster, because they may share a Namespace with the leaving one.

@@ -462,11 +462,10 @@ fn status_without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStat
 }
 
 /// Whether the hub no longer needs an agent's Works for a binding. Only the Works show which AppliedWorks of the
-/// agent own the objects, even for a binding that is being deleted. A retention may last for days,
-/// so no migration waits for it.
+/// agent own the objects, even for a binding that is being deleted.
 fn is_taken_over(binding: &Binding, has_works: bool, is_applied: bool) -> bool {
     if binding.metadata.deletion_timestamp.is_some() {
-        return !has_works || windlass_render::data::is_only_retaining_data(binding);
+        return !has_works;
     }
     is_applied
 }

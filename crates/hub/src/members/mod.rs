@@ -38,6 +38,7 @@ use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Registry};
 use tokio::sync::{OnceCell, Semaphore};
+use windlass_api::member::LeftData;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels};
@@ -346,7 +347,13 @@ impl Members {
         let uid = connection.as_ref().and_then(|it| it.member.cluster_uid());
         let cluster = self.track_identity(cluster, uid).await?;
         let facts = self.collect_status_facts(&cluster, connection.as_ref(), invalid);
-        if let Some(status) = self.desired_push_status(&cluster, connection.as_ref(), &facts) {
+        let left_data = match connection.as_ref().filter(|_| failure.is_none()) {
+            Some(connection) => connection.member.left_data().await,
+            None => None,
+        };
+        if let Some(status) =
+            self.desired_push_status(&cluster, connection.as_ref(), &facts, left_data)
+        {
             self.put_status(&cluster, status).await?;
         } else {
             skipped(Skipped::Cluster);
@@ -365,6 +372,7 @@ impl Members {
         cluster: &MemberCluster,
         connection: Option<&PushConnection>,
         facts: &status::Facts,
+        left_data: Option<Vec<LeftData>>,
     ) -> Option<MemberClusterStatus> {
         let source = connection.map_or(status::MemberCredentialSource::Token, |it| {
             it.credential_source(cluster)
@@ -381,6 +389,7 @@ impl Members {
                 clock::now(),
             );
         }
+        next.left_data = left_data.unwrap_or_else(|| LeftData::on(cluster).to_vec());
         self.set_serving_condition(cluster, &mut next);
         self.status_with_ownership_lock(cluster, status::status_if_changed(cluster, next))
     }

@@ -12,9 +12,9 @@ pub(crate) mod collector;
 pub(crate) mod evictions;
 pub(crate) mod gauges;
 mod held;
+mod left_data;
 mod moves;
 pub(crate) mod notifications;
-mod retained;
 mod runs;
 pub(crate) mod summary;
 pub(crate) mod tally;
@@ -35,6 +35,7 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
 use windlass_api::decisions::Pause;
 use windlass_api::eviction::ClusterResourcePlacementEviction;
+use windlass_api::member::LeftData;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::reasons;
@@ -56,9 +57,9 @@ use self::addons::AddonObserver;
 use self::blocked::BlockedRolloutObserver;
 use self::evictions::{EvictionTally, State};
 use self::held::HeldPlacementMetrics;
+use self::left_data::LeftDataMetric;
 use self::moves::MoveMetrics;
 use self::notifications::NotificationCounts;
-use self::retained::RetainedObjects;
 use self::runs::RunObserver;
 use self::summary::Summary;
 use self::tally::{PlacementFacts, Tally};
@@ -76,7 +77,7 @@ pub struct Observer {
     pub(crate) addons: AddonObserver,
     blocked: BlockedRolloutObserver,
     held: HeldPlacementMetrics,
-    retained: RetainedObjects,
+    left_data: LeftDataMetric,
     moves: MoveMetrics,
     /// When the last events about joining clusters were sent.
     joins: Arc<Mutex<Vec<clock::Instant>>>,
@@ -107,7 +108,7 @@ impl Observer {
             addons: AddonObserver::new(registry, Arc::clone(&leads))?,
             blocked: BlockedRolloutObserver::new(registry)?,
             held: HeldPlacementMetrics::new(registry, Arc::clone(&leads))?,
-            retained: RetainedObjects::new(registry, Arc::clone(&leads))?,
+            left_data: LeftDataMetric::new(registry, Arc::clone(&leads))?,
             leads,
             moves: MoveMetrics::new(registry)?,
             joins: Arc::default(),
@@ -144,13 +145,14 @@ impl Observer {
 
     /// Updates the metrics after a binding has changed.
     pub(crate) fn binding_changed(&self, change: &Change<Binding>) {
-        self.retained.record(&change.key, change.new.as_deref());
         let new = change.new.as_deref().and_then(Summary::of);
         self.tally.lock().binding(&change.key.to_string(), new);
     }
 
     /// Updates the metrics after a member cluster has changed.
     pub(crate) fn cluster_changed(&self, change: &Change<MemberCluster>) {
+        self.left_data
+            .record(&change.key.name, change.new.as_deref());
         let (mut tally, new) = (self.tally.lock(), change.new.as_deref());
         tally.cluster(&change.key.name, new.is_some());
         tally.set_cluster_paused(&change.key.name, new.and_then(Pause::of).is_some());
@@ -303,6 +305,19 @@ impl Observer {
             Some(placement) => self.record_event(placement, transition),
             None => self.record_event(binding, transition),
         }
+    }
+
+    /// Reports that a cluster keeps data which the placement no longer places.
+    pub(crate) fn report_left_data(&self, placement: &Placement, cluster: &str, left: &LeftData) {
+        let note = windlass_plan::planner::left_data::message(
+            &[(cluster.to_owned(), left.clone())].into(),
+        );
+        let transition = Transition {
+            cluster: Some(cluster.to_owned()),
+            index: left.objects.join(","),
+            ..Transition::warning(reasons::DATA_RETAINED, "Keep", note.unwrap_or_default())
+        };
+        self.record_event(placement, transition);
     }
 
     /// Reports that an override changes nothing on any cluster.

@@ -1,6 +1,6 @@
 //! The hub's caches and memory as the source of a placement's observed state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +10,10 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
+use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
+use windlass_plan::planner::left_data;
 use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
@@ -19,6 +21,7 @@ use windlass_plan::snapshots::Groups;
 use super::actor::Actor;
 use crate::caches::BY_PLACEMENT;
 use crate::fleet_changes::FleetChangeCounts;
+use crate::world::BY_LEFT_DATA;
 
 pub(super) struct CachedStateSource<'a> {
     actor: &'a Actor,
@@ -86,6 +89,14 @@ impl ObservedStateSource for CachedStateSource<'_> {
     ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>) {
         self.fleet_changes = self.actor.world.queues.fleet_changes.counts();
         self.actor.read_clusters(observed, self.fleet_changes)
+    }
+
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData> {
+        let clusters = &self.actor.world.clusters;
+        left_data::of(
+            placement,
+            &clusters.by_index(BY_LEFT_DATA, &placement.to_string()),
+        )
     }
 
     fn unreadable(&self) -> BTreeSet<String> {

@@ -3,14 +3,11 @@
 //!
 //! | why it is deleted | what happens to the placed objects |
 //! |---|---|
-//! | somebody deleted it | deleteStrategy decides |
+//! | somebody deleted it | deleteStrategy decides. Its data stays for a successor, and with protection everything; the placement goes, also while a cluster is unreachable ([`super::successors`]) |
 //! | somebody deleted it with `--cascade=orphan` | they stay, as with Abandon |
-//! | somebody deleted it, and it is protected ([`crate::placement::protection`]) | they stay, and the placement waits |
-//! | Argo CD or Flux manages it | its data stays for a successor, and with protection everything; the placement goes, also while a cluster is unreachable ([`super::successors`]) |
 //! | its CustomResourceDefinition is being deleted: the API server then deletes all placements, but nobody asked to remove the apps | they stay, with the bindings ([`super::missing`]); the placement's finalizer is removed |
 //! | it belongs to an Addon that does not exist, and the hub has no record that somebody deleted the Addon (`addons::end`) | they stay in the same way |
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,21 +15,17 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
-use windlass_api::conditions::{Stage, placement_deleting};
-use windlass_api::placement::PlacementStatus;
-use windlass_api::registry::reasons::DELETION_PROTECTED;
+use windlass_api::conditions::{Stage, placement_data_retained};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
-use windlass_plan::planner::protection::{holds_deletion, is_protected};
-use windlass_plan::planner::retention;
 use windlass_plan::planner::waiting::waiting;
 use windlass_plan::record::{AbandonMarker, DELETE_STRATEGY};
 use windlass_plan::removal;
-use windlass_status::conditions::{find, set};
+use windlass_status::conditions::set;
 use windlass_status::transitions::Transition;
 
 use super::actor::Actor;
@@ -40,7 +33,6 @@ use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::{api_in, get_live};
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::observe::actors::kept;
-use crate::tool_deletions::note_if_by_tool;
 
 /// The hub's finalizers, and KubeFleet's.
 const FINALIZERS: [&str; 2] = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
@@ -59,7 +51,6 @@ impl Actor {
         let bindings = self.world.bindings_of(&key);
         if !bindings.is_empty()
             && !removal::is_confirmed(placement)
-            && !is_hold_reported(placement)
             && let Some(transition) = self
                 .unproven_deletion_warning(placement, bindings.len())
                 .await?
@@ -76,18 +67,9 @@ impl Actor {
                 .leave_removals_to_bindings(placement, &bindings)
                 .await?;
         if !bindings.is_empty() && !is_handed_over {
-            let mut placement = placement.clone();
-            // The note is stored with the confirmation, so no removal begins without it.
-            note_if_by_tool(self.writer.client(), &mut placement).await?;
-            if holds_deletion(&placement) {
-                self.unbind_leaving_clusters(&key).await?;
-                placement = self.record_orphan_cascade(&placement).await?;
-            } else {
-                self.record_clusters_with_data(&placement, &bindings)
-                    .await?;
-                placement = self.confirm_deletion(&placement).await?;
-                self.delete_bindings(&bindings).await?;
-            }
+            self.record_clusters_with_data(placement, &bindings).await?;
+            let placement = self.confirm_deletion(placement).await?;
+            self.delete_bindings(&bindings).await?;
             let held = self.report_wait_reason(&placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
@@ -134,16 +116,6 @@ impl Actor {
         removal::confirm(&mut changed);
         if self.is_orphaning(placement).await? {
             removal::note_orphaning(&mut changed);
-        }
-        self.put_placement(&changed).await
-    }
-
-    /// Records `--cascade=orphan` on a placement whose deletion is held, so that its status says what would happen.
-    async fn record_orphan_cascade(&self, placement: &Placement) -> Result<Placement, ApiError> {
-        let mut changed = placement.clone();
-        removal::note_orphaning(&mut changed);
-        if changed.metadata == placement.metadata || !self.is_orphaning(placement).await? {
-            return Ok(placement.clone());
         }
         self.put_placement(&changed).await
     }
@@ -243,17 +215,18 @@ impl Actor {
     ) -> Result<Option<Duration>, ApiError> {
         let mut changed = placement.clone();
         let status = changed.status.get_or_insert_default();
-        let drops_clusters = drop_leaving_clusters(placement, bindings, status);
+        // Nothing updates the entries of clusters during a deletion, so they would name a version that is gone.
+        let entries = status.placement_statuses.as_mut().map(std::mem::take);
+        let drops_clusters = entries.is_some_and(|it| !it.is_empty());
         let list = status.conditions.get_or_insert_default();
         // Availability and readiness are not updated during deletion, so the old conditions would mislead.
         let available = Stage::Available.placement_type(Scope::of(placement));
         let was = list.len();
-        let outdated = [available, condition_types::CHANGE_REQUIRED];
+        let left = placement_data_retained(Scope::of(placement));
+        let outdated = [available, left, condition_types::CHANGE_REQUIRED];
         list.retain(|it| !outdated.contains(&it.type_.as_str()) && !is_summary(it));
         let drops = drops_clusters || list.len() < was;
-        let retained = retention::message(bindings);
-        let differs = retention::report(placement, retained, list, clock::now());
-        if set(list, waiting(placement, bindings), clock::now()) || drops || differs {
+        if set(list, waiting(placement, bindings), clock::now()) || drops {
             let key = ObjectKey::of(placement);
             if let Some(wait) = self.status_write_delay(&key) {
                 return Ok(Some(wait));
@@ -273,29 +246,6 @@ impl Actor {
         }
         Ok(None)
     }
-}
-
-/// Nothing updates the entries of clusters during a deletion. So only those stay whose objects protection holds; the
-/// others would name a version that is gone. Returns whether any were dropped.
-fn drop_leaving_clusters(
-    placement: &Placement,
-    bindings: &[Arc<Binding>],
-    status: &mut PlacementStatus,
-) -> bool {
-    let held = bindings
-        .iter()
-        .filter(|it| holds_deletion(placement) && it.metadata.deletion_timestamp.is_none());
-    let held: HashSet<&str> = held.map(|it| &*it.spec.target_cluster).collect();
-    let Some(entries) = &mut status.placement_statuses else {
-        return false;
-    };
-    let was = entries.len();
-    entries.retain(|it| {
-        it.cluster_name
-            .as_deref()
-            .is_some_and(|name| held.contains(name))
-    });
-    entries.len() < was
 }
 
 /// The Addon whose deletion must be confirmed before the deletion of its placement counts.
@@ -329,12 +279,4 @@ fn addon_missing_event(addon: &str, clusters: usize) -> Transition {
          Addon. To delete them and their data: windlass orphans"
     );
     Transition::warning(reasons::ADDON_MISSING, "Keep", note)
-}
-
-/// Whether the status already reports that protection holds the deletion.
-fn is_hold_reported(placement: &Placement) -> bool {
-    let type_ = placement_deleting(Scope::of(placement));
-    let reported = find(placement.conditions(), type_);
-    is_protected(placement)
-        && reported.is_some_and(|reported| reported.reason == DELETION_PROTECTED)
 }

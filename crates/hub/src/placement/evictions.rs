@@ -22,7 +22,6 @@ use windlass_plan::planner::evictions;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::snapshots::LatestSnapshot;
-use windlass_render::deletion::Cause;
 use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
 use windlass_status::conditions::{find, status};
 
@@ -148,7 +147,7 @@ impl Actor {
             return Ok(());
         };
         let marked = self
-            .mark_binding_for_removal(binding, Cause::Evicted)
+            .mark_binding_for_removal(binding, Some(&eviction.metadata))
             .await?;
         self.writer.delete_unchanged(&marked).await?;
         self.observe_binding_deletion(&marked).await;

@@ -24,7 +24,7 @@ use windlass_cluster::clock::{self};
 use windlass_cluster::worker::Next;
 use windlass_plan::planner::observed_state::{ObservedState, Writes};
 use windlass_plan::planner::output::{PlacementPlan, RunStep};
-use windlass_plan::planner::{bindings, readiness_after_writes, summary_after};
+use windlass_plan::planner::{readiness_after_writes, summary_after};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, duration_until};
@@ -207,9 +207,6 @@ impl Actor {
                 state.record_failure("can't record the name of the version", error);
             }
         }
-        if let Err(error) = self.record_managed_objects(&key).await {
-            state.record_failure("can't record which objects Argo CD or Flux manages", error);
-        }
         for step in &plan.runs.steps {
             let name = step.run.name_any();
             if let Err(error) = self.write_run(&state.observed, step).await {
@@ -391,23 +388,6 @@ impl Actor {
             None => None,
         };
         Ok(Some(again.unwrap_or(REFUSED_RETRY)))
-    }
-
-    /// Deletes the bindings of leaving clusters even if nothing else can be decided for the placement. Otherwise
-    /// anybody who can edit the placement could stop a cluster from leaving.
-    pub(super) async fn unbind_leaving_clusters(
-        &self,
-        placement: &ObjectKey,
-    ) -> Result<(), ApiError> {
-        let mut members = bindings::staying(&self.world.clusters.list());
-        let unreadable = self.world.clusters.unreadable().into_iter();
-        members.extend(unreadable.map(|cluster| cluster.key.name));
-        let leaving = bindings::of_leaving(&self.world.bindings_of(placement), &members);
-        let deleted = self.delete_bindings(&leaving).await;
-        for binding in &leaving {
-            self.observe_binding_deletion(binding).await;
-        }
-        deleted
     }
 
     /// Whether the API server has a placement.

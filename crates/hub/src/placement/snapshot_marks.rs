@@ -69,22 +69,6 @@ pub(crate) async fn note_rolled_out(
     patch_snapshot_mark(writer, snapshot, "annotations", keys::ROLLED_OUT, "true").await
 }
 
-/// Sets a master's record of the objects that Argo CD or Flux manages.
-pub(super) async fn note_managed_objects(
-    writer: &Writer,
-    snapshot: &SnapshotMeta,
-    record: &str,
-) -> Result<SnapshotMeta, ApiError> {
-    patch_snapshot_mark(
-        writer,
-        snapshot,
-        "annotations",
-        keys::MANAGED_BY_TOOLS,
-        record,
-    )
-    .await
-}
-
 /// Replaces the annotations of a master.
 pub(super) async fn set_annotations(
     writer: &Writer,

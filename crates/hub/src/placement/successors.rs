@@ -1,4 +1,4 @@
-//! What a placement passes on when Argo CD or Flux deletes it: the clusters with its data, and its unfinished removals.
+//! What a placement passes on when it is deleted: the clusters with its data, and its unfinished removals.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused;
 use windlass_plan::left_apps::{self, AppIdentity};
 use windlass_plan::planner::observed_state::ObservedState;
-use windlass_plan::removal::{self, tools};
+use windlass_plan::removal::{self, deleted_placement};
 
 use super::actor::Actor;
 
@@ -30,8 +30,7 @@ impl Actor {
             && bindings
                 .iter()
                 .all(|it| it.metadata.deletion_timestamp.is_some());
-        if has_begun || !left_apps::picks_some(placement) || !removal::is_deleted_by_tool(placement)
-        {
+        if has_begun || !left_apps::picks_some(placement) {
             return Ok(());
         }
         for (cluster, app) in self.copies_with_data(&ObjectKey::of(placement)).await? {
@@ -105,8 +104,8 @@ impl Actor {
         Ok(copies)
     }
 
-    /// Lets the bindings finish a tool's deletion alone if all their clusters are unreachable, and returns whether it
-    /// has. The tool may create the successor only after the deletion, and until then the app is down everywhere.
+    /// Lets the bindings finish a deletion alone if all their clusters are unreachable, and returns whether it
+    /// has. A GitOps tool may create the successor only after the deletion, and until then the app is down everywhere.
     pub(super) async fn leave_removals_to_bindings(
         &self,
         placement: &Placement,
@@ -119,7 +118,7 @@ impl Actor {
                 // A successor would start an empty copy elsewhere, while this one may still serve.
                 && !(left_apps::picks_some(placement) && left_apps::has_data(binding))
         };
-        if !removal::is_deleted_by_tool(placement) || !bindings.iter().all(can_wait_alone) {
+        if !bindings.iter().all(can_wait_alone) {
             return Ok(false);
         }
         let key = ObjectKey::of(placement);
@@ -129,9 +128,9 @@ impl Actor {
         // One that has the record may be from an earlier placement of this name.
         let unrecorded = bindings
             .iter()
-            .filter(|it| tools::deleted_placement_of(it).is_none());
+            .filter(|it| deleted_placement::deleted_placement_of(it).is_none());
         for binding in unrecorded {
-            let changed = tools::with_deleted_placement(binding, placement, &kept);
+            let changed = deleted_placement::with_deleted_placement(binding, placement, &kept);
             self.world
                 .bindings
                 .observe(self.writer.replace(&changed).await?);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Client;
 use kube::ResourceExt;
 use kube::core::ApiResource;
 use windlass_aggregator::readiness::{Readiness, State};
@@ -15,6 +16,8 @@ use windlass_api::gitops::{GitOpsTool, SYNC_PAUSE};
 use windlass_api::registry::condition_types::READY;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, overrides};
+use windlass_cluster::ApiError;
+use windlass_cluster::client::dynamic_api;
 use windlass_cluster::clock::{self, Instant};
 use windlass_plan::owner::override_kind;
 use windlass_plan::planner::bindings::behind;
@@ -30,7 +33,6 @@ use super::state::PlacementReconcileState;
 use super::sync_inputs::{SeenObjects, SeenSpec, SpecKey, SyncInputs};
 use crate::caches::overrides::cached::CachedOverrideKind;
 use crate::select::tool_write::ToolWrite;
-use crate::tool_deletions::live_metadata;
 
 impl Actor {
     /// Keeps the last decision if a tool is writing. The state has the writes that the hub saw before `read_at`.
@@ -278,4 +280,18 @@ fn has_open_change(observed: &ObservedState) -> bool {
         || reported.state == State::Ready
             && !observed.is_external()
             && !behind(&observed.bindings, &latest, &observed.overrides, None).is_empty()
+}
+
+/// Empty if the object doesn't exist.
+async fn live_metadata(
+    client: &Client,
+    kind: &ApiResource,
+    key: &ObjectKey,
+) -> Result<ObjectMeta, ApiError> {
+    let api = dynamic_api(client, kind, &key.namespace);
+    let live = api
+        .get_metadata_opt(&key.name)
+        .await
+        .map_err(ApiError::from_kube)?;
+    Ok(live.map(|it| it.metadata).unwrap_or_default())
 }

@@ -55,7 +55,7 @@ impl Actor {
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let may_move =
             |binding: &Arc<Binding>| REPLICAS.is_set(binding) || REPLACES.is_set(binding);
-        let mut active = observed.active_bindings();
+        let mut active = observed.bindings.iter();
         !held.is_empty()
             || active.any(|binding| is_unscheduled(binding) || may_move(binding))
             || !observed.runs.is_empty()

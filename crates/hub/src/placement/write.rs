@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::caches::scoped::get_live;
 use futures::{FutureExt, StreamExt, stream};
 use kube::ResourceExt;
+use kube::core::ObjectMeta;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
@@ -63,28 +64,6 @@ impl Actor {
             self.writer.delete(&**snapshot).await?;
             self.world.snapshots.observe_deleted(snapshot);
         }
-        Ok(())
-    }
-
-    /// Records on the latest snapshot which objects Argo CD or Flux manages. A tool can take an object over without a
-    /// new version.
-    pub(super) async fn record_managed_objects(
-        &self,
-        placement: &ObjectKey,
-    ) -> Result<(), ApiError> {
-        let groups = self.world.groups_of(placement);
-        let Some(master) = groups.latest().and_then(|(_, it)| it.master.as_ref()) else {
-            return Ok(());
-        };
-        let uid = master.uid().unwrap_or_default();
-        let ids = self.resources.unrecorded_managed_objects(placement, &uid);
-        if !ids.is_empty()
-            && let Some(record) = removal::tools::extended_managed_objects(master, &ids)
-        {
-            let live = snapshot_marks::note_managed_objects(&self.writer, master, &record).await?;
-            self.world.snapshots.observe(live);
-        }
-        self.resources.set_recorded_on(placement, uid);
         Ok(())
     }
 
@@ -170,9 +149,7 @@ impl Actor {
                 .bindings
                 .observe(self.writer.replace_untracked(binding.clone()).await?),
             BindingWriteOp::Delete(binding) => {
-                let marked = self
-                    .mark_binding_for_removal(binding, Cause::Deselected)
-                    .await?;
+                let marked = self.mark_binding_for_removal(binding, None).await?;
                 self.writer.delete(&marked).await?;
                 self.observe_binding_deletion(&marked).await;
             }
@@ -185,7 +162,7 @@ impl Actor {
     pub(super) async fn mark_binding_for_removal(
         &self,
         binding: &Binding,
-        cause: Cause,
+        eviction: Option<&ObjectMeta>,
     ) -> Result<Binding, ApiError> {
         let mut marked = binding.clone();
         let cluster = self.world.cluster(&binding.spec.target_cluster);
@@ -193,7 +170,9 @@ impl Actor {
         else {
             return Ok(marked);
         };
+        let cause = eviction.map_or(Cause::Deselected, |_| Cause::Evicted);
         removal::mark_for_removal(&mut marked, cause, &cluster);
+        removal::copy_data_request(&mut marked, eviction.unwrap_or(&ObjectMeta::default()));
         if marked.spec == binding.spec && marked.metadata == binding.metadata {
             return Ok(marked);
         }

@@ -105,7 +105,7 @@ fn preview_cluster_removal(
     let cluster = &binding.spec.target_cluster;
     let member = members.get(cluster.as_str()).copied();
     let placement = &live.picture.placement;
-    let leaves_all = is_protected(placement) && removal::is_deleted_by_tool(placement);
+    let leaves_all = is_protected(placement);
     let outcome = match member {
         _ if !places_resources(binding) => Outcome::Nothing,
         None => Outcome::Nothing,

@@ -5,10 +5,10 @@
 //! rollout. The verdicts come from [`decide_deletion`], as in the hub.
 
 pub mod changes;
+mod data;
 mod dropped;
 pub mod eviction;
 mod read;
-mod retention;
 #[cfg(test)]
 mod tests;
 
@@ -16,10 +16,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
+use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, Time};
 use windlass_plan::identifier::identifier_of;
 use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
@@ -32,7 +32,6 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
 pub use self::read::read_changes;
-use self::retention::RetentionSpan;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]
@@ -55,10 +54,6 @@ pub struct Deletion {
     pub effect: Effect,
     /// The clusters, by name.
     pub clusters: Vec<String>,
-    /// For a retained object, the first deadline on these clusters. If the retention has not begun, the earliest that
-    /// it can be.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retained_until: Option<Time>,
 }
 
 const PLACEMENT_DELETED: &str = "placementDeleted";
@@ -97,10 +92,6 @@ pub enum Action {
     HandOver,
     /// The object stays, and belongs to no placement.
     Keep,
-    /// The object stays until its deadline because it holds data, and is then deleted.
-    Retain,
-    /// The object is retained now, and the placement wants it again.
-    TakeBack,
 }
 
 impl Action {
@@ -113,8 +104,6 @@ impl Action {
             Self::Hold => "hold",
             Self::HandOver => "hand over",
             Self::Keep => "keep",
-            Self::Retain => "retain",
-            Self::TakeBack => "take back",
         }
     }
 }
@@ -150,39 +139,6 @@ fn versionless_id(id: &ManifestId) -> VersionlessObjectId<'_> {
     (&id.group, &id.kind, id.namespace.as_deref(), &id.name)
 }
 
-/// The clusters on which an object has the same result.
-#[derive(Default)]
-struct DeletionClusterGroup<'a> {
-    clusters: BTreeSet<&'a String>,
-    /// Deadlines differ by seconds between clusters, so they don't separate groups.
-    span: Option<RetentionSpan>,
-}
-
-impl<'a> DeletionClusterGroup<'a> {
-    fn add(&mut self, cluster: &'a String, span: Option<RetentionSpan>) {
-        self.clusters.insert(cluster);
-        self.span = self
-            .span
-            .into_iter()
-            .chain(span)
-            .reduce(RetentionSpan::merge);
-    }
-
-    fn into_deletion(self, id: &ManifestId, mut effect: Effect) -> Deletion {
-        if let Some(span) = self.span {
-            let explained = format!(" {}", span.explain());
-            effect.message += &explained;
-            effect.after_cause += &explained;
-        }
-        Deletion {
-            id: identifier_of(id),
-            effect,
-            clusters: self.clusters.into_iter().cloned().collect(),
-            retained_until: self.span.map(|span| Time(span.until)),
-        }
-    }
-}
-
 /// Decides about each dropped object. Clusters with the same result share an entry.
 fn decide_deletions(
     placement: &Placement,
@@ -190,7 +146,7 @@ fn decide_deletions(
     others: &[OtherPlacement],
 ) -> Vec<Deletion> {
     let key = ObjectKey::of(placement);
-    let mut clusters: BTreeMap<(&ManifestId, Effect), DeletionClusterGroup<'_>> = BTreeMap::new();
+    let mut clusters: BTreeMap<(&ManifestId, Effect), BTreeSet<&String>> = BTreeMap::new();
     for loss in losses {
         let theirs = others
             .iter()
@@ -210,34 +166,32 @@ fn decide_deletions(
                 is_kept: is_kept(&manifest.object),
                 // Only a cluster knows what was handed over, and no snapshot lists that.
                 keeps_inherited: false,
-                retention: loss.data.retention(id, dropped.cause),
-                is_deleted_on_hub: dropped.is_deleted_on_hub,
+                deletes_data: loss.data.deletes_data(dropped.cause),
             };
             let contents = match is_container(id) {
-                true => container_contents(manifest, loss, &all),
-                false => Contents::Unknown,
+                true => container_contents(manifest, loss, &all, &hub),
+                false => Contents::Nothing,
             };
             let survey =
                 SurveyFacts::without_survey(loss.data.volumes(manifest, &staying), contents);
             let facts = loss.data.deletion_facts(&key, manifest, hub, survey);
-            let (effect, span) = deletion_effect(dropped, &facts);
+            let effect = deletion_effect(dropped, &facts);
             staying.extend((effect.action != Action::Delete).then_some(id));
-            let entry = clusters.entry((id, effect));
-            entry.or_default().add(&loss.cluster, span);
-        }
-        for id in &loss.taken_back {
-            let entry = clusters.entry((id, reselected_effect()));
-            entry.or_default().add(&loss.cluster, None);
+            clusters
+                .entry((id, effect))
+                .or_default()
+                .insert(&loss.cluster);
         }
     }
     let entries = clusters.into_iter();
-    let entries = entries.map(|((id, effect), group)| group.into_deletion(id, effect));
+    let entries = entries.map(|((id, effect), clusters)| Deletion {
+        id: identifier_of(id),
+        effect,
+        clusters: clusters.into_iter().cloned().collect(),
+    });
     let mut all: Vec<Deletion> = entries.collect();
     all.stable_sort_by_key(|Deletion { effect, .. }| {
-        let deletes = matches!(
-            effect.action,
-            Action::Delete | Action::Recreate | Action::Retain
-        );
+        let deletes = matches!(effect.action, Action::Delete | Action::Recreate);
         (!deletes, effect.action, !effect.holds_data)
     });
     all
@@ -261,10 +215,11 @@ fn container_contents(
     container: &Manifest,
     loss: &ClusterDrops,
     wanted: &[(&ObjectKey, &Manifests)],
+    hub: &HubFacts,
 ) -> Contents {
     let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
     let kept = dropped.clone().filter(|it| is_kept(&it.object));
-    match expected_contents(container, kept, dropped, loss.data.delivery) {
+    match expected_contents(container, kept, dropped, hub) {
         Contents::Nothing => {
             let mut wanted = wanted.iter().flat_map(|(_, manifests)| manifests.iter());
             let inside = wanted.find(|manifest| contains(container, &manifest.id));
@@ -276,33 +231,12 @@ fn container_contents(
     }
 }
 
-fn reselected_effect() -> Effect {
-    Effect {
-        action: Action::TakeBack,
-        cause: "selectedAgain",
-        holds_data: true,
-        handed_over_to: None,
-        message: "it is retained, and the placement wants it again; it keeps its data if the rollout gets there \
-                  before its deadline".to_owned(),
-        after_cause: String::new(),
-    }
-}
-
-/// What happens to an object. For a retention, [`RetentionSpan::explain`] completes the message.
-fn deletion_effect(
-    dropped: &DroppedObject,
-    facts: &DeletionFacts<'_>,
-) -> (Effect, Option<RetentionSpan>) {
+/// What happens to an object.
+fn deletion_effect(dropped: &DroppedObject, facts: &DeletionFacts<'_>) -> Effect {
     let verdict = decide_deletion(facts);
     let (action, detail) = match (&verdict, &dropped.waits) {
         (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
-        (Verdict::Delete(_) | Verdict::Retain { .. }, Some(waits)) => {
-            (Action::Hold, Some(format!("waiting for {waits}")))
-        }
-        (Verdict::Retain { .. }, None) => (Action::Retain, Some("it will be retained".to_owned())),
-        (Verdict::Hold(Hold::Retained { .. }), _) => {
-            (Action::Retain, Some("it is retained".to_owned()))
-        }
+        (Verdict::Delete(_), Some(waits)) => (Action::Hold, Some(format!("waiting for {waits}"))),
         (Verdict::HandOver(new_owner), _) => (
             Action::HandOver,
             Some(format!("placement {new_owner} wants it")),
@@ -311,7 +245,7 @@ fn deletion_effect(
         (Verdict::Leave, _) => (
             Action::Keep,
             Some(format!(
-                "{}, so a deletion by Argo CD or Flux leaves it until a placement takes it back, or you delete it",
+                "{}, so it stays until a placement takes it back, or you delete it",
                 facts.why_left()
             )),
         ),
@@ -319,9 +253,8 @@ fn deletion_effect(
         _ => (Action::Delete, None),
     };
     let (cause, why) = cause_name_and_text(dropped.cause, facts.object.id);
-    let span = RetentionSpan::of(&verdict).filter(|_| action == Action::Retain);
     let after_cause = detail.map(|it| format!("; {it}")).unwrap_or_default();
-    let effect = Effect {
+    Effect {
         action,
         cause,
         holds_data: facts.has_data(),
@@ -331,8 +264,7 @@ fn deletion_effect(
         },
         message: why + &after_cause,
         after_cause,
-    };
-    (effect, span)
+    }
 }
 
 /// The machine-readable name and the human-readable text of a cause.

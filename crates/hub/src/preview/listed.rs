@@ -1,6 +1,6 @@
 //! Lists from the API server as the source of a placement's observed state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -14,6 +14,7 @@ use windlass_api::eviction::{
     ClusterResourcePlacementEviction as Eviction,
 };
 use windlass_api::labels::placement_selector;
+use windlass_api::member::LeftData;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{
@@ -25,6 +26,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::planner::left_data;
 use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::{ObservedStateSource, unfinished_runs};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
@@ -171,6 +173,10 @@ impl ObservedStateSource for ListedStateSource {
         _: &ObservedState,
     ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>) {
         (self.clusters.clone(), None)
+    }
+
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData> {
+        left_data::of(placement, &self.clusters)
     }
 
     fn unreadable(&self) -> BTreeSet<String> {

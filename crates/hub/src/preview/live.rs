@@ -42,7 +42,6 @@ use crate::select::{
     Resources, SelectionCaller, content_awaiting_next_version, previously_selected_objects,
     to_select_error,
 };
-use crate::tool_deletions::predict_note;
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -82,8 +81,7 @@ pub async fn read(
     proposal: Proposal,
     sight: UserReadScope,
 ) -> Result<HubState, ApiError> {
-    let mut placement = proposal.placement;
-    predict_note(client, &mut placement).await?;
+    let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
     let mut source = ListedStateSource::default();
     if proposal.exists {

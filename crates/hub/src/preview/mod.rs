@@ -326,7 +326,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     let observed = &live.picture;
     let goal = DesiredPlacement::of(observed);
     let content = variants::snapshot_content(live, &goal.latest, selection);
-    let current = observed.active_bindings().filter(|binding| {
+    let current = observed.bindings.iter().filter(|binding| {
         let mut latest = binding.spec.clone();
         latest.resource_snapshot_name.clone_from(&goal.latest.name);
         observed.overrides.lists(&binding.spec).set(&mut latest);

@@ -24,7 +24,6 @@ use windlass_plan::planner::protection::holds_deselected;
 use windlass_plan::planner::{self, forecast};
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
-use windlass_render::data::is_only_retaining_data;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
@@ -283,11 +282,10 @@ impl Simulation {
         // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
         self.bindings.retain(|_, binding| {
             binding.metadata.deletion_timestamp.is_none()
-                || !is_only_retaining_data(binding)
-                    && self
-                        .observed
-                        .unreachable
-                        .contains(&binding.spec.target_cluster)
+                || self
+                    .observed
+                    .unreachable
+                    .contains(&binding.spec.target_cluster)
         });
         !plan.create.is_empty() || !plan.replace.is_empty() || !plan.delete.is_empty()
     }

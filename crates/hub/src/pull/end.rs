@@ -46,9 +46,7 @@ impl WorkTeardown<'_> {
         carried: &[Carried],
     ) -> Result<(), ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
-        self.leftover_record(carried)
-            .persist(pull, self.cluster)
-            .await?;
+        LeftoverRecord::update(pull, self.cluster, |it| self.record_kept(carried, it)).await?;
         let recorded = LeftoverRecord::read_for_cluster(caches, self.cluster);
         let may_return = matches!(self.cause, Cause::Deselected | Cause::Evicted);
         let permitted: HashSet<&ManifestId> = self.permits.iter().map(Permit::id).collect();
@@ -89,9 +87,8 @@ impl WorkTeardown<'_> {
         Ok(())
     }
 
-    /// The record of objects that stay. It is written first, because the object that keeps a Namespace may be deleted.
-    fn leftover_record(&self, carried: &[Carried]) -> LeftoverRecord {
-        let mut left = LeftoverRecord::default();
+    /// Records the objects that stay. That is written first, because the object that keeps a Namespace may be deleted.
+    fn record_kept(&self, carried: &[Carried], left: &mut LeftoverRecord) {
         for Carried {
             work, manifests, ..
         } in carried
@@ -108,7 +105,6 @@ impl WorkTeardown<'_> {
                 );
             }
         }
-        left
     }
 }
 

@@ -1,21 +1,24 @@
 //! Records objects that placements have left on a cluster with an agent. Such an object still belongs to the
 //! AppliedWork named after its Work, but no Work lists it. So the cluster's namespace on the hub records the names of
-//! those Works, and the Namespaces of the objects. Neither is ever deleted on the cluster after that.
+//! those Works, and the Namespaces of the objects. Neither is ever deleted on the cluster after that. It also records
+//! the data among the objects, for the cluster's status.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use kube::core::PartialObjectMetaExt;
+use windlass_api::member::LeftData;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_render::manifest::ManifestId;
 
 use super::deliver::Pull;
 use crate::caches::works::PullCaches;
 
 /// The names of the Works, and the Namespaces, in which objects were left on a cluster.
-#[derive(Default)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct LeftoverRecord(BTreeSet<String>);
 
 impl LeftoverRecord {
@@ -32,7 +35,12 @@ impl LeftoverRecord {
 
     fn parse(text: Option<&String>) -> Self {
         let entries = text.into_iter().flat_map(|text| text.split(','));
-        Self(entries.map(str::to_owned).collect())
+        Self(
+            entries
+                .filter(|it| !it.is_empty())
+                .map(str::to_owned)
+                .collect(),
+        )
     }
 
     pub(crate) fn has_work(&self, name: &str) -> bool {
@@ -50,26 +58,64 @@ impl LeftoverRecord {
             .extend(namespace.map(|name| format!("Namespace/{name}")));
     }
 
-    /// Adds these entries to the record of a cluster.
-    pub(crate) async fn persist(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
+    /// Adds the data that a placement leaves, and forgets that which is placed again or deleted.
+    pub(crate) fn set_data(
+        &mut self,
+        placement: &ObjectKey,
+        left: &[ManifestId],
+        no_longer_left: &[ManifestId],
+    ) {
+        let known = Vec::from_iter(left.iter().chain(no_longer_left).map(ToString::to_string));
+        self.0
+            .retain(|it| data_of(it).is_none_or(|(_, id)| known.iter().all(|it| it != id)));
+        self.0
+            .extend(left.iter().map(|id| format!("Data/{placement}={id}")));
+    }
+
+    /// The value for the cluster's status.
+    pub(crate) fn left_data(&self) -> Vec<LeftData> {
+        let mut all = BTreeMap::<String, BTreeSet<String>>::new();
+        for (placement, id) in self.0.iter().filter_map(|it| data_of(it)) {
+            all.entry(placement.to_owned())
+                .or_default()
+                .insert(id.to_owned());
+        }
+        LeftData::list(all)
+    }
+
+    /// Changes the record of a cluster. Returns whether that took a write.
+    pub(crate) async fn update(
+        pull: &Pull,
+        cluster: &str,
+        change: impl Fn(&mut Self),
+    ) -> Result<bool, ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
-        if self.0.is_subset(&Self::read_for_cluster(caches, cluster).0) {
-            return Ok(());
+        let cached = Self::read_for_cluster(caches, cluster);
+        let mut record = cached.clone();
+        change(&mut record);
+        if record == cached {
+            return Ok(false);
         }
         let Some(mut live) = writer
             .get::<Namespace>(None, &names::member_namespace(cluster))
             .await?
         else {
-            return Ok(());
+            return Ok(false);
         };
-        let known = Self::parse(live.annotations().get(keys::LEFT_ON_CLUSTER));
-        let all: Vec<&str> = known.0.union(&self.0).map(String::as_str).collect();
+        let mut record = Self::parse(live.annotations().get(keys::LEFT_ON_CLUSTER));
+        change(&mut record);
+        let text = Vec::from_iter(record.0).join(",");
         live.annotations_mut()
-            .insert(keys::LEFT_ON_CLUSTER.to_owned(), all.join(","));
+            .insert(keys::LEFT_ON_CLUSTER.to_owned(), text);
         let live = writer.replace(&live).await?;
         caches
             .namespaces
             .observe(live.metadata.into_response_partial());
-        Ok(())
+        Ok(true)
     }
+}
+
+/// The placement and the object, if an entry is about data.
+fn data_of(entry: &str) -> Option<(&str, &str)> {
+    entry.strip_prefix("Data/")?.split_once('=')
 }

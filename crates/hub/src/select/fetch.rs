@@ -91,8 +91,6 @@ struct FetchedObjectStoreState {
     entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<FetchedObject>>>,
     /// The last selected objects of each placement.
     held: HashMap<ObjectKey, Vec<Arc<FetchedObject>>>,
-    /// The UID of the snapshot that records which of those Argo CD or Flux manages.
-    recorded_on: HashMap<ObjectKey, String>,
 }
 
 enum ObjectFetchRequest<'a> {
@@ -163,7 +161,6 @@ impl FetchedObjectStore {
     /// Keeps the selected objects of a placement, and frees those that nobody selects any more.
     pub(super) fn set_selected(&self, placement: &ObjectKey, entries: Vec<Arc<FetchedObject>>) {
         let mut state = self.state.lock();
-        state.recorded_on.remove(placement);
         let old = if entries.is_empty() {
             state.held.remove(placement)
         } else {
@@ -236,21 +233,6 @@ impl FetchedObjectStore {
         let held = state.held.get(placement).into_iter().flatten();
         let written = held.filter_map(|it| it.manifest.as_ref().zip(it.tool_write));
         written.map(|(it, write)| (it.id.clone(), write)).collect()
-    }
-
-    pub(super) fn is_recorded_on(&self, placement: &ObjectKey, snapshot: &str) -> bool {
-        self.state
-            .lock()
-            .recorded_on
-            .get(placement)
-            .is_some_and(|it| it == snapshot)
-    }
-
-    pub(super) fn set_recorded_on(&self, placement: &ObjectKey, snapshot: String) {
-        self.state
-            .lock()
-            .recorded_on
-            .insert(placement.clone(), snapshot);
     }
 
     /// Drops `found`, and frees the fetched objects that no placement uses.

@@ -229,22 +229,6 @@ impl Resources {
         self.inner.store.tool_writes(placement)
     }
 
-    /// Their identifiers; none if they were recorded on the snapshot with this UID after the last selection.
-    pub(crate) fn unrecorded_managed_objects(
-        &self,
-        placement: &ObjectKey,
-        snapshot: &str,
-    ) -> Vec<ManifestId> {
-        match self.inner.store.is_recorded_on(placement, snapshot) {
-            true => Vec::new(),
-            false => self.tool_writes(placement).into_keys().collect(),
-        }
-    }
-
-    pub(crate) fn set_recorded_on(&self, placement: &ObjectKey, snapshot: String) {
-        self.inner.store.set_recorded_on(placement, snapshot);
-    }
-
     /// A placement's selection: the cached one, unless it may have changed. See [`Self::select`].
     pub(crate) async fn selected(
         &self,

@@ -5,7 +5,6 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::member::MemberCluster;
-use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
@@ -13,6 +12,7 @@ use windlass_plan::binding_status::first_status::period_of;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::protection::{is_protected, level};
+use windlass_plan::removal::has_disposable_data;
 use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
 use windlass_plan::restarts::restarts_on_config_change;
@@ -51,8 +51,7 @@ pub(super) fn affected_bindings(
         || allows_recreation(old) != allows_recreation(new)
         || restarts_on_config_change(old) != restarts_on_config_change(new)
         || skips_delete_hooks(old) != skips_delete_hooks(new)
-        || old.annotations().get(keys::DELETE_RETAINED)
-            != new.annotations().get(keys::DELETE_RETAINED)
+        || has_disposable_data(old) != has_disposable_data(new)
         || report_back::mode_of(old) != report_back::mode_of(new)
         || ignored(old) != ignored(new)
         || class_of(&**old) != class_of(&**new)

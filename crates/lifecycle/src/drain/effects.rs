@@ -3,7 +3,7 @@
 use futures::{StreamExt, TryStreamExt, stream};
 use kube::Client;
 use windlass_api::member::MemberCluster;
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::ApiError;
 use windlass_hub::preview::deletions::eviction::{JointEviction, PlacedObjects, SharedContainer};
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_render::deletion::is_crd;
@@ -88,7 +88,6 @@ impl ClusterContents {
             leaving: self.leaving.iter().map(|it| &it.1).collect(),
             staying: self.staying.iter().map(|it| &it.1).collect(),
             delivery: self.delivery,
-            now: clock::now(),
         }
     }
 

@@ -19,8 +19,7 @@ use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Unreadable};
-use windlass_plan::planner::retention;
-use windlass_render::data::{DataRecord, RemainingObjectsState, is_only_retaining_data};
+use windlass_render::data::DataRecord;
 use windlass_render::manifest::ManifestId;
 use windlass_rollout::resolve;
 use windlass_scheduler::tolerates;
@@ -49,14 +48,6 @@ impl DrainPlan {
             .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
         self.remaining
             .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
-    }
-
-    /// The app has left the cluster, so the drain only names what its binding retains.
-    fn add_retaining_binding(&mut self, binding: Binding) {
-        let bound = BoundPlacement::of(binding);
-        let why = retention::message(&[Arc::clone(&bound.binding)]).map(RemainingReason::Retains);
-        self.remaining
-            .extend(why.map(|why| RemainingPlacement::bound(bound, why)));
     }
 
     /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.
@@ -177,8 +168,7 @@ pub(crate) struct SharedWith {
 
 /// Whether a removal has ended, except for a Namespace or CRD in which another placement has objects.
 pub(crate) fn is_only_sharing(binding: &Binding) -> bool {
-    binding.metadata.deletion_timestamp.is_some()
-        && DataRecord::of(binding).remains == Some(RemainingObjectsState::Shared)
+    binding.metadata.deletion_timestamp.is_some() && DataRecord::of(binding).waits_for_placement
 }
 
 /// A placement that stays, and why.
@@ -204,8 +194,6 @@ pub(crate) enum RemainingReason {
     Shared(Box<SharedWith>),
     /// The placement is scheduled, but waits for an update run or for the end of a pause.
     NotDeployed,
-    /// The placement has left, except for the retained objects that this message names.
-    Retains(String),
     Failed(String),
     /// The placement or its binding can't be read, so it may have objects on the cluster.
     Unreadable(String),
@@ -213,7 +201,7 @@ pub(crate) enum RemainingReason {
 
 impl RemainingReason {
     pub(crate) const fn has_objects(&self) -> bool {
-        !matches!(self, Self::NotDeployed | Self::Retains(_))
+        !matches!(self, Self::NotDeployed)
     }
 
     /// Whether the drain succeeds although a placement stays for this reason.
@@ -222,7 +210,7 @@ impl RemainingReason {
             Self::Fixed => options.ignore_fixed,
             Self::Namespaced => options.ignore_namespaced,
             Self::Shared(shared) => shared.why.is_ignored(options),
-            Self::NotDeployed | Self::Retains(_) => true,
+            Self::NotDeployed => true,
             Self::ToleratesEverywhere | Self::Returned | Self::Failed(_) | Self::Unreadable(_) => {
                 false
             }
@@ -293,7 +281,7 @@ impl RemainingPlacement {
                 "is scheduled to {cluster}, but not deployed there: an update run, or the end of a pause, would \
                  deploy it; to prevent that, exclude {cluster} in its spec.policy"
             ),
-            RemainingReason::Failed(why) | RemainingReason::Retains(why) => line(why),
+            RemainingReason::Failed(why) => line(why),
             RemainingReason::Unreadable(why) => format!(
                 "can't be read, so it may stand for objects on {cluster}: {}",
                 line(why)
@@ -385,8 +373,7 @@ fn classify(
     }
 }
 
-/// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown. So are
-/// those that only retain objects.
+/// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown.
 async fn list_cluster_bindings(
     client: &Client,
     scope: Scope,
@@ -400,12 +387,6 @@ async fn list_cluster_bindings(
     found
         .objects
         .retain(|binding| binding.spec.target_cluster == cluster);
-    for binding in found
-        .objects
-        .extract_if(.., |binding| is_only_retaining_data(binding))
-    {
-        survey.add_retaining_binding(binding);
-    }
     Ok(found.objects)
 }
 

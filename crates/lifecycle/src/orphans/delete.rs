@@ -143,6 +143,7 @@ async fn remove(
         mode: RemovalMode::Placement,
         is_cluster_leaving: false,
         skips_delete_hooks: false,
+        deletes_data: false,
         late_hooks: None,
     }));
     let failure = |error: ApiError| Err(unanswered(&orphan.cluster, &error).into());

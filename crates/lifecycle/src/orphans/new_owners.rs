@@ -19,7 +19,6 @@ use windlass_plan::demand::{Reach, reach};
 use windlass_plan::owner::placement_of;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::works::names;
-use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
@@ -113,12 +112,11 @@ impl Wants for NewOwnerCandidates {
         let assess = |id| {
             // The placement and its snapshots are gone, and a person has asked for this very deletion.
             Assessment::from(HubFacts {
-                cause: Cause::PlacementDeleted,
+                cause: Cause::Purged,
                 wants: self.references_to(id),
                 is_kept: false,
                 keeps_inherited: false,
-                retention: DataRetention::Off,
-                is_deleted_on_hub: false,
+                deletes_data: true,
             })
         };
         ready(ids.iter().map(assess).collect()).boxed()

@@ -1,4 +1,4 @@
-//! The lists of objects that deleted placements have left for a successor.
+//! The lists of objects that placements have left, because they hold data or are needed by it.
 //!
 //! Each list is an AppliedWork that names its objects by UID, and owns none of them. It belongs to no placement, so
 //! `windlass orphans` finds it, and a successor of the same name is like any other.
@@ -10,13 +10,11 @@ use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
+use windlass_render::revision::version_of;
 
-use crate::client::works::AppliedWorkStore;
+use crate::client::works::{AppliedWorkStore, LEFT_SUFFIX};
 use crate::client::writer::MemberWriter;
-use crate::rules::inventory::{Inventory, id_of, inventory_of};
-
-/// No AppliedWork of a placement ends like this.
-const SUFFIX: &str = ".left";
+use crate::rules::inventory::{id_of, inventory_of};
 
 /// How the placement that has left an object had got it; none if no placement has left it.
 pub(crate) fn origin_if_left(works: &AppliedWorkStore, live: &DynamicObject) -> Option<Origin> {
@@ -41,7 +39,7 @@ impl LeftObjects<'_> {
         placement: &ObjectKey,
         entries: Vec<AppliedResourceMeta>,
     ) -> Result<(), ApiError> {
-        let name = format!("{}{SUFFIX}", from.name_any());
+        let name = format!("{}{LEFT_SUFFIX}", from.name_any());
         let lock = self.works.lock(&name);
         let _held = lock.lock().await;
         let list = if let Some(list) = self.works.read(&name).await? {
@@ -68,12 +66,38 @@ impl LeftObjects<'_> {
             .map(drop)
     }
 
-    /// Takes the objects off the lists that a placement has applied, and deletes the empty lists.
-    pub(crate) async fn forget_applied(&self, applied: &Inventory) -> Result<(), ApiError> {
+    /// Moves what a placement has left earlier to its AppliedWork, so that its removal deletes that, too.
+    pub(crate) async fn move_to_inventory(
+        &self,
+        work: AppliedWork,
+    ) -> Result<AppliedWork, ApiError> {
+        let name = format!("{}{LEFT_SUFFIX}", work.name_any());
+        let Some(list) = self.works.read(&name).await? else {
+            return Ok(work);
+        };
+        let (own, listed) = (inventory_of(&work), inventory_of(&list));
+        let earlier = listed
+            .entries()
+            .iter()
+            .filter(|it| own.get(&id_of(it)).is_none());
+        let all = own.entries().iter().chain(earlier).cloned().collect();
+        let work = self
+            .works
+            .put_status(&work, Some(all), version_of(&work))
+            .await?;
+        let moved = Vec::from_iter(listed.entries().iter().map(id_of));
+        self.forget(&name, &moved).await.map(|()| work)
+    }
+
+    /// Takes the objects off the lists that a placement has taken back, and deletes the empty lists.
+    pub(crate) async fn forget_taken(
+        &self,
+        is_taken: impl Fn(&ManifestId) -> bool,
+    ) -> Result<(), ApiError> {
         for list in self.works.lists_of_left_objects() {
             let listed = inventory_of(&list);
             let mut taken = Vec::from_iter(listed.entries().iter().map(id_of));
-            taken.retain(|id| applied.get(id).is_some_and(|it| it.uid.is_some()));
+            taken.retain(&is_taken);
             if !taken.is_empty() || listed.entries().is_empty() {
                 self.forget(&list.name_any(), &taken).await?;
             }

@@ -14,7 +14,9 @@ use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
 use windlass_render::deletion::{Contents, holds_data, is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::pods;
-use windlass_render::volumes::{CLAIM, DeletionCandidate, Owner, VOLUME, VolumeOrClaim, is_volume};
+use windlass_render::volumes::{
+    CLAIM, DeletionCandidate, Owner, VOLUME, VolumeOrClaim, claim_prefixes, is_claim_of, is_volume,
+};
 
 use crate::client::connection::{KnownOwners, MemberApiConnection};
 use crate::rules::marks::OWNER_KIND;
@@ -94,6 +96,27 @@ impl<'a> DeletionSurvey<'a> {
         let namespace = ManifestId::of_namespace(namespace);
         let facts = self.volumes_deleted_with(&namespace, live).await?;
         Ok(facts.has_bound_volumes())
+    }
+
+    /// The claims without an owner that an object has created, if it is a StatefulSet.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    pub(crate) async fn claims_of_set(
+        &self,
+        id: &ManifestId,
+        live: &DynamicObject,
+    ) -> Result<Vec<(VolumeOrClaim, DynamicObject)>, ApiError> {
+        if claim_prefixes(id, &live.data).next().is_none() {
+            return Ok(Vec::new());
+        }
+        let all =
+            none_if_refused(self.list(CLAIM, id.namespace.clone()).await)?.unwrap_or_default();
+        let all = all
+            .iter()
+            .filter_map(|it| Some((VolumeOrClaim::of(CLAIM, it)?, it)));
+        let own = all.filter(|(it, _)| it.owners.is_empty() && is_claim_of(id, &live.data, &it.id));
+        Ok(own.map(|(claim, live)| (claim, live.clone())).collect())
     }
 
     /// The claims and volumes that an object could own or contain.

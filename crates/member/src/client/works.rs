@@ -30,8 +30,10 @@ use crate::watch::placed::SYNC_TIMEOUT;
 
 /// Index of the AppliedWorks that KubeFleet's agent has for envelopes and parts: the name of their placement's first one.
 const BY_MAIN_WORK: &str = "main work";
-/// Index of the AppliedWorks that list what deleted placements have left. Its name is also its only value.
+/// Index of the AppliedWorks that list what placements have left. Its name is also its only value.
 const LEFT: &str = "left";
+/// The end of the names of those AppliedWorks. No AppliedWork of a placement ends like this.
+pub(crate) const LEFT_SUFFIX: &str = ".left";
 
 pub(crate) struct AppliedWorkStore {
     writer: MemberWriter,
@@ -72,6 +74,10 @@ impl AppliedWorkStore {
                 },
             ],
             on_change: Arc::new(move |change: &Change<AppliedWork>| {
+                // The cluster's status shows these lists, whoever has written them.
+                if change.key.name.ends_with(LEFT_SUFFIX) {
+                    return waker.handle_watch_event(&change.key.name, None);
+                }
                 if listed.can_skip_wakeup(change) {
                     return;
                 }

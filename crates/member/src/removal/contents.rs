@@ -1,4 +1,4 @@
-//! Finds out what would be deleted together with a Namespace or CustomResourceDefinition
+//! Finds out what would be deleted together with a Namespace or CustomResourceDefinition, and what uses a volume
 //! (docs/development/design.md#created-and-adopted-objects).
 
 use std::borrow::Cow;
@@ -16,32 +16,44 @@ use windlass_cluster::{ApiError, Discovery};
 use windlass_render::added::{self, is_controller_managed_kind};
 use windlass_render::deletion::{Contents, has_keep_mark};
 use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::Owner;
+use windlass_render::volumes::{CLAIM, Owner, VOLUME, may_be_stateful_set_claim};
 
 use crate::client::connection::{MemberApiConnection, served_kind};
+use crate::client::works::AppliedWorkStore;
 use crate::removal::task::{RemovalIntent, RemovalTask};
+use crate::removal::wants::Assessment;
 use crate::rules::marks::{OWNER_KIND, annotation, has_lost_its_work};
 use crate::rules::waves::{LAST, wave};
+use crate::watch::claims::core_kind;
 
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
 /// The AppliedWork that is about to delete a Namespace or CRD.
-#[derive(Clone, Copy)]
 pub(super) struct DeletingWork<'a> {
     pub work_uid: &'a str,
     pub inventory: &'a [AppliedResourceMeta],
     /// The placement stays on the cluster, so it still wants the objects that it owns.
     pub goes_on: bool,
-    /// The objects that it owns only until the end of a retention.
-    pub lingering: &'a [ManifestId],
+    /// The UIDs of the objects that other AppliedWorks list as left.
+    pub left_by_others: BTreeSet<String>,
+    /// A person has named the placement's data for deletion.
+    pub deletes_data: bool,
     /// The placement's programs may have created the objects of others
     /// ([`super::task::RemovalTask::may_leave_unowned_objects`]).
     pub leaves_traces: bool,
 }
 
 impl<'a> DeletingWork<'a> {
-    pub(super) fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
+    pub(super) fn new(
+        task: RemovalTask<'a>,
+        works: &AppliedWorkStore,
+        assessment: &Assessment,
+    ) -> Self {
+        let mut lists = works.lists_of_left_objects();
+        lists.retain(|it| it.metadata.uid != task.work.metadata.uid);
+        let statuses = lists.iter().filter_map(|it| it.status.as_ref());
+        let left = statuses.flat_map(|it| it.applied_resources.iter().flatten());
         let status = task.work.status.as_ref();
         Self {
             work_uid: task.work_uid(),
@@ -49,7 +61,8 @@ impl<'a> DeletingWork<'a> {
                 .and_then(|it| it.applied_resources.as_deref())
                 .unwrap_or_default(),
             goes_on: matches!(task.intent, RemovalIntent::Pruned(..)),
-            lingering,
+            left_by_others: left.filter_map(|it| it.uid.clone()).collect(),
+            deletes_data: assessment.facts.deletes_data,
             leaves_traces: task.may_leave_unowned_objects(),
         }
     }
@@ -85,7 +98,7 @@ pub(super) struct ContainedObjects {
 
 /// Weighs the objects in one Namespace or CRD.
 struct ContentClassifier<'a> {
-    asking: DeletingWork<'a>,
+    asking: &'a DeletingWork<'a>,
     /// The container may be deleted with the objects of others, except those of other placements.
     may_cascade: bool,
     /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
@@ -96,13 +109,12 @@ struct ContentClassifier<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum BlockingLevel {
     Nothing,
-    Retained,
     Foreign,
     Placed,
     Staying,
 }
 
-/// The contents of a Namespace or CRD.
+/// The contents of a Namespace, CRD or volume.
 ///
 /// # Errors
 /// The contents are unknown. Then nothing may be deleted (docs/development/design.md#no-deletion-in-doubt).
@@ -110,9 +122,12 @@ pub(super) async fn contents_of(
     connection: &MemberApiConnection,
     id: &ManifestId,
     live: &DynamicObject,
-    asking: DeletingWork<'_>,
+    asking: &DeletingWork<'_>,
     changes: &DryRunChanges,
 ) -> Result<ContainedObjects, ApiError> {
+    if id.kind == VOLUME {
+        return claim_of_volume(connection, live, changes).await;
+    }
     let may_cascade = annotation(live, keys::ALLOW_CASCADE) == Some("true");
     let client = connection.writer.client();
     let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
@@ -144,7 +159,7 @@ pub(super) async fn contents_of(
             };
             let weight = asker.classify_object(&kind.kind, object);
             let (heaviest, name, needs_controller) = &mut *found.lock();
-            *needs_controller |= weight > BlockingLevel::Retained && waits_for_controller(object);
+            *needs_controller |= weight > BlockingLevel::Nothing && waits_for_controller(object);
             if Some(weight) > *heaviest {
                 *heaviest = Some(weight);
                 *name = format!("{} {}", kind.kind, qualified_name(object, namespace));
@@ -171,12 +186,44 @@ pub(super) async fn contents_of(
     })
 }
 
+/// A volume can't go while its claim stays. A removal has dealt with the claims that it deletes before it gets here.
+async fn claim_of_volume(
+    connection: &MemberApiConnection,
+    volume: &DynamicObject,
+    changes: &DryRunChanges,
+) -> Result<ContainedObjects, ApiError> {
+    let text = |field: &str| volume.data["spec"]["claimRef"][field].as_str();
+    let mut stays = false;
+    if let Some((namespace, name)) = text("namespace").zip(text("name")) {
+        let api = dynamic_api(connection.writer.client(), &core_kind(CLAIM), namespace);
+        let claim = api
+            .get_metadata_opt(name)
+            .await
+            .map_err(ApiError::from_kube)?;
+        // One with an owner goes when the garbage collector gets to it.
+        stays = claim
+            .as_ref()
+            .and_then(|it| changes.apply(it))
+            .is_some_and(|it| {
+                let mut owners = it.owner_references().iter();
+                it.metadata.deletion_timestamp.is_none() && owners.all(|it| it.kind == OWNER_KIND)
+            });
+    }
+    Ok(ContainedObjects {
+        contents: if stays {
+            Contents::Staying
+        } else {
+            Contents::Nothing
+        },
+        ..ContainedObjects::default()
+    })
+}
+
 impl BlockingLevel {
     /// The contents if the object with this name weighs most.
     fn into_contents(self, name: String) -> Contents {
         match self {
             Self::Nothing => Contents::Nothing,
-            Self::Retained => Contents::Retained(name),
             Self::Foreign => Contents::Foreign(name),
             Self::Placed => Contents::Placed(name),
             Self::Staying => Contents::Staying,
@@ -193,12 +240,7 @@ impl ContentClassifier<'_> {
         if owners.iter().any(|owner| owner.uid == self.asking.work_uid)
             || is_disowned && self.asking.inventory.iter().any(is_listed)
         {
-            let lingers = self.asking.lingering.iter().any(|id| {
-                id.kind == kind
-                    && id.namespace == object.metadata.namespace
-                    && Some(&id.name) == object.metadata.name.as_ref()
-            });
-            return if self.asking.goes_on && is_alive && !lingers {
+            return if self.asking.goes_on && is_alive {
                 BlockingLevel::Staying
             } else {
                 BlockingLevel::Nothing
@@ -213,34 +255,29 @@ impl ContentClassifier<'_> {
         let is_owned_outside = added::classify_auto_created(kind, &object.metadata).is_none()
             && !owners.iter().all(|it| is_inside(&it.api_version, &it.kind));
         let is_kept = has_keep_mark(&object.metadata);
-        if is_alive && is_kept && (is_placed || is_owned_outside || owners.is_empty()) {
+        let is_left = object
+            .uid()
+            .is_some_and(|it| self.asking.left_by_others.contains(&it));
+        // Its data is gone or named: otherwise the Namespace would have stayed for it.
+        let is_going_claim = kind == CLAIM && !is_alive
+            || self.asking.deletes_data
+                && owners.is_empty()
+                && may_be_stateful_set_claim(kind, &object.name_any());
+        if is_alive && (is_left || is_kept && (is_placed || is_owned_outside || owners.is_empty()))
+        {
             BlockingLevel::Staying
         } else if !is_placed && !is_owned_outside && !is_somebodys_own(kind, object) {
             BlockingLevel::Nothing
-        } else if is_placed && is_alive && object.annotations().contains_key(keys::RETAINED_SINCE) {
-            BlockingLevel::Retained
         } else if is_placed {
             BlockingLevel::Placed
-        } else if self.may_cascade {
+        } else if self.may_cascade || is_going_claim {
             BlockingLevel::Nothing
-        } else if is_alive
-            && owners.is_empty()
-            && may_be_stateful_set_claim(kind, &object.name_any())
-        {
+        } else if owners.is_empty() && may_be_stateful_set_claim(kind, &object.name_any()) {
             BlockingLevel::Staying
         } else {
             BlockingLevel::Foreign
         }
     }
-}
-
-/// Whether a StatefulSet may have created an object. Only its name shows that, TEMPLATE-SET-ORDINAL, because the
-/// StatefulSet may be long gone. A wrong yes does no harm: the Namespace stays either way.
-fn may_be_stateful_set_claim(kind: &str, name: &str) -> bool {
-    let parts = name
-        .rsplit_once('-')
-        .filter(|_| kind == "PersistentVolumeClaim");
-    parts.is_some_and(|(rest, ordinal)| rest.contains('-') && ordinal.parse::<u32>().is_ok())
 }
 
 /// The kinds that a namespace can contain.
@@ -369,7 +406,7 @@ mod tests {
 
     #[test]
     fn foreign_and_kept_objects_block_namespace_deletion() {
-        use BlockingLevel::{Foreign, Nothing, Placed, Retained, Staying};
+        use BlockingLevel::{Foreign, Nothing, Placed, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
@@ -400,12 +437,12 @@ mod tests {
             (claim, "data-web-0", owned("apps/v1", "StatefulSet", "s"), [Nothing; 3]),
             (claim, "data", owned("example.com/v1", "Cluster", "c"), [Foreign, Nothing, Foreign]),
             (claim, "data", kept, [Staying; 3]),
+            (claim, "data", json!({"uid": "left"}), [Staying; 3]),
+            (claim, "data", going(json!({})), [Nothing; 3]),
             ("ConfigMap", "ours", owned("g/v1", OWNER_KIND, "us"), [Nothing, Nothing, Staying]),
             ("ConfigMap", "theirs", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
             ("ConfigMap", "ours", going(ours), [Nothing; 3]),
-            (claim, "theirs", marked(theirs.clone(), keys::KEEP), [Staying; 3]),
-            (claim, "theirs", marked(theirs.clone(), keys::RETAINED_SINCE), [Retained; 3]),
-            (claim, "theirs", going(marked(theirs, keys::RETAINED_SINCE)), [Placed; 3]),
+            (claim, "theirs", marked(theirs, keys::KEEP), [Staying; 3]),
             (claim, "data", marked(owned("example.com/v1", "Cluster", "c"), keys::KEEP), [Staying; 3]),
             ("Pod", "web-1", owned("apps/v1", "ReplicaSet", "r"), [Nothing; 3]),
         ];
@@ -417,12 +454,13 @@ mod tests {
                     let inside = ["StatefulSet", "ReplicaSet"]
                         .map(|kind| ("apps".to_owned(), kind.to_owned()));
                     ContentClassifier {
-                        asking: DeletingWork {
+                        asking: &DeletingWork {
                             leaves_traces: false,
                             work_uid: "us",
                             inventory: &[],
                             goes_on,
-                            lingering: &[],
+                            left_by_others: ["left".to_owned()].into(),
+                            deletes_data: false,
                         },
                         may_cascade,
                         inside: inside.into(),

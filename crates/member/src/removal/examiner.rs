@@ -3,17 +3,18 @@
 use kube::core::DynamicObject;
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, Origin};
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::ApiError;
 use windlass_render::chart_crds::is_minimum;
-use windlass_render::data::DataRetention;
+use windlass_render::data::AffectedVolumes;
 use windlass_render::deletion::facts::{
     DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
 };
 use windlass_render::deletion::{
-    Cause, Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
+    Cause, Contents, Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
 };
 use windlass_render::manifest::{ManifestId, is_own};
 use windlass_render::revision::{Record, text_of};
+use windlass_render::volumes::VolumeOrClaim;
 
 use crate::client::survey::DeletionSurvey;
 use crate::removal::ownership_transfer::InventoryObject;
@@ -29,7 +30,7 @@ pub(super) struct RemovalCandidate<'a> {
     pub object: InventoryObject<'a>,
     pub id: ManifestId,
     pub has_dependents: bool,
-    pub serves_retained: bool,
+    pub serves_left: bool,
 }
 
 impl<'a> RemovalCandidate<'a> {
@@ -39,9 +40,16 @@ impl<'a> RemovalCandidate<'a> {
             id: id_of(object.entry),
             object,
             has_dependents: false,
-            serves_retained: false,
+            serves_left: false,
         }
     }
+}
+
+/// A claim that a StatefulSet has created. No inventory lists it.
+pub(super) struct SetClaim {
+    pub id: ManifestId,
+    pub uid: String,
+    pub verdict: Verdict,
 }
 
 /// Who owns the object of an entry in the AppliedWork with this UID.
@@ -105,8 +113,7 @@ impl DeletionExaminer<'_> {
             rollout: successor.map_or(Rollout::Available, |it| it.rollout),
             may_go_first: successor.is_some_and(|it| it.first.contains(&found.id)),
             has_dependents: found.has_dependents,
-            serves_retained: found.serves_retained,
-            now: clock::now(),
+            serves_left: found.serves_left,
         }
     }
 
@@ -125,12 +132,40 @@ impl DeletionExaminer<'_> {
         }
     }
 
+    /// Decides about the claims that a StatefulSet has created, and that Kubernetes would keep. `assessment` is that of
+    /// the StatefulSet, which is about to be deleted.
+    pub(super) async fn claims_of_set(
+        &self,
+        set: &RemovalCandidate<'_>,
+        wants: &dyn Wants,
+        assessment: &Assessment,
+    ) -> Result<Vec<SetClaim>, ApiError> {
+        let claims = self.survey.claims_of_set(&set.id, &set.object.live).await?;
+        let decide = |(claim, live): (VolumeOrClaim, DynamicObject)| {
+            let volumes = match claim.is_bound {
+                true => AffectedVolumes::Bound,
+                false => AffectedVolumes::Unbound,
+            };
+            let survey = SurveyFacts::without_survey(volumes, Contents::Nothing);
+            let verdict = decide_deletion(&DeletionFacts {
+                object: ObjectFacts::of(&claim.id, &as_json(&live)),
+                owners: OwnerFacts::ASSUMED,
+                rollout: Rollout::Available,
+                ..self.deletion_facts(set, wants, assessment, &survey)
+            });
+            let (id, uid) = (claim.id, claim.uid);
+            SetClaim { id, uid, verdict }
+        };
+        Ok(claims.into_iter().map(decide).collect())
+    }
+
     /// The marks of an orphaned object: that it is kept, which also keeps its Namespace, and what its placement needs
     /// to take it back.
     pub(crate) fn release_marks(
         &self,
         found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
+        verdict: &Verdict,
     ) -> ReleaseMarks {
         let (work, intent) = (self.task.work, self.task.intent);
         let mut marks = ReleaseMarks::default();
@@ -152,14 +187,13 @@ impl DeletionExaminer<'_> {
         let Some(revision) = record.revision.filter(|_| may_return) else {
             return marks;
         };
-        let is_left = matches!(intent, RemovalIntent::Left);
-        // The app goes on elsewhere: on another cluster, or under the successor of a placement that a tool has deleted.
-        let is_moved = assessment.is_some_and(|it| it.facts.retention == DataRetention::Unlimited);
+        // A placement of any name may go on with the object.
+        let is_listed = *verdict == Verdict::Leave;
+        let is_left = is_listed || matches!(intent, RemovalIntent::Left);
         let is_creator = found.object.entry.origin != Some(Origin::Adopted)
             && (is_left
                 || is_marked
                 || must_be_marked
-                || is_moved
                 || is_dropped_crd
                 || is_container(&found.id));
         if is_creator {
@@ -167,7 +201,7 @@ impl DeletionExaminer<'_> {
                 .annotations
                 .push((keys::CREATED_BY.to_owned(), revision.placement_uid.clone()));
         }
-        if !is_moved
+        if !is_listed
             && assessment
                 .is_some_and(|it| matches!(it.facts.cause, Cause::PlacementDeleted | Cause::Purged))
         {
@@ -175,7 +209,7 @@ impl DeletionExaminer<'_> {
         }
         marks.version = text_of(work).map(str::to_owned);
         marks.work = work.metadata.name.clone().unwrap_or_default();
-        if is_left || is_moved {
+        if is_left {
             let entries = work
                 .status
                 .iter()
@@ -183,10 +217,10 @@ impl DeletionExaminer<'_> {
             marks
                 .kinds
                 .extend(entries.map(|it| ReleasedKind::of(&id_of(it))));
-            // An earlier step of the move may have released the claims.
+            // An earlier step of the removal may have released the claims.
             marks
                 .kinds
-                .extend(is_moved.then(ReleasedKind::volume_claim));
+                .extend(is_listed.then(ReleasedKind::volume_claim));
             marks.released_by = is_creator.then_some(revision.placement_uid);
         }
         marks

@@ -23,7 +23,7 @@ pub(crate) enum WorkloadRemovalForecast {
     Deleted,
     /// A workload stays for now, because it is protected, or its placement wants it again.
     Held,
-    /// A workload is handed over, orphaned or retained, or its data stays for a successor.
+    /// A workload is handed over, orphaned or left, or data stays beside it.
     Stays,
     /// The hub has not decided yet.
     Unknown,
@@ -77,8 +77,7 @@ pub(crate) async fn forecast_workload_removal(
     }
     let mut forecast = WorkloadRemovalForecast::Deleted;
     for ((object, surveyed), assessment) in found.iter().zip(&assessments) {
-        let hub = assessment.to_hub_facts(wants.placement());
-        if hub.is_deleted_by_tool() && survey.has_data_beside(&object.object.live).await? {
+        if !assessment.facts.deletes_data && survey.has_data_beside(&object.object.live).await? {
             return Ok(WorkloadRemovalForecast::Stays);
         }
         forecast = forecast.max(match examiner.verdict(object, Some(assessment), surveyed) {

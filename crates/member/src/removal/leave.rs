@@ -1,8 +1,9 @@
-//! The last step of a removal that leaves objects for a successor: lists them on the cluster, and then releases them.
+//! The last step of a removal or a pruning that leaves objects: lists them on the cluster, and then releases them.
 
 use kube::ResourceExt;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
+use windlass_render::deletion::Verdict;
 
 use crate::client::left_objects::LeftObjects;
 use crate::client::survey::DeletionSurvey;
@@ -11,18 +12,17 @@ use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::remover::Remover;
 use crate::removal::task::RemovalTask;
 use crate::removal::wants::Wants;
-use crate::rules::inventory::Inventory;
 
 /// Safe to repeat, because the placement's AppliedWork lists the objects until all are released.
-pub(super) async fn leave_for_successor(
+pub(crate) async fn leave_for_successor(
     remover: Remover<'_>,
     task: RemovalTask<'_>,
     wants: &dyn Wants,
-    left: &Inventory,
+    left: &[AppliedResourceMeta],
 ) -> Result<(), ApiError> {
     let (connection, works) = (remover.connection, remover.works);
     let (mut found, mut entries) = (Vec::new(), Vec::new());
-    for entry in left.entries() {
+    for entry in left {
         if let Some((kind, live)) = connection.read_entry_object(entry).await?
             && remover.is_placed_object(entry, &live, task)
         {
@@ -48,7 +48,7 @@ pub(super) async fn leave_for_successor(
     let examiner = DeletionExaminer { survey, task };
     for (candidate, assessment) in found.iter().zip(&assessments) {
         let (id, object) = (&candidate.id, &candidate.object);
-        let marks = examiner.release_marks(candidate, Some(assessment));
+        let marks = examiner.release_marks(candidate, Some(assessment), &Verdict::Leave);
         let released = marks.released(&object.live, task.work_uid());
         if released != object.live {
             writer.replace_dyn(&object.kind, &released).await?;

@@ -4,7 +4,7 @@ pub mod contents;
 pub(crate) mod examiner;
 pub(crate) mod forecast;
 pub(crate) mod late_hooks;
-mod leave;
+pub(crate) mod leave;
 mod operators;
 mod order;
 pub(crate) mod ownership_transfer;

@@ -1,12 +1,13 @@
-//! Finds the operator of a custom resource that a rollback spares. The version's other workloads must still go, so only
-//! one counts that came with the resource's CRD, and with the right to change resources of that API group.
+//! Finds the operator of a custom resource that is left, because it holds data. The app's other workloads must still
+//! go, so only one counts that has the right to change resources of that API group.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use serde_json::Value;
 use windlass_render::deletion::{is_crd, is_pod_dependency};
 use windlass_render::manifest::ManifestId;
 use windlass_render::pods::{items, pod_depends_on};
+use windlass_status::health::is_custom;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
@@ -61,21 +62,19 @@ fn defined_group(id: &ManifestId) -> Option<&str> {
     is_crd(id).then_some(group)
 }
 
-/// The API groups that have a spared resource and a dropped CRD.
-pub(super) fn spared_groups<'a>(spared: &[ManifestId], dropped: &'a [ManifestId]) -> Vec<&'a str> {
-    let groups = dropped.iter().filter_map(defined_group);
-    groups
-        .filter(|group| spared.iter().any(|it| it.group == *group))
-        .collect()
+/// The API group of a custom resource, or the one that a CRD defines.
+pub(super) fn custom_group(id: &ManifestId) -> Option<&str> {
+    defined_group(id).or_else(|| is_custom(&id.group).then_some(&id.group))
 }
 
 /// The operators of these API groups, with their rights, configuration, Services and CRDs.
 pub(super) fn operator_objects(
-    groups: &[&str],
+    groups: &BTreeSet<String>,
     candidates: &[OperatorCandidate],
     dropped: &[ManifestId],
 ) -> HashSet<ManifestId> {
-    let covers = |rule: &Value, group: &str| items(&rule["apiGroups"]).any(|it| it == group);
+    let covers =
+        |rule: &Value, group: &str| items(&rule["apiGroups"]).any(|it| it == group || it == "*");
     let operates = |rule: &Value| {
         groups.iter().any(|group| covers(rule, group))
             && items(&rule["verbs"]).any(|it| it == "update" || it == "patch" || it == "*")
@@ -89,12 +88,15 @@ pub(super) fn operator_objects(
         let is_granted = |role: &&OperatorCandidate| bindings.iter().any(|it| it.grants(&role.id));
         let roles: Vec<_> = candidates.iter().filter(is_granted).collect();
         let rules = || roles.iter().flat_map(|it| items(&it.object["rules"]));
-        if !rules().any(operates) {
+        let is_admin = bindings
+            .iter()
+            .any(|it| it.object["roleRef"]["name"] == "cluster-admin");
+        if !is_admin && !rules().any(operates) {
             continue;
         }
         let is_used = |id: &&ManifestId| match defined_group(id) {
             // An operator may not start without all kinds that it watches.
-            Some(group) => rules().any(|rule| covers(rule, group)),
+            Some(group) => is_admin || rules().any(|rule| covers(rule, group)),
             None => {
                 is_pod_dependency(id)
                     && id.namespace == workload.id.namespace

@@ -146,8 +146,7 @@ impl RemovalBarrier {
         need: DependencyNeed,
     ) -> DependencyNeed {
         match (stage, need) {
-            (_, DependencyNeed::Later) if self.may_finalize => need,
-            (_, DependencyNeed::Later) | (RemovalStage::Rest(_), _) => DependencyNeed::Nothing,
+            (RemovalStage::Rest(_), _) => DependencyNeed::Nothing,
             (RemovalStage::Resources, DependencyNeed::Nothing) => need,
             (RemovalStage::Resources, _) => DependencyNeed::Everything,
             _ if self.limit == DependencyNeed::Nothing => DependencyNeed::Nothing,
@@ -161,10 +160,9 @@ impl RemovalBarrier {
             || self.need == DependencyNeed::Workloads && !can_block_other_objects(id)
     }
 
-    /// Whether an object must wait until retained objects are gone.
-    pub(crate) fn blocks_during_retention(&self, id: &ManifestId) -> bool {
-        self.need == DependencyNeed::Later
-            && (self.limit == DependencyNeed::Everything || !can_block_other_objects(id))
+    /// Whether the objects may include an operator.
+    pub(crate) const fn may_have_operator(&self) -> bool {
+        self.may_finalize
     }
 }
 

@@ -1,7 +1,7 @@
 //! A dry run of a placement's removal. It gathers the facts with the removal's own code, and records each change in
 //! memory, because the verdict about a Namespace or CRD depends on what is left in it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
@@ -11,7 +11,7 @@ use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::facts::{DeletionFacts, SurveyFacts};
-use windlass_render::deletion::{Contents, Hold, Verdict, decide_deletion, is_container, is_crd};
+use windlass_render::deletion::{Contents, Hold, Verdict, decide_deletion, has_contents};
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::Record;
 
@@ -81,17 +81,20 @@ pub(crate) async fn preview_removal(
     let ids = Vec::from_iter(inventory.entries().iter().map(id_of));
     let assessed = inventory.entries().iter().zip(wants.assess(&ids).await);
     let mut assessed = Vec::from_iter(assessed.enumerate());
-    // CRDs and then Namespaces come after what may be in them.
-    assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_crd(&ids[*at])));
+    // Volumes, CRDs and then Namespaces come after what may be in them.
+    assessed.stable_sort_by_key(|(at, _)| (has_contents(&ids[*at]), ids[*at].kind == "Namespace"));
     let mut all = BTreeMap::new();
     for (at, (entry, assessment)) in assessed {
-        let (id, action) = (
-            id_of(entry),
-            previewer.preview_entry(entry, &assessment).await?,
-        );
-        all.insert(at, RemovalPreview { id, action });
+        let (id, mut claims) = (id_of(entry), Vec::new());
+        let action = previewer
+            .preview_entry(entry, &assessment, &mut claims)
+            .await?;
+        claims.insert(0, RemovalPreview { id, action });
+        all.insert(at, claims);
     }
-    Ok(all.into_values().collect())
+    let mut seen = BTreeSet::new();
+    let all = all.into_values().flatten();
+    Ok(all.filter(|it| seen.insert(it.id.any_version())).collect())
 }
 
 struct RemovalPreviewer<'a> {
@@ -104,10 +107,12 @@ struct RemovalPreviewer<'a> {
 }
 
 impl RemovalPreviewer<'_> {
+    /// Adds the claims that are deleted with the object, and have no entry, to `claims`.
     async fn preview_entry(
         &mut self,
         entry: &AppliedResourceMeta,
         assessment: &Assessment,
+        claims: &mut Vec<RemovalPreview>,
     ) -> Result<RemovalAction, ApiError> {
         let Some((kind, live)) = self.remover.connection.read_entry_object(entry).await? else {
             return Ok(RemovalAction::Gone);
@@ -128,7 +133,7 @@ impl RemovalPreviewer<'_> {
         let mut facts =
             self.examiner
                 .deletion_facts(&found, self.wants, assessment, &SurveyFacts::UNKNOWN);
-        let action = match self.gather_facts(&found, &mut facts).await {
+        let action = match self.gather_facts(&found, assessment, &mut facts).await {
             Ok(()) => self.action_for(&facts),
             Err(error) if error.is_outage() => return Err(error),
             // The removal goes on with the other objects. What this one holds is unknown.
@@ -137,6 +142,24 @@ impl RemovalPreviewer<'_> {
                 holds_data: true,
             },
         };
+        if matches!(action, RemovalAction::Delete { .. }) {
+            let mut going = facts.survey.claims.clone();
+            for claim in self
+                .examiner
+                .claims_of_set(&found, self.wants, assessment)
+                .await?
+            {
+                if let Verdict::Delete(permit) = claim.verdict {
+                    going.push((claim.id, permit.uid().unwrap_or_default().to_owned()));
+                }
+            }
+            for (id, uid) in going {
+                if self.changes.0.insert(uid, None).is_none() {
+                    let action = RemovalAction::Delete { holds_data: true };
+                    claims.push(RemovalPreview { id, action });
+                }
+            }
+        }
         self.record_simulated_change(found, assessment, &action);
         Ok(action)
     }
@@ -145,6 +168,7 @@ impl RemovalPreviewer<'_> {
     async fn gather_facts(
         &self,
         found: &RemovalCandidate<'_>,
+        assessment: &Assessment,
         facts: &mut DeletionFacts<'_>,
     ) -> Result<(), ApiError> {
         // A terminating object needs no survey for its verdict, but for the warning about its data.
@@ -156,8 +180,8 @@ impl RemovalPreviewer<'_> {
         }
         if decide_deletion(facts) == Verdict::Inspect {
             let (connection, live) = (self.remover.connection, &found.object.live);
-            let asking = DeletingWork::new(self.examiner.task, &[]);
-            let inside = contents_of(connection, &found.id, live, asking, &self.changes).await?;
+            let asking = DeletingWork::new(self.examiner.task, self.remover.works, assessment);
+            let inside = contents_of(connection, &found.id, live, &asking, &self.changes).await?;
             facts.survey.contents = inside.contents;
         }
         Ok(())
@@ -189,7 +213,9 @@ impl RemovalPreviewer<'_> {
         assessment: &Assessment,
         action: &RemovalAction,
     ) {
-        let marks = self.examiner.release_marks(&found, Some(assessment));
+        let marks = self
+            .examiner
+            .release_marks(&found, Some(assessment), &Verdict::Release);
         let mut live = found.object.live;
         release(&mut live, self.examiner.task.work_uid());
         let uid = live.uid().unwrap_or_default();

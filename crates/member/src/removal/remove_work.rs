@@ -14,6 +14,7 @@ use windlass_render::revision::{Record, version_of};
 use windlass_render::sync::{Findings, Report, State};
 
 use crate::client::connection::MemberApiConnection;
+use crate::client::left_objects::LeftObjects;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::late_hooks::advise_skipped_hooks;
@@ -141,8 +142,13 @@ impl WorkRemover<'_> {
         wants: &dyn Wants,
         findings: &mut Findings,
     ) -> Result<Report, ApiError> {
+        let (writer, works) = (&self.connection.writer, self.works);
+        let work = match removal.deletes_data {
+            true => Box::pin(LeftObjects { writer, works }.move_to_inventory(work)).await?,
+            false => work,
+        };
         let name = &work.name_any();
-        // A retention may take days, and no sync ends the search for the causes of a deleted workload.
+        // No sync ends the search for the causes of a deleted workload.
         self.watchers.causes.forget_work(name);
         let inventory = inventory_of(&work);
         self.watch_inventory_kinds(name, &inventory).await?;
@@ -155,13 +161,13 @@ impl WorkRemover<'_> {
         if !removed.waits.is_empty() {
             findings.data = Some(DataReport {
                 holdings: None,
-                dropped: removed.retention_report(true),
+                waits_for_placement: removed.waits_for_placement(),
             });
             if removed.progress == Progress::Blocked {
                 advise_skipped_hooks(&work, &left, removal, &mut removed.waits);
             }
             if !removed.gone.is_empty() {
-                // What is left, such as retained data, is no complete version.
+                // What is left is no complete version.
                 let mut version = version_of(&work);
                 if let Some(version) = version.as_mut().filter(|it| it.revision.is_some()) {
                     version.digest = None;
@@ -174,7 +180,13 @@ impl WorkRemover<'_> {
             return Ok(removed.progress.report(removed.waits, removed.retry));
         }
         if !removed.left.is_empty() {
-            Box::pin(leave_for_successor(self.remover, task, wants, &left)).await?;
+            Box::pin(leave_for_successor(
+                self.remover,
+                task,
+                wants,
+                left.entries(),
+            ))
+            .await?;
             left = Inventory::default();
         }
         self.delete_applied_work(&work, &left).await?;

@@ -1,6 +1,6 @@
 //! Removes placed objects, stage by stage ([`super::order`]), and sums up what the removal waits for.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -8,7 +8,6 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{AppliedResourceMeta, RemovalMode};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::data::{DroppedObjects, RemainingObjectsState, RetainedObject};
 use windlass_render::deletion::{Hold, contains, is_container, is_crd};
 use windlass_render::hooks::late::LateHooks;
 use windlass_render::manifest::{ManifestId, Problem};
@@ -18,7 +17,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
-use crate::removal::operators::{OperatorCandidate, operator_objects, spared_groups};
+use crate::removal::operators::{OperatorCandidate, custom_group, operator_objects};
 use crate::removal::order::{
     ObjectsWithFinalizers, RemovalBarrier, RemovalStage, has_controller_finalizer,
 };
@@ -47,6 +46,8 @@ pub struct Removal {
     pub is_cluster_leaving: bool,
     /// A user has told the removal to run no hooks.
     pub skips_delete_hooks: bool,
+    /// A person has named the placement's data for deletion, so what it has left earlier goes, too.
+    pub deletes_data: bool,
     /// The `pre-delete` hooks of a deleted Addon, if the cluster's version lacks them.
     pub late_hooks: Option<LateHooks>,
 }
@@ -101,13 +102,10 @@ pub(crate) struct RemovalProgress {
     pub released: usize,
     /// Objects that stay for a successor, and are not released yet.
     pub left: Vec<ManifestId>,
-    retained: Vec<RetainedObject>,
-    /// The objects that wait only for the end of a retention.
-    lingering: Vec<ManifestId>,
-    /// The objects that a rollback leaves, because they hold data.
-    spared: Vec<ManifestId>,
+    /// The API groups whose operators stay with the left objects.
+    operated: BTreeSet<String>,
     waits_for_placement: bool,
-    /// Whether an object could not be decided, so that `retained` may lack it.
+    /// Whether an object could not be decided, so that `waits_for_placement` is unknown.
     is_incomplete: bool,
 }
 
@@ -129,26 +127,9 @@ impl RemovalProgress {
         }
     }
 
-    /// What is retained; none if that is unknown. `leaves`: the placement leaves the cluster.
-    pub(crate) fn retention_report(&self, leaves: bool) -> Option<DroppedObjects> {
-        let remains = match self.has_non_retention_waits() {
-            false => (!self.lingering.is_empty()).then_some(RemainingObjectsState::Retained),
-            true => self
-                .waits_for_placement
-                .then_some(RemainingObjectsState::Shared),
-        };
-        let remains = remains.filter(|_| leaves);
-        (!self.is_incomplete).then(|| DroppedObjects::new(self.retained.clone(), remains))
-    }
-
-    /// Whether the removal waits for something other than the end of a retention.
-    fn has_non_retention_waits(&self) -> bool {
-        self.waits.len() > self.lingering.len()
-    }
-
-    /// Whether an object is still on its way out. Namespaces and CRDs wait for that.
-    fn has_pending_deletions(&self) -> bool {
-        self.waits.len() > self.lingering.len() + self.spared.len()
+    /// Whether the removal waits for another placement's objects; none if that is unknown.
+    pub(crate) fn waits_for_placement(&self) -> Option<bool> {
+        (!self.is_incomplete).then_some(self.waits_for_placement)
     }
 
     fn record_wait(&mut self, what: String, retry: Option<Duration>, progress: Progress) {
@@ -157,13 +138,6 @@ impl RemovalProgress {
             self.progress = progress;
         }
         self.retry = self.retry.into_iter().chain(retry).min();
-    }
-
-    /// Records an object that waits for the end of a retention. The status lists it at once.
-    fn record_retention_wait(&mut self, id: ManifestId, what: String, retry: Option<Duration>) {
-        self.stuck.push((id.clone(), what.clone()));
-        self.lingering.push(id);
-        self.record_wait(what, retry, Progress::Routine);
     }
 }
 
@@ -178,7 +152,7 @@ struct StepInProgress<'a> {
     removed: RemovalProgress,
     /// Objects that were read before their stage.
     read: HashMap<ManifestId, EntryReadResult<'a>>,
-    /// What the custom resources need that a rollback spares.
+    /// The operators of the left objects, and what they need.
     operators: HashSet<ManifestId>,
 }
 
@@ -215,12 +189,9 @@ impl Remover<'_> {
         let (definitions, resources) = early.into_iter().partition(|it| is_crd(&id_of(it)));
         let by_kind = ObjectsWithFinalizers::default();
         self.run_stages(&mut step, resources, &by_kind).await?;
-        let groups = spared_groups(&step.removed.spared, &ids);
-        if !groups.is_empty() {
-            let candidates = Box::pin(self.read_operator_candidates(entries)).await?;
-            step.operators = operator_objects(&groups, &candidates, &ids);
-        }
+        Box::pin(self.find_operators(&mut step, entries)).await?;
         self.run_stages(&mut step, definitions, &by_kind).await?;
+        Box::pin(self.find_operators(&mut step, entries)).await?;
         if step.barrier.depends_on_finalizers() {
             step.read = self.read_all(&late, task).await.into_iter().collect();
         }
@@ -266,7 +237,7 @@ impl Remover<'_> {
     ) -> ObjectRemovalStates {
         let (barrier, removed) = (&step.barrier, &step.removed);
         let has_dependents = |id: &ManifestId| {
-            barrier.blocks_removal(id) || removed.has_pending_deletions() && is_container(id)
+            barrier.blocks_removal(id) || !removed.waits.is_empty() && is_container(id)
         };
         let batch = entries_to_read(batch, has_dependents, step.task.intent).await;
         let is_read = |entry: &&_| step.read.contains_key(&id_of(entry));
@@ -281,18 +252,11 @@ impl Remover<'_> {
         for (id, read) in reads {
             match read {
                 Ok(Ok(object)) => {
-                    let holds_any = |all: &[ManifestId]| {
-                        is_container(&id)
-                            && all
-                                .iter()
-                                .any(|inner| contains(&id, &object.live.data, inner))
-                    };
+                    let is_inside = |inner| contains(&id, &object.live.data, inner);
                     found.push(RemovalCandidate {
-                        has_dependents: has_dependents(&id) || holds_any(&removed.spared),
-                        serves_retained: holds_any(&removed.lingering)
-                            || holds_any(&removed.left)
-                            || step.operators.contains(&id)
-                            || barrier.blocks_during_retention(&id),
+                        has_dependents: has_dependents(&id),
+                        serves_left: is_container(&id) && removed.left.iter().any(is_inside)
+                            || step.operators.contains(&id),
                         object,
                         id,
                     });
@@ -312,7 +276,6 @@ impl Remover<'_> {
                 survey: &step.survey,
                 task: step.task,
             },
-            lingering: &removed.lingering,
             barrier,
         };
         settler.process_all(found, states).await
@@ -378,16 +341,11 @@ impl Remover<'_> {
                 self.record_blocked(removed, id, what, delay, left)
             }
             ObjectRemovalState::Held(hold) => self.record_held(removed, id, &hold),
-            ObjectRemovalState::Retained(retained, need) => {
-                let left = retained.until.duration_since(clock::now());
-                let left = Duration::try_from(left).unwrap_or_default() + SOON;
-                removed.record_retention_wait(id, retained.explain(), Some(left));
-                removed.retained.push(retained);
-                need
-            }
-            ObjectRemovalState::Left(need) => {
+            ObjectRemovalState::Left { needs_operator } => {
+                let group = custom_group(&id).filter(|_| needs_operator);
+                removed.operated.extend(group.map(str::to_owned));
                 removed.left.push(id);
-                need
+                DependencyNeed::Nothing
             }
             ObjectRemovalState::Skipped => DependencyNeed::Nothing,
             ObjectRemovalState::Unassessed => {
@@ -417,13 +375,9 @@ impl Remover<'_> {
         delay: RemovalDelay,
         left: Duration,
     ) -> DependencyNeed {
-        if delay.waits_for == RemovalWaitReason::Retention {
-            removed.record_retention_wait(id, what, Some(left));
-        } else {
-            removed.waits_for_placement |= delay.waits_for == RemovalWaitReason::Placement;
-            self.record_if_stuck(removed, id, &what, false);
-            removed.record_wait(what, Some(left), Progress::Blocked);
-        }
+        removed.waits_for_placement |= delay.waits_for == RemovalWaitReason::Placement;
+        self.record_if_stuck(removed, id, &what, false);
+        removed.record_wait(what, Some(left), Progress::Blocked);
         delay.need
     }
 
@@ -434,14 +388,7 @@ impl Remover<'_> {
         hold: &Hold,
     ) -> DependencyNeed {
         let what = hold.explain(&id);
-        if *hold == Hold::ForRetained {
-            removed.record_retention_wait(id, what, None);
-            return DependencyNeed::Nothing;
-        }
-        if *hold == Hold::RolledBack {
-            removed.spared.push(id.clone());
-        }
-        let is_lasting = matches!(hold, Hold::Protected | Hold::RolledBack);
+        let is_lasting = *hold == Hold::Protected;
         let advice = match hold {
             Hold::NotAvailable => {
                 "; if it is in their way, delete it on the cluster, with any data in it"
@@ -453,7 +400,7 @@ impl Remover<'_> {
         removed.record_wait(what, retry, Progress::Blocked);
         match hold {
             // Later objects have their own rules for these, and some of them must be able to go.
-            Hold::NotAvailable | Hold::RolledBack | Hold::Dependents => DependencyNeed::Nothing,
+            Hold::NotAvailable | Hold::Dependents => DependencyNeed::Nothing,
             _ => DependencyNeed::Everything,
         }
     }
@@ -490,10 +437,16 @@ impl Remover<'_> {
         left
     }
 
-    async fn read_operator_candidates(
+    /// Finds the operators of the objects that the last stages have left.
+    async fn find_operators(
         &self,
+        step: &mut StepInProgress<'_>,
         entries: &[AppliedResourceMeta],
-    ) -> Result<Vec<OperatorCandidate>, ApiError> {
+    ) -> Result<(), ApiError> {
+        let groups = std::mem::take(&mut step.removed.operated);
+        if groups.is_empty() || !step.barrier.may_have_operator() {
+            return Ok(());
+        }
         let mut candidates = Vec::new();
         for entry in entries {
             let id = id_of(entry);
@@ -506,7 +459,10 @@ impl Remover<'_> {
                 });
             }
         }
-        Ok(candidates)
+        let ids = Vec::from_iter(entries.iter().map(id_of));
+        step.operators
+            .extend(operator_objects(&groups, &candidates, &ids));
+        Ok(())
     }
 
     async fn read_all<'a>(

@@ -3,34 +3,34 @@
 use std::collections::BTreeMap;
 
 use futures::FutureExt;
-use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
+use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, Propagation};
-use windlass_render::data::{AffectedVolumes, RetainedObject};
-use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
+use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_crd};
 use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::CLAIM;
 
+use crate::client::left_objects::LeftObjects;
 use crate::removal::contents::{ContainedObjects, DeletingWork, DryRunChanges, contents_of};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::order::{RemovalBarrier, RemovalStage, has_controller_finalizer};
 use crate::removal::ownership_transfer::{InventoryObject, OwnershipTransferrer};
 use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates};
 use crate::removal::wants::{Assessment, Freshness};
-use crate::rules::inventory::id_of;
-use crate::rules::marks::{finalizers, retention_patch};
+use crate::rules::inventory::{Inventory, id_of};
+use crate::rules::marks::finalizers;
 use crate::rules::reclaim::ReleaseMarks;
 use crate::rules::removal_delay::{DependencyNeed, RemovalDelay, RemovalWaitReason};
+use crate::watch::claims::core_kind;
 
 /// Settles the objects of one stage.
 pub(super) struct StageRemover<'a> {
     pub hand_over: OwnershipTransferrer<'a>,
     pub examiner: DeletionExaminer<'a>,
-    /// The objects of earlier stages that wait only for the end of a retention.
-    pub lingering: &'a [ManifestId],
     pub barrier: &'a RemovalBarrier,
 }
 
@@ -49,13 +49,13 @@ impl StageRemover<'_> {
     /// time. `states` has the objects of the stage that were not read.
     pub(crate) async fn process_all(
         &self,
-        found: Vec<RemovalCandidate<'_>>,
+        mut found: Vec<RemovalCandidate<'_>>,
         mut states: ObjectRemovalStates,
     ) -> ObjectRemovalStates {
         let connection = self.hand_over.connection;
         let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
         let mut assessments = self.assess(&ids).await;
-        let surveys = found.iter().enumerate();
+        let surveys = found.iter_mut().enumerate();
         let surveys =
             surveys.map(|(at, it)| self.survey_if_needed(it, assessments.get(at)).boxed());
         let evidence = connection.send_concurrently(surveys.collect()).await;
@@ -98,9 +98,22 @@ impl StageRemover<'_> {
         let need = self
             .barrier
             .effective_need(RemovalStage::Definitions, needs.max().unwrap_or_default());
+        let is_operated = |state: &_| {
+            matches!(
+                state,
+                Ok(ObjectRemovalState::Left {
+                    needs_operator: true
+                })
+            )
+        };
+        let operator_stays =
+            self.barrier.may_have_operator() && states.iter().any(|(_, it)| is_operated(it));
         let steps = unused.iter().map(|(found, permit)| {
             async move {
                 let state = match (need, permit) {
+                    _ if operator_stays => Ok(ObjectRemovalState::Left {
+                        needs_operator: false,
+                    }),
                     (DependencyNeed::Nothing, Some(permit)) => {
                         self.delete(&found.object, permit).await
                     }
@@ -162,7 +175,7 @@ impl StageRemover<'_> {
     /// Asks the cluster about an object, unless the object stays whatever the answer is.
     async fn survey_if_needed(
         &self,
-        found: &RemovalCandidate<'_>,
+        found: &mut RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
     ) -> Result<Option<SurveyFacts>, ApiError> {
         let is_assessed = assessment.is_some_and(|it| it.freshness != Freshness::Missing);
@@ -170,14 +183,12 @@ impl StageRemover<'_> {
         if !is_assessed || self.examiner.verdict(found, assessment, unknown) != Verdict::Inspect {
             return Ok(None);
         }
-        let (mut facts, live) = (self.examiner.survey(found).await?, &found.object.live);
-        if live.annotations().contains_key(keys::GENERATED)
-            && assessment.is_some_and(|it| it.facts.spares_generated_values())
-            && self.examiner.survey.has_data_beside(live).await?
-        {
-            facts.volumes = SurveyedFact::Known(AffectedVolumes::Bound);
-        }
-        Ok(Some(facts))
+        // Git can't bring a generated password back, and the data may be useless without it.
+        let live = &found.object.live;
+        found.serves_left |= live.annotations().contains_key(keys::GENERATED)
+            && assessment.is_some_and(|it| !it.facts.deletes_data)
+            && self.examiner.survey.has_data_beside(live).await?;
+        self.examiner.survey(found).await.map(Some)
     }
 
     async fn process_object(
@@ -201,10 +212,10 @@ impl StageRemover<'_> {
         }
         let mut is_current = freshness == Freshness::Current;
         let mut inside = ContainedObjects::default();
-        if verdict == Verdict::Inspect {
+        if let Some(assessment) = assessment.filter(|_| verdict == Verdict::Inspect) {
             let changes = DryRunChanges::default();
-            let asking = DeletingWork::new(self.examiner.task, self.lingering);
-            inside = contents_of(self.hand_over.connection, id, live, asking, &changes).await?;
+            let asking = DeletingWork::new(self.examiner.task, self.hand_over.works, assessment);
+            inside = contents_of(self.hand_over.connection, id, live, &asking, &changes).await?;
             evidence.contents = inside.contents.clone();
             let is_unused = is_crd(id) && inside.is_empty;
             // The garbage collector can't tell that an owner is gone once its kind is.
@@ -225,79 +236,60 @@ impl StageRemover<'_> {
             Verdict::Delete(permit) if is_crd(id) && inside.is_empty => {
                 return Ok(RemovalFollowUp::Unused(is_current.then_some(permit)));
             }
-            Verdict::Hold(hold) => self.hold_deletion(found, hold, &inside).await?,
+            Verdict::Hold(hold) => hold_deletion(found, hold, &inside)?,
             // An outdated answer does no harm: a placement that wants the object takes it back.
-            Verdict::Leave if evidence.has_bound_volumes() || inside.needs_controller => {
-                ObjectRemovalState::Left(need_until_deleted(found))
-            }
-            Verdict::Leave => ObjectRemovalState::Left(DependencyNeed::Nothing),
+            Verdict::Leave => ObjectRemovalState::Left {
+                needs_operator: evidence.has_bound_volumes() || inside.needs_controller,
+            },
             _ if !is_current => self.schedule_reassessment(),
             Verdict::HandOver(new_owner) => return Ok(RemovalFollowUp::Transferred(new_owner)),
-            Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
+            Verdict::Delete(permit) => {
+                self.settle_claims_of_set(found, assessment).await?;
+                self.delete(&found.object, &permit).await?
+            }
             Verdict::Release => {
-                let marks = self.examiner.release_marks(found, assessment);
+                let marks = self
+                    .examiner
+                    .release_marks(found, assessment, &Verdict::Release);
                 self.orphan_object(&found.object.kind, live, marks).await?
             }
-            Verdict::Retain { since, until } => {
-                self.set_retention(found, Some(since)).await?;
-                tracing::info!(object = %id, "retained {id} until {until}, because it holds data");
-                retained_state(found, since, until)
-            }
-            _ => ObjectRemovalState::Busy(format!("a decision about {id}")),
+            Verdict::Inspect => ObjectRemovalState::Busy(format!("a decision about {id}")),
         }))
     }
 
-    async fn hold_deletion(
+    /// Deletes or lists the claims of a StatefulSet. That precedes its deletion, after which nothing leads to them.
+    async fn settle_claims_of_set(
         &self,
-        found: &RemovalCandidate<'_>,
-        hold: Hold,
-        inside: &ContainedObjects,
-    ) -> Result<ObjectRemovalState, ApiError> {
-        let (id, live) = (&found.id, &found.object.live);
-        let blocked = |need, waits_for| {
-            let mut delay = RemovalDelay::of(need);
-            (delay.waits_for, delay.is_finalized) = (waits_for, has_controller_finalizer(live));
-            ObjectRemovalState::Blocked(hold.explain(id), delay)
-        };
-        let of_contents = match inside.needs_controller {
-            true => DependencyNeed::Everything,
-            false => DependencyNeed::Nothing,
-        };
-        Ok(match hold {
-            Hold::Terminating => deleting_state(live),
-            Hold::CoOwned(owner) => {
-                return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
-            }
-            Hold::Retained { since, until } => retained_state(found, since, until),
-            Hold::Contents(_) => blocked(of_contents, RemovalWaitReason::Other),
-            Hold::Placed(_) => blocked(of_contents, RemovalWaitReason::Placement),
-            Hold::RetainedInside(_) => blocked(DependencyNeed::Later, RemovalWaitReason::Retention),
-            Hold::Undecided(_) => blocked(DependencyNeed::Everything, RemovalWaitReason::Other),
-            Hold::InUse(_) => blocked(DependencyNeed::Nothing, RemovalWaitReason::Other),
-            Hold::Wanted | Hold::RolledBack => {
-                if live.annotations().contains_key(keys::RETAINED_SINCE) {
-                    self.set_retention(found, None).await?;
-                }
-                ObjectRemovalState::Held(hold)
-            }
-            _ => ObjectRemovalState::Held(hold),
-        })
-    }
-
-    async fn set_retention(
-        &self,
-        found: &RemovalCandidate<'_>,
-        since: Option<Timestamp>,
+        set: &RemovalCandidate<'_>,
+        assessment: Option<&Assessment>,
     ) -> Result<(), ApiError> {
-        let InventoryObject { kind, live, .. } = &found.object;
-        let (writer, patch) = (
-            &self.hand_over.connection.writer,
-            retention_patch(live, since),
-        );
-        writer
-            .json_patch_dyn(kind, &found.id, &patch)
-            .await
-            .map(drop)
+        let task = self.examiner.task;
+        let Some((wants, assessment)) = task.intent.wants().zip(assessment) else {
+            return Ok(());
+        };
+        let (writer, works) = (&self.hand_over.connection.writer, self.hand_over.works);
+        let (kind, mut left) = (core_kind(CLAIM), Inventory::default());
+        for claim in self.examiner.claims_of_set(set, wants, assessment).await? {
+            if let Verdict::Delete(permit) = &claim.verdict {
+                writer
+                    .delete(&kind, permit, Propagation::Background)
+                    .await?;
+                wants.deleted(permit);
+            } else if claim.verdict == Verdict::Leave {
+                left.record(0, &claim.id, &kind.plural, Origin::Created);
+                if let Some(entry) = left.get_mut(&claim.id) {
+                    entry.uid = Some(claim.uid);
+                }
+            }
+        }
+        match left.into_status() {
+            Some(left) => {
+                LeftObjects { writer, works }
+                    .add(task.work, wants.placement(), left)
+                    .await
+            }
+            None => Ok(()),
+        }
     }
 
     async fn delete(
@@ -361,19 +353,30 @@ fn deleting_state(live: &DynamicObject) -> ObjectRemovalState {
     ObjectRemovalState::Deleting(finalizers(live), need)
 }
 
-fn retained_state(
+fn hold_deletion(
     found: &RemovalCandidate<'_>,
-    since: Timestamp,
-    until: Timestamp,
-) -> ObjectRemovalState {
-    let (id, need) = (found.id.clone(), need_until_deleted(found));
-    ObjectRemovalState::Retained(RetainedObject { id, since, until }, need)
-}
-
-/// What must stay with an object, so that it can be deleted later.
-fn need_until_deleted(found: &RemovalCandidate<'_>) -> DependencyNeed {
-    match is_crd(&found.id) || has_controller_finalizer(&found.object.live) {
-        true => DependencyNeed::Later,
+    hold: Hold,
+    inside: &ContainedObjects,
+) -> Result<ObjectRemovalState, ApiError> {
+    let (id, live) = (&found.id, &found.object.live);
+    let blocked = |need, waits_for| {
+        let mut delay = RemovalDelay::of(need);
+        (delay.waits_for, delay.is_finalized) = (waits_for, has_controller_finalizer(live));
+        ObjectRemovalState::Blocked(hold.explain(id), delay)
+    };
+    let of_contents = match inside.needs_controller {
+        true => DependencyNeed::Everything,
         false => DependencyNeed::Nothing,
-    }
+    };
+    Ok(match hold {
+        Hold::Terminating => deleting_state(live),
+        Hold::CoOwned(owner) => {
+            return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
+        }
+        Hold::Contents(_) => blocked(of_contents, RemovalWaitReason::Other),
+        Hold::Placed(_) => blocked(of_contents, RemovalWaitReason::Placement),
+        Hold::Undecided(_) => blocked(DependencyNeed::Everything, RemovalWaitReason::Other),
+        Hold::InUse(_) => blocked(DependencyNeed::Nothing, RemovalWaitReason::Other),
+        _ => ObjectRemovalState::Held(hold),
+    })
 }

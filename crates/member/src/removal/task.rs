@@ -6,7 +6,6 @@ use std::time::Duration;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::data::RetainedObject;
 use windlass_render::deletion::{Hold, Rollout};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
@@ -119,10 +118,11 @@ pub(super) enum ObjectRemovalState {
     BackingOff(String, RemovalDelay, Duration),
     /// The object stays until a change triggers another sync.
     Held(Hold),
-    /// The object holds data, and stays until its deadline.
-    Retained(RetainedObject, DependencyNeed),
-    /// The object stays for a successor. It is released at the end of the removal.
-    Left(DependencyNeed),
+    /// The object stays for a successor. It is released when nothing else is left to do.
+    Left {
+        /// It has data, so its operator must stay, too.
+        needs_operator: bool,
+    },
     /// The object stays until the hub has assessed it.
     Unassessed,
     /// The object stays for another one of its stage, which says why.
@@ -133,11 +133,10 @@ impl ObjectRemovalState {
     /// What a CRD in this state needs of the other CRDs.
     pub(super) fn need(&self) -> DependencyNeed {
         match self {
-            Self::Gone | Self::Kept { .. } | Self::Skipped | Self::Held(Hold::ForRetained) => {
+            Self::Gone | Self::Kept { .. } | Self::Skipped | Self::Left { .. } => {
                 DependencyNeed::Nothing
             }
             Self::Blocked(_, delay) | Self::BackingOff(_, delay, _) => delay.need,
-            Self::Retained(_, need) | Self::Left(need) => *need,
             Self::Deleting(..) | Self::Busy(_) | Self::Held(_) | Self::Unassessed => {
                 DependencyNeed::Everything
             }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
-use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
@@ -40,8 +39,7 @@ impl Assessment {
             wants: Vec::new(),
             is_kept: false,
             keeps_inherited: false,
-            retention: DataRetention::Off,
-            is_deleted_on_hub: false,
+            deletes_data: false,
         })
     }
 

@@ -2,7 +2,6 @@
 
 mod owners;
 
-use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 use kube::core::{DynamicObject, ResourceExt};
@@ -11,8 +10,8 @@ use windlass_api::gitops::{is_tracking_mark, remove_tracking_marks_from};
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
+use windlass_migrate::placed_object::OBSOLETE_ANNOTATION;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pointer;
 use windlass_status::digest::Digest;
 
 use crate::rules::released::ReleaseRecord;
@@ -54,10 +53,10 @@ pub(crate) const UNSENT_ANNOTATIONS: [&str; 4] = [
 ];
 
 /// Whether an annotation of a manifest is not sent. A manifest that was copied from a cluster must not bring the
-/// records of an apply, a retention or a release along.
+/// records of an apply or a release along.
 pub(crate) fn is_unsent_annotation(key: &str) -> bool {
     UNSENT_ANNOTATIONS.contains(&key)
-        || [keys::APPLIED_VALUES, keys::RETAINED_SINCE, keys::RELEASED].contains(&key)
+        || [keys::APPLIED_VALUES, OBSOLETE_ANNOTATION, keys::RELEASED].contains(&key)
 }
 
 /// Whether a label or annotation never counts as a difference from the manifest.
@@ -68,25 +67,6 @@ pub(crate) fn is_uncompared(key: &str) -> bool {
 /// The step of a JSON patch that fails if the object has changed since it was read.
 pub(crate) fn precondition_op(live: &DynamicObject) -> Value {
     json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version})
-}
-
-/// The patch that records when the retention of an object began, or that ends it.
-pub(crate) fn retention_patch(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
-    let (all, key) = ("/metadata/annotations", keys::RETAINED_SINCE);
-    let path = pointer::child(all, key);
-    let same = json!({"op": "test", "path": "/metadata/uid", "value": live.metadata.uid});
-    let steps = match since.map(|since| since.to_string()) {
-        // A cached object may still have the annotation, and removing a missing one would fail.
-        None if !live.annotations().is_empty() => {
-            json!([same, {"op": "add", "path": path, "value": ""}, {"op": "remove", "path": path}])
-        }
-        None => json!([]),
-        Some(since) if live.annotations().is_empty() => {
-            json!([precondition_op(live), {"op": "add", "path": all, "value": { key: since }}])
-        }
-        Some(since) => json!([same, {"op": "add", "path": path, "value": since}]),
-    };
-    serde_json::from_value(steps).unwrap_or_default()
 }
 
 /// The object in the form in which it is applied: the manifest with marks and owner; none if its metadata is
@@ -260,7 +240,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     if let Some(annotations) = &mut metadata.annotations {
         annotations.remove(labels::SPEC_HASH);
         annotations.remove(labels::LAST_APPLIED);
-        annotations.remove(keys::RETAINED_SINCE);
+        annotations.remove(OBSOLETE_ANNOTATION);
         annotations.remove(keys::RELEASED);
         annotations.remove(keys::APPLIED_VALUES);
     }

@@ -5,8 +5,6 @@
 pub(crate) enum DependencyNeed {
     #[default]
     Nothing,
-    /// The object is retained, and needs its controller when it is deleted.
-    Later,
     /// All but the objects that restrict.
     Workloads,
     Everything,
@@ -15,8 +13,6 @@ pub(crate) enum DependencyNeed {
 /// What a blocked removal waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RemovalWaitReason {
-    /// The end of another placement's retention.
-    Retention,
     /// The removal of another placement's objects.
     Placement,
     Other,

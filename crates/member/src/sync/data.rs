@@ -1,58 +1,34 @@
-//! The steps of a sync that concern data: taking retained objects back, and finding out which objects hold any.
+//! The steps of a sync that concern data: which left objects it has taken back, and which objects hold any.
 
 use std::collections::HashSet;
 
-use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::registry::keys;
-use windlass_cluster::ApiError;
 use windlass_render::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
 use windlass_render::deletion::{is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{DeletionCandidate, VolumeOrClaim, is_volume};
+use windlass_render::volumes::{
+    CLAIM, DeletionCandidate, VolumeOrClaim, is_claim_of, is_volume, may_be_stateful_set_claim,
+};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
-use crate::client::writer::MemberWriter;
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{OWNER_KIND, retention_patch};
+use crate::rules::marks::OWNER_KIND;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
 use crate::watch::claims::{VolumeWatchScope, VolumeWatches};
-use crate::watch::memory::Memory;
 
-/// Ends the retention of objects that are desired again. Otherwise the next mistake would find it used up.
-///
-/// # Errors
-/// The cluster no longer accepts the credentials.
-pub(crate) async fn cancel_retention(
-    writer: &MemberWriter,
-    memory: &Memory,
-    items: &mut [SyncItem<'_>],
-    facts: &SyncContext,
-) -> Result<(), ApiError> {
-    for item in items {
-        let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
-            continue;
-        };
-        let is_retained = live.annotations().contains_key(keys::RETAINED_SINCE);
-        if !is_retained || !facts.owns(item.id(), live) {
-            continue;
-        }
-        let patch = retention_patch(live, None);
-        match writer
-            .json_patch_dyn(&kind.resource, item.id(), &patch)
-            .await
-        {
-            Ok(_) => tracing::info!(object = %item.id(), "took {} back", item.id()),
-            Err(error) => {
-                let message = format!("ending its retention failed: {}", error.message());
-                item.fail_write(memory, facts, error, message)?;
-            }
-        }
-    }
-    Ok(())
+/// Whether the placement has applied a left object, or the StatefulSet that uses it.
+pub(crate) fn is_taken_back(id: &ManifestId, items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
+    facts.inventory.get(id).is_some_and(|it| it.uid.is_some()) || is_used_by_set(id, items)
+}
+
+fn is_used_by_set(id: &ManifestId, items: &[SyncItem<'_>]) -> bool {
+    id.kind == CLAIM
+        && items
+            .iter()
+            .any(|it| is_claim_of(it.id(), &it.manifest.object, id))
 }
 
 /// The claims and volumes that the placement's objects hold; none if they are unknown now. This sends a request only
@@ -103,6 +79,22 @@ pub(crate) async fn find_data_holdings(
             .holders
             .extend((volumes != AffectedVolumes::None).then_some(VolumeHolder { id, volumes }));
     }
+    let is_own = |volume: &&VolumeOrClaim| {
+        let (id, owners) = (&volume.id, &volume.owners);
+        let is_in_own_namespace = || {
+            let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
+            namespace.is_some_and(|it| facts.inventory.get(&it).is_some())
+        };
+        let is_of_set = is_used_by_set(id, items)
+            || may_be_stateful_set_claim(&id.kind, &id.name) && is_in_own_namespace();
+        uids.contains(&*volume.uid)
+            || owners.iter().any(|it| uids.contains(&*it.uid))
+            || is_of_set && !is_of_another(volume)
+    };
+    let own = volumes.iter().filter(|it| it.is_bound).filter(is_own);
+    holdings.claims = own.map(|it| it.id.clone()).collect();
+    holdings.claims.stable_sort_by(ManifestId::cmp);
+    holdings.claims.truncate(MAX_LISTED);
     // If there are too many, drop claims and volumes first: their kind already shows that they hold data.
     let rank = |it: &VolumeHolder| (is_volume(&it.id), it.id.clone());
     holdings.holders.stable_sort_by_key(rank);

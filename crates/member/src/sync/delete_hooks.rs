@@ -112,7 +112,7 @@ impl DeleteHooks<'_> {
                     waits @ Break(_) => Ok(waits),
                 }
             }
-            // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
+            // The AppliedWork may stay while the removal waits. If the placement returns, its hooks must run again.
             WorkloadRemovalForecast::Deleted => {
                 let mut record =
                     HookRecord::start_event(Some(record), String::new(), HookEvent::Delete);

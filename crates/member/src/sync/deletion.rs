@@ -3,7 +3,6 @@
 
 use crate::removal::wants::Assessment;
 use kube::core::DynamicObject;
-use windlass_cluster::clock;
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
@@ -31,7 +30,7 @@ impl SyncDeletion<'_> {
             object: ObjectFacts::of(self.id, &as_json(self.live)),
             placement: sync.wants.placement(),
             protection: sync.wants.protection(),
-            // The rules for replacements and hooks don't depend on other placements, a retention or the rollout.
+            // The rules for replacements and hooks don't depend on other placements or the rollout.
             hub: HubFacts {
                 is_kept: self.is_kept_on_hub,
                 ..Assessment::new(self.cause).facts
@@ -41,8 +40,7 @@ impl SyncDeletion<'_> {
             rollout: Rollout::Available,
             may_go_first: false,
             has_dependents: self.is_running,
-            serves_retained: false,
-            now: clock::now(),
+            serves_left: false,
         })
     }
 }

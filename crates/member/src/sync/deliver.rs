@@ -7,7 +7,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::data::{DataReport, DroppedObjects};
+use windlass_render::data::DataReport;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::whose;
 use windlass_render::revision::{Kept, Standing, Unknown, judge, text_of};
@@ -27,7 +27,7 @@ use crate::rules::released::Lineage;
 use crate::rules::restarts::recorded_changes;
 use crate::sync::apply::WaveApplier;
 use crate::sync::autoscalers::watch_autoscalers;
-use crate::sync::data::{cancel_retention, find_data_holdings};
+use crate::sync::data::{find_data_holdings, is_taken_back};
 use crate::sync::facts::SyncContext;
 use crate::sync::fights::resume_fights;
 use crate::sync::follow::{
@@ -154,9 +154,6 @@ impl WorkSync<'_> {
             self.watchers
                 .autoscalers
                 .forget_work(&self.desired.work_name);
-            // Nothing is deleted in this mode, so no deadline applies.
-            let (holdings, dropped) = (None, Some(DroppedObjects::default()));
-            findings.data = Some(DataReport { holdings, dropped });
             return Ok(self.report_only().await?);
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
@@ -337,7 +334,8 @@ impl WorkSync<'_> {
         }
         record_result(self.works, items, facts).await?;
         let (writer, works) = (&self.connection.writer, self.works);
-        Box::pin(LeftObjects { writer, works }.forget_applied(&facts.inventory)).await?;
+        let lists = LeftObjects { writer, works };
+        Box::pin(lists.forget_taken(|id| is_taken_back(id, items, facts))).await?;
         if works.is_listing() {
             // A list of left objects wakes no placement when it arrives.
             pruned.retry = Some(WAIT);
@@ -373,7 +371,7 @@ impl WorkSync<'_> {
         let name = &self.desired.work_name;
         findings.data = Some(DataReport {
             holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
-            dropped: pruned.retention_report(false),
+            waits_for_placement: Some(false),
         });
         let mut replicas = replicas::replica_report(&items, facts);
         let inspector = self.inspector(facts);
@@ -455,8 +453,7 @@ impl WorkSync<'_> {
             memory,
             facts,
         };
-        shared.run(items).await?;
-        Ok(cancel_retention(writer, memory, items, facts).await?)
+        Ok(shared.run(items).await?)
     }
 
     const fn untracker<'f>(&'f self, facts: &'f SyncContext) -> Untracker<'f> {

@@ -32,8 +32,6 @@ pub(crate) struct SyncContext {
     pub lineage: Lineage,
     /// The existing objects were not placed by this placement.
     pub is_taken: bool,
-    /// How many of those objects are retained, and so stay in the inventory although they are not desired.
-    pub inherited: usize,
     /// The app runs, and this binding has not placed or counted it, or a user lets the hub replace its unknown version.
     pub has_found_copy: bool,
     /// What all placements want on the cluster.
@@ -59,7 +57,6 @@ impl SyncContext {
             revision,
             lineage: Lineage::default(),
             is_taken: false,
-            inherited: 0,
             has_found_copy: false,
             hooks: Vec::new(),
             wants,

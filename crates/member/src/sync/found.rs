@@ -1,7 +1,5 @@
 //! Recognizes a copy of the app that the binding has not placed, from the objects that the sync has read anyway.
 
-use kube::ResourceExt;
-use windlass_api::registry::keys;
 use windlass_render::deletion::{is_container, is_job, is_workload};
 use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
 use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
@@ -73,9 +71,7 @@ fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Op
     let signs = items.iter().filter(|it| is_sign(it.manifest));
     let mut signs = signs
         .filter_map(|it| Some((it, it.live.as_deref()?)))
-        .filter(|(_, live)| {
-            !is_going(live) && !live.annotations().contains_key(keys::RETAINED_SINCE)
-        });
+        .filter(|(_, live)| !is_going(live));
     if let Some(released) = signs
         .clone()
         .find_map(|(_, live)| ReleaseRecord::read(&live.metadata))

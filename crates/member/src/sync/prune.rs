@@ -5,10 +5,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::registry::keys;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, clock};
@@ -21,6 +19,7 @@ use windlass_render::services::is_service;
 use windlass_render::succession::{WorkloadSuccession, message_blames_old_workload};
 
 use crate::client::connection::MemberApiConnection;
+use crate::removal::leave::leave_for_successor;
 use crate::removal::remover::{
     NewVersionState, RemovalIntent, RemovalProgress, RemovalTask, Remover,
 };
@@ -62,22 +61,13 @@ pub(crate) async fn prune(
         let problem = item.manifest.problem.as_ref();
         problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
     };
-    let mut surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
+    let surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
     if surplus.is_empty() {
         return Ok(RemovalProgress::default());
     } else if items.iter().any(is_unreadable) {
         return Ok(RemovalProgress::undecided());
     }
-    // After a restore, a retention goes on. The next sync decides about such objects, once they are this placement's.
-    let is_retained = |entry: &mut AppliedResourceMeta| {
-        let live = cached_dropped_object(remover.connection, watchers, &id_of(entry));
-        live.is_some_and(|live| live.annotations().contains_key(keys::RETAINED_SINCE))
-    };
-    if facts.is_taken {
-        facts.inherited = surplus.extract_if(.., is_retained).count();
-    }
     let (successor, again) = new_version_state(remover, watchers, items, &surplus, facts);
-    let again = again.or((facts.inherited > 0).then_some(WAIT));
     let task = RemovalTask {
         work: &facts.work,
         // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
@@ -87,7 +77,7 @@ pub(crate) async fn prune(
         },
         about: facts.digest,
     };
-    let mut removed = match remover.remove_entries(&surplus, task).await {
+    let mut removed = match remove_or_leave(remover, &surplus, task, facts).await {
         Err(error @ ApiError::Unauthorized(_)) => return Err(error),
         Err(error) => {
             remover.connection.check_reachable().await?;
@@ -101,6 +91,23 @@ pub(crate) async fn prune(
         append_conflict_advice(&watchers.placed, item, &left);
     }
     removed.retry = removed.retry.into_iter().chain(again).min();
+    Ok(removed)
+}
+
+/// What is left stays in the inventory until nothing waits any more, because each step derives from it what must stay.
+async fn remove_or_leave(
+    remover: &Remover<'_>,
+    surplus: &[AppliedResourceMeta],
+    task: RemovalTask<'_>,
+    facts: &SyncContext,
+) -> Result<RemovalProgress, ApiError> {
+    let mut removed = remover.remove_entries(surplus, task).await?;
+    if removed.waits.is_empty() && !removed.left.is_empty() {
+        let mut left = surplus.to_vec();
+        left.retain(|it| removed.left.contains(&id_of(it)));
+        Box::pin(leave_for_successor(*remover, task, &*facts.wants, &left)).await?;
+        removed.gone.append(&mut removed.left);
+    }
     Ok(removed)
 }
 

@@ -173,7 +173,7 @@ pub(crate) async fn record_result(
     // Orphan another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_orphaned = || {
         let surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
-        !facts.is_taken || surplus.len() == facts.inherited
+        !facts.is_taken || surplus.is_empty()
     };
     let complete = items.iter().all(|item| item.problem.is_none()) && is_orphaned();
     let is_same =

@@ -13,7 +13,6 @@ pub mod incomplete;
 pub mod kept;
 mod missing;
 pub mod proven;
-pub mod pruning;
 pub mod refused;
 pub mod replicas;
 pub mod report;

@@ -24,7 +24,6 @@ use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
-use windlass_render::data::is_only_retaining_data;
 use windlass_render::deletion::is_workload;
 use windlass_status::conditions::{find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
@@ -90,10 +89,7 @@ const fn without_images(index: u64) -> RunningVersion {
 /// time are unknown.
 #[must_use]
 pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
-    let status = binding
-        .status
-        .as_ref()
-        .filter(|_| !is_only_retaining_data(binding))?;
+    let status = binding.status.as_ref()?;
     let stored = status.running.as_ref().map(Cow::Borrowed);
     let was_compared = find(conditions_in(status), Stage::DiffReported.as_str()).is_some();
     if was_compared || only_compares(binding) {

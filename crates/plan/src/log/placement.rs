@@ -153,6 +153,14 @@ pub fn of_snapshot(snapshot: &SnapshotMeta) -> Option<Fact> {
     Some(fact.about(Some(index)))
 }
 
+/// The entry for data that clusters have begun to report as left.
+#[must_use]
+pub fn of_left_data(objects: &str, time: Timestamp) -> Fact {
+    let message = format!("Left data: {objects}");
+    let id = format!("{time} {message}");
+    Fact::event(&ObjectMeta::default(), LogAction::DataLeft, &id, time).saying(&message)
+}
+
 /// One fact for all steps of the same kind. Nothing stores these steps, so only their time identifies them.
 #[must_use]
 pub fn of_moves(steps: &[Step], time: Timestamp) -> Vec<Fact> {

@@ -67,7 +67,7 @@ fn configured_bake_time(observed: &ObservedState) -> Option<SignedDuration> {
 /// The two snapshots whose Pods the next plan probably compares. Reading them first saves two plans.
 #[must_use]
 pub fn contents_compared(observed: &ObservedState) -> Vec<String> {
-    let bindings = observed.active_bindings();
+    let bindings = observed.bindings.iter();
     let names = bindings.map(|it| &it.spec.resource_snapshot_name);
     let names: HashSet<_> = names.filter(|it| !it.is_empty()).collect();
     match names.len() == 2 && bake_time(observed).is_some() {

@@ -10,7 +10,6 @@ use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::decisions::{Pause, SkippableGate};
 use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_render::data::is_only_retaining_data;
 use windlass_status::digest::Digest;
 
 use self::admission::{Admission, Permit};
@@ -145,7 +144,7 @@ impl<'a> ClusterPlan<'a> {
         // A new binding stops such a removal, and takes over the remaining objects.
         let is_stopped = |it| {
             let strategy = context.observed.strategy().filter(|_| !is_frozen());
-            can_be_called_off(it, strategy) || is_only_retaining_data(it)
+            can_be_called_off(it, strategy)
         };
         let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) && context.predecessor(&name).is_none() {

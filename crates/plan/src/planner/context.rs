@@ -38,10 +38,7 @@ use crate::snapshots::LatestSnapshot;
 
 /// The input, and the facts that follow from it. No step changes them.
 pub(crate) struct PlanContext<'a> {
-    /// The observed state without the bindings that only retain objects.
     pub observed: &'a ObservedState,
-    /// The observed state with those bindings. Their names, and those that they refer to, are taken.
-    pub whole: &'a ObservedState,
     pub latest: &'a LatestSnapshot,
     /// Name of the latest policy snapshot.
     pub policy_snapshot: &'a str,
@@ -54,7 +51,7 @@ pub(crate) struct PlanContext<'a> {
     pub(super) versions: VersionResolver<'a>,
     /// The bindings of `observed`.
     pub stored: Vec<StoredBinding<'a>>,
-    /// The bindings of `whole` that are being deleted, by cluster.
+    /// The bindings that are being deleted, by cluster.
     ending: HashMap<&'a str, Vec<&'a Binding>>,
     /// The positions in `stored` of the bindings that are being deleted, by UID.
     ending_positions: HashMap<&'a str, usize>,
@@ -62,44 +59,41 @@ pub(crate) struct PlanContext<'a> {
 }
 
 impl<'a> PlanContext<'a> {
-    /// `active` is `whole` without the bindings that only retain objects.
     pub(crate) fn new(
-        whole: &'a ObservedState,
-        active: &'a ObservedState,
+        observed: &'a ObservedState,
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        let versions = VersionResolver::new(active, latest);
-        let read = |binding: &'a Arc<Binding>| StoredBinding::of(active, &versions, binding);
+        let versions = VersionResolver::new(observed, latest);
+        let read = |binding: &'a Arc<Binding>| StoredBinding::of(observed, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
-        for binding in &whole.bindings {
+        for binding in &observed.bindings {
             if binding.metadata.deletion_timestamp.is_some() {
                 let cluster = &*binding.spec.target_cluster;
                 ending.entry(cluster).or_default().push(binding);
             }
         }
-        let positions = active
+        let positions = observed
             .bindings
             .iter()
             .enumerate()
             .filter(|(_, it)| it.metadata.deletion_timestamp.is_some());
         let positions = positions.filter_map(|(at, it)| Some((it.metadata.uid.as_deref()?, at)));
         Self {
-            observed: active,
-            whole,
+            observed,
             latest,
             policy_snapshot,
-            policy: CurrentPolicy::of(active, policy_snapshot),
-            windows: WindowStates::new(active),
+            policy: CurrentPolicy::of(observed, policy_snapshot),
+            windows: WindowStates::new(observed),
             latest_version: OnceCell::new(),
-            rebalance: Rebalance::of(&active.placement).and_then(Result::ok),
-            auto_runs: AutoRunRecord::of(&active.placement),
-            stored: active.bindings.iter().map(read).collect(),
+            rebalance: Rebalance::of(&observed.placement).and_then(Result::ok),
+            auto_runs: AutoRunRecord::of(&observed.placement),
+            stored: observed.bindings.iter().map(read).collect(),
             versions,
             ending,
             ending_positions: positions.collect(),
-            members: active.clusters.iter().filter_map(named).collect(),
+            members: observed.clusters.iter().filter_map(named).collect(),
         }
     }
 

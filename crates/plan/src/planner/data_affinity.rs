@@ -31,30 +31,29 @@ pub(super) fn given_up_bindings(observed: &ObservedState) -> impl Iterator<Item 
 }
 
 fn has_data(binding: &Binding) -> bool {
-    let record = DataRecord::of(binding);
-    record.has_volumes || !record.retained.is_empty()
+    DataRecord::of(binding).has_volumes
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
-/// never displaces a cluster that the current policy has chosen.
+/// never displaces a cluster that the current policy has chosen. Data that is `left` may be old, so it only breaks ties
+/// between new picks.
 pub(super) fn schedule_with_data_affinity<'a>(
     observed: &'a ObservedState,
+    left: &[&'a str],
     existing: &[ExistingBinding<'a>],
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
     let plain = schedule(existing);
     let with_data = Vec::from_iter(given_up_bindings(observed).filter(|it| has_data(it)));
-    let Some(oldest) = with_data
-        .iter()
-        .map(|original| creation_time(original))
-        .min()
-    else {
+    if with_data.is_empty() && left.is_empty() {
         return plain;
-    };
+    }
+    let oldest = with_data.iter().map(|it| creation_time(it)).min();
     let is_established = |binding: &&ExistingBinding<'_>| {
         !binding.deleting
             && binding.state != BindingState::Unscheduled
-            && (binding.current_policy || had_app_by(observed, binding.cluster, oldest))
+            && (binding.current_policy
+                || oldest.is_none_or(|it| had_app_by(observed, binding.cluster, it)))
             && plain
                 .selected
                 .iter()
@@ -77,6 +76,7 @@ pub(super) fn schedule_with_data_affinity<'a>(
     let mut names: BTreeSet<&str> = with_data
         .iter()
         .map(|it| &*it.spec.target_cluster)
+        .chain(left.iter().copied())
         .collect();
     names.retain(|name| trial.iter().all(|it| it.cluster != *name));
     trial.extend(names.iter().map(|name| entry(name, false, None)));

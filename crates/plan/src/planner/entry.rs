@@ -20,7 +20,7 @@ use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
 use super::steps::{PlannerStep, STEPS};
 use super::version_statuses::versions_after;
-use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
+use super::{evictions, holds, policy, readiness, scheduling, status, summary, writes};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
@@ -32,14 +32,12 @@ pub fn plan(observed: &ObservedState) -> PlacementPlan {
     if observed.status_waits && observed.evictions.all.is_empty() {
         return plan;
     }
-    let active = observed.with_active_bindings_only();
-    plan.report.shortage = match &active.other_clusters {
-        _ if active.unselected.is_some() => None,
+    plan.report.shortage = match &observed.other_clusters {
+        _ if observed.unselected.is_some() => None,
         Some(others) => others.shortage.clone(),
-        None => ClusterShortage::of(&active, &plan.schedule),
+        None => ClusterShortage::of(observed, &plan.schedule),
     };
-    plan.report.retained = retention::message(&observed.bindings);
-    let after = observed_after_writes(active, &plan.bindings);
+    let after = observed_after_writes(Cow::Borrowed(observed), &plan.bindings);
     plan.evictions = evictions::plan(&after, &plan.latest);
     if after.status_waits {
         return plan;
@@ -63,8 +61,7 @@ pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) 
         true => policy::plan(observed),
         false => PolicyPlan::default(),
     };
-    let active = observed.with_active_bindings_only();
-    let context = PlanContext::new(observed, &active, &latest, &policy.latest);
+    let context = PlanContext::new(observed, &latest, &policy.latest);
     let mut draft = PlanDraft::of(&context);
     for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);
@@ -72,7 +69,7 @@ pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) 
     holds::report_blocking_gates(&context, &mut draft);
     let bindings = writes::plan_binding_writes(&context, &draft);
     let plan = draft.plan;
-    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &plan.schedule));
+    policy.status = is_decided.then(|| policy::decisions(observed, &policy, &plan.schedule));
     PlacementPlan {
         snapshots,
         latest,

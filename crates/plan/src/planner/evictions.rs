@@ -41,8 +41,7 @@ pub fn plan(observed: &ObservedState, latest: &LatestSnapshot) -> EvictionPlan {
     let mut plan = verdicts(observed, latest);
     let mut waits = HashMap::new();
     if observed.evictions.all.iter().any(|it| is_from_drain(it)) {
-        let active = observed.with_active_bindings_only();
-        let context = &PlanContext::new(observed, &active, latest, "");
+        let context = &PlanContext::new(observed, latest, "");
         for held in held_drains(context, &plan.verdicts) {
             waits.insert(held.eviction.clone(), held.message(context));
         }
@@ -172,7 +171,7 @@ fn held_drains<'a>(context: &'a PlanContext<'a>, verdicts: &[Verdict]) -> Vec<He
         return Vec::new();
     }
     // A cluster counts as soon as it is selected, even if its binding could not be written yet.
-    let schedule = scheduling::select(context.whole, &policy::plan(context.whole).latest);
+    let schedule = scheduling::select(context.observed, &policy::plan(context.observed).latest);
     let selected = BTreeSet::from_iter(schedule.selected.iter().map(|it| &*it.cluster_name));
     let mut staying = &selected - &evicted;
     let held = drains.into_iter().filter_map(|(verdict, stored)| {
@@ -231,7 +230,7 @@ pub fn verdicts(observed: &ObservedState, latest: &LatestSnapshot) -> EvictionPl
     if observed.placement.metadata.deletion_timestamp.is_some() {
         return plan_open_evictions(EvictionTarget::Deleting, &[], open, observed.now);
     }
-    let bindings = Vec::from_iter(observed.active_bindings());
+    let bindings = Vec::from_iter(observed.bindings.iter());
     let uids: Vec<String> = bindings
         .iter()
         .map(|binding| binding.uid().unwrap_or_default())

@@ -191,8 +191,7 @@ impl Settled {
     #[must_use]
     pub fn forecast(&self) -> Forecast {
         let plan = &self.plan;
-        let active = self.observed.with_active_bindings_only();
-        let context = &PlanContext::new(&self.observed, &active, &plan.latest, &plan.policy.latest);
+        let context = &PlanContext::new(&self.observed, &plan.latest, &plan.policy.latest);
         let run = self.plan.auto_run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
         let new_clusters = self.new_clusters();

@@ -101,9 +101,8 @@ impl MoveDecisions {
 /// # Errors
 /// Why the placement can't be rebalanced, with the next step.
 pub fn rebalance(observed: &ObservedState, allow_volumes: bool) -> Result<Vec<Route>, String> {
-    let active = observed.with_active_bindings_only();
     let latest = observed.groups.newest().unwrap_or_default();
-    let context = &PlanContext::new(observed, &active, &latest, "");
+    let context = &PlanContext::new(observed, &latest, "");
     if !scheduled_copies::is_pick_n(observed) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
     } else if let Some(obstacle) = find_move_blocker(context) {

@@ -4,7 +4,6 @@ pub(super) mod decided;
 mod dependency;
 mod remembered;
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -12,6 +11,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
+use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     ApplyStrategy, ImageSet, PlacementPolicy, PlacementStatus, RollingUpdateConfig,
@@ -22,7 +22,6 @@ use windlass_api::scoped::{
 };
 use windlass_api::version::AddonRenderName;
 use windlass_gates::{Class, Problem};
-use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
@@ -86,6 +85,8 @@ pub struct ObservedState {
     pub clusters: Vec<Arc<MemberCluster>>,
     /// What the scheduler has found about the rest of the fleet.
     pub other_clusters: Option<Arc<OtherClusters>>,
+    /// The data that the placement has left, by cluster.
+    pub left_data: BTreeMap<String, LeftData>,
     /// Names of clusters that exist but can't be read.
     pub unreadable: BTreeSet<String>,
     /// The last heartbeat of each cluster, if it is newer than the heartbeat in the cluster's status.
@@ -207,25 +208,6 @@ impl ObservedState {
             list: status.conditions.get_or_insert_default(),
             now: self.now,
         }
-    }
-
-    /// The bindings that decisions count: all but those that only retain objects.
-    pub fn active_bindings(&self) -> impl Iterator<Item = &Arc<Binding>> {
-        self.bindings
-            .iter()
-            .filter(|it| !is_only_retaining_data(it))
-    }
-
-    /// The observed state with only those bindings.
-    pub(super) fn with_active_bindings_only(&self) -> Cow<'_, Self> {
-        let mut active = Cow::Borrowed(self);
-        if self.bindings.iter().any(|it| is_only_retaining_data(it)) {
-            active
-                .to_mut()
-                .bindings
-                .retain(|it| !is_only_retaining_data(it));
-        }
-        active
     }
 
     /// Whether the last decision stays in force because Argo CD or Flux has not finished writing.

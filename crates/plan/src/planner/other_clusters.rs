@@ -32,7 +32,7 @@ impl OtherClusters {
         ineligible: &BTreeSet<String>,
     ) -> Option<Self> {
         let schedule = &plan.schedule;
-        let is_current = observed.active_bindings().all(|binding| {
+        let is_current = observed.bindings.iter().all(|binding| {
             is_selected(binding)
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
@@ -45,7 +45,7 @@ impl OtherClusters {
             && is_current
             && !needs_domains
             && !may_need_cluster(observed)
-            && observed.active_bindings().count() == schedule.selected.len()
+            && observed.bindings.len() == schedule.selected.len()
             && bound_clusters(observed).into_iter().eq(selected);
         is_settled.then(|| Self {
             inputs: scheduling_inputs_hash(observed),
@@ -76,7 +76,7 @@ impl OtherClusters {
         });
         // A run needs the labels of a cluster that another one has replaced for good.
         let needs_original =
-            !observed.runs.is_empty() && observed.active_bindings().any(|it| STAGE_OF.is_set(it));
+            !observed.runs.is_empty() && observed.bindings.iter().any(|it| STAGE_OF.is_set(it));
         (has_runs_clusters && !needs_original).then_some(bound)
     }
 
@@ -112,7 +112,8 @@ fn may_need_cluster(observed: &ObservedState) -> bool {
 /// A cluster that only retains objects is not among these, or each plan would read the whole fleet for a day.
 fn bound_clusters(observed: &ObservedState) -> BTreeSet<&str> {
     observed
-        .active_bindings()
+        .bindings
+        .iter()
         .map(|one| &*one.spec.target_cluster)
         .collect()
 }
@@ -127,7 +128,7 @@ fn scheduling_inputs_hash(observed: &ObservedState) -> u64 {
     for policy in &observed.policies {
         (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
     }
-    for binding in observed.active_bindings() {
+    for binding in &observed.bindings {
         let spec = &binding.spec;
         (&spec.target_cluster, &spec.scheduling_policy_snapshot_name).hash(&mut hasher);
         let is_deleting = binding.metadata.deletion_timestamp.is_some();

@@ -16,7 +16,6 @@ use std::sync::Arc;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
-use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
@@ -25,7 +24,6 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::manifests_or_self;
 
 use crate::identifier::{id_of, identifier_in};
-use crate::removal::is_deleted_by_tool;
 use crate::selection::held::format_first_names;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
@@ -35,12 +33,6 @@ use crate::selection::outcome::{Selection, hash_of};
 #[must_use]
 pub fn is_protected(placement: &Placement) -> bool {
     level(placement) != Protection::Off
-}
-
-/// Whether protection makes the placement's deletion wait. A tool's deletion must finish, so it leaves the objects.
-#[must_use]
-pub fn holds_deletion(placement: &Placement) -> bool {
-    is_protected(placement) && !is_deleted_by_tool(placement)
 }
 
 /// How much the annotation protects.
@@ -79,20 +71,11 @@ pub(super) fn held_clusters_message(
     (!held.is_empty()).then(|| {
         format!(
             "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
-             resources there with all their data, set the annotation {} to true {LASTING_HINT}",
+             resources there, set the annotation {} to true {LASTING_HINT}",
             format_first_names(held.into_iter()),
             keys::DELETION_PROTECTION
         )
     })
-}
-
-/// Whether nothing may be removed from a cluster, because the placement is being deleted and is protected. The
-/// deletion of the binding may have another cause, such as the deletion of the Namespace that contains both.
-#[must_use]
-pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
-    holds_deletion(placement)
-        && placement.metadata.deletion_timestamp.is_some()
-        && cluster.metadata.deletion_timestamp.is_none()
 }
 
 /// The resources to place.

@@ -3,18 +3,20 @@
 //! [`read`] takes the stored objects from a source. The selection costs requests that depend on them, so
 //! the caller adds it. [`ObservedState::read_gates`] comes last, before each plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
+use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, RunCondition};
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
+use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_api::run::ClusterStatus;
@@ -53,6 +55,8 @@ pub trait ObservedStateSource {
         &mut self,
         observed: &ObservedState,
     ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>);
+    /// The value of [`ObservedState::left_data`].
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData>;
     /// The value of [`ObservedState::unreadable`].
     fn unreadable(&self) -> BTreeSet<String>;
     /// The unreachable clusters, at least among those of these bindings.
@@ -77,6 +81,7 @@ pub fn read(
     let mut observed = ObservedState {
         unreachable: source.unreachable(&bindings),
         unanswered: source.unanswered(&bindings),
+        left_data: source.left_data(&ObjectKey::of(&*placement)),
         unreadable: source.unreadable(),
         is_current: source.is_current(),
         status_form: source.status_form(),

@@ -14,7 +14,6 @@ use windlass_api::version::VersionName;
 use windlass_api::{labels, names};
 use windlass_migrate::snapshot::RULES;
 use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::data::is_only_retaining_data;
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;
 
@@ -64,18 +63,14 @@ struct ReferencedSnapshots {
     in_use: BTreeSet<String>,
     /// Under strategy External, snapshots that have reached a cluster. Only these are rollback targets.
     rolled_out: BTreeSet<String>,
-    /// Snapshots that the statuses of bindings mention, and those of bindings that only retain objects.
+    /// Snapshots that the statuses of bindings mention.
     reported: BTreeSet<String>,
 }
 
 impl ReferencedSnapshots {
     fn of(observed: &ObservedState) -> Self {
-        let (retaining, bindings): (Vec<_>, Vec<_>) = observed
-            .bindings
-            .iter()
-            .partition(|it| is_only_retaining_data(it));
         let snapshot = |binding: &Arc<Binding>| binding.spec.resource_snapshot_name.clone();
-        let named = bindings.into_iter().map(snapshot);
+        let named = observed.bindings.iter().map(snapshot);
         let named: BTreeSet<String> = named.collect();
         let reported = observed.bindings.iter().filter_map(|binding| {
             let status = binding.status.as_ref()?;
@@ -88,9 +83,7 @@ impl ReferencedSnapshots {
                 .chain(gates::pinned_snapshot(observed))
                 .chain(gates::failover_fallback_snapshots(observed))
                 .collect(),
-            reported: reported
-                .chain(retaining.into_iter().map(snapshot))
-                .collect(),
+            reported: reported.collect(),
             rolled_out: match observed.is_external() {
                 true => named.union(&observed.brought).cloned().collect(),
                 false => BTreeSet::new(),

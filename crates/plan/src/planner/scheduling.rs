@@ -29,12 +29,7 @@ use crate::record::{FAILED_OVER, replacement_of};
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
 pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     if context.observed.unselected.is_none() {
-        let chosen = choose_clusters(
-            context.observed,
-            context.whole,
-            &context.policy,
-            &context.observed.orphans,
-        );
+        let chosen = choose_clusters(context.observed, &context.policy, &context.observed.orphans);
         draft.plan.schedule = chosen.schedule;
         if let Some(others) = &context.observed.other_clusters {
             others.add_to_schedule(&mut draft.plan.schedule);
@@ -109,7 +104,7 @@ pub(crate) fn set_roles_from_schedule(
             }
             None => {
                 record.clear_move_state();
-                // An eviction that was not executed must not turn off the retention of data.
+                // An eviction that was not executed must not count as the cause of this removal.
                 record.evicted = None;
                 if !was_deselected {
                     record.previous_state = Some(spec.state.clone());
@@ -209,15 +204,9 @@ pub(super) fn schedule_with_policy(
 
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
-pub fn select(whole: &ObservedState, policy_snapshot: &str) -> Schedule {
-    let policy = CurrentPolicy::of(whole, policy_snapshot);
-    choose_clusters(
-        &whole.with_active_bindings_only(),
-        whole,
-        &policy,
-        &BTreeSet::new(),
-    )
-    .schedule
+pub fn select(observed: &ObservedState, policy_snapshot: &str) -> Schedule {
+    let policy = CurrentPolicy::of(observed, policy_snapshot);
+    choose_clusters(observed, &policy, &BTreeSet::new()).schedule
 }
 
 struct ChosenClusters {
@@ -226,10 +215,8 @@ struct ChosenClusters {
     has_surplus: bool,
 }
 
-/// Only `whole` has the bindings that only retain objects. They break ties.
 fn choose_clusters(
     observed: &ObservedState,
-    whole: &ObservedState,
     current: &CurrentPolicy<'_>,
     orphans: &BTreeSet<String>,
 ) -> ChosenClusters {
@@ -260,18 +247,20 @@ fn choose_clusters(
         .for_each(mark_unschedulable);
     let contenders = contenders(observed, current, &clusters, &existing, &followers);
     let surplus = surplus::resolve(&current.choice, contenders, &mut existing);
-    keep_after_filter_edit(whole, current, &clusters, &mut existing);
+    keep_after_filter_edit(observed, current, &clusters, &mut existing);
     existing.extend(pick_orphans(observed, &clusters, &existing, orphans));
     let raised = surplus.as_ref().map(|it| PlacementPolicy {
         number_of_clusters: i32::try_from(it.copies).ok(),
         ..observed.policy().cloned().unwrap_or_default()
     });
     let policy = raised.as_ref().or(observed.policy());
-    let mut schedule = data_affinity::schedule_with_data_affinity(whole, &existing, |existing| {
-        unpaused_first::schedule(observed, &clusters, existing, |clusters, existing| {
-            schedule_with_policy(observed, policy, clusters, existing)
-        })
-    });
+    let left = clusters_with_left_data(observed, &clusters, &existing);
+    let mut schedule =
+        data_affinity::schedule_with_data_affinity(observed, &left, &existing, |existing| {
+            unpaused_first::schedule(observed, &clusters, existing, |clusters, existing| {
+                schedule_with_policy(observed, policy, clusters, existing)
+            })
+        });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
         unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));
@@ -291,7 +280,7 @@ fn choose_clusters(
 /// higher. They compete only with each other, and with those that an earlier edit has given up, so that users can take
 /// a mistake back.
 fn keep_after_filter_edit<'a>(
-    whole: &'a ObservedState,
+    observed: &'a ObservedState,
     current: &CurrentPolicy<'_>,
     clusters: &[ClusterView<'_>],
     existing: &mut Vec<ExistingBinding<'a>>,
@@ -304,7 +293,7 @@ fn keep_after_filter_edit<'a>(
     let Some(number) = current.choice.number.filter(|_| is_edited) else {
         return;
     };
-    let edited = whole
+    let edited = observed
         .bindings
         .iter()
         .filter(|it| scheduled_copies::is_copy(it) && current.differs_only_in_filters(it));
@@ -314,19 +303,20 @@ fn keep_after_filter_edit<'a>(
     }
     let mut kept = existing.clone();
     kept.retain(|it| is_chosen(it) && (it.current_policy || edited.contains(it.cluster)));
-    let given_up = data_affinity::given_up_bindings(whole);
+    let given_up = data_affinity::given_up_bindings(observed);
     let given_up = given_up.map(|it| existing_binding_for(&it.spec.target_cluster, false));
     let rivals = Vec::from_iter(kept.iter().cloned().chain(given_up));
-    let mut staying = allowed_clusters(whole, clusters, &rivals);
+    let mut staying = allowed_clusters(observed, clusters, &rivals);
     if staying.len() > number {
         let mut views = clusters.to_vec();
         views
             .iter_mut()
             .filter(|it| !staying.contains(it.name))
             .for_each(mark_unschedulable);
-        let best = data_affinity::schedule_with_data_affinity(whole, existing, |existing| {
-            schedule_with_policy(whole, whole.policy(), &views, existing)
-        });
+        let best =
+            data_affinity::schedule_with_data_affinity(observed, &[], existing, |existing| {
+                schedule_with_policy(observed, observed.policy(), &views, existing)
+            });
         staying = best
             .selected
             .iter()
@@ -352,6 +342,29 @@ fn keep_after_filter_edit<'a>(
         binding.current_policy |=
             edited.contains(binding.cluster) && staying.contains(binding.cluster);
     }
+}
+
+/// The clusters on which the placement has left data, as far as it could pick them now.
+fn clusters_with_left_data<'a>(
+    observed: &'a ObservedState,
+    clusters: &[ClusterView<'_>],
+    existing: &[ExistingBinding<'_>],
+) -> Vec<&'a str> {
+    if observed.left_data.is_empty() || !scheduled_copies::is_pick_n(observed) {
+        return Vec::new();
+    }
+    let mut views = clusters.to_vec();
+    views.retain(|it| {
+        observed.left_data.contains_key(it.name)
+            && existing.iter().all(|known| known.cluster != it.name)
+    });
+    let mut all = observed.policy().cloned().unwrap_or_default();
+    all.placement_type = Some(PlacementType::PickAll);
+    let allowed = schedule_with_policy(observed, Some(&all), &views, &[]).selected;
+    let names = allowed
+        .iter()
+        .filter_map(|it| observed.left_data.get_key_value(&it.cluster_name));
+    names.map(|(name, _)| name.as_str()).collect()
 }
 
 /// Adds the clusters that run the app without a binding, as far as the policy allows them.

@@ -19,7 +19,7 @@ use windlass_scheduler::{Schedule, with_short_reason};
 use windlass_status::conditions::find;
 
 use self::aggregation::aggregate;
-use self::conditions::{set_deletion_held, set_from_bindings, set_retained};
+use self::conditions::{set_deletion_held, set_from_bindings, set_left_data};
 use self::notes::scheduling_notes;
 use super::bindings::behind;
 use super::observed_state::ObservedState;
@@ -123,7 +123,7 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
     explain_unfilled_entries(observed, schedule, &mut status);
     set_from_bindings(observed, &mut status);
     set_deletion_held(observed, &mut status);
-    set_retained(observed, &plan.report, &mut status);
+    set_left_data(observed, &mut status);
     readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
     StatusDraft {
         status,
@@ -169,7 +169,7 @@ pub(super) fn status_without_decision(
     let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status = standing(placement, scheduling, observed.status_form, observed.now);
-        set_retained(observed, &plan.report, &mut status);
+        set_left_data(observed, &mut status);
         readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
         return StatusDraft {
             status,
@@ -205,7 +205,7 @@ pub(super) fn status_without_decision(
     if observed.kept.is_some() {
         set_deletion_held(observed, &mut status);
     }
-    set_retained(observed, &plan.report, &mut status);
+    set_left_data(observed, &mut status);
     readiness::add_gate_and_ready_conditions(observed, plan, &mut status);
     StatusDraft {
         status,

@@ -5,7 +5,7 @@
 //!
 //! | the number | stays first | if more than N copies have a bound claim |
 //! |---|---|---|
-//! | was lowered | a copy with a bound claim | the scheduler chooses, and the others' data is retained |
+//! | was lowered | a copy with a bound claim | the scheduler chooses, and the others' data stays |
 //! | was not | the same, then a copy that ran before the restore | they all stay |
 
 use std::cmp::{Ordering, Reverse};

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{Stage, Status, placement_deleting};
-use windlass_api::registry::reasons::{DELETION_PROTECTED, REMOVAL_IN_PROGRESS};
-use windlass_api::registry::{keys, reasons};
+use windlass_api::registry::reasons;
+use windlass_api::registry::reasons::REMOVAL_IN_PROGRESS;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{NewCondition, find};
 
-use super::protection::{holds_deletion, is_protected};
+use super::protection::is_protected;
 use crate::removal;
 
 /// How many clusters are named in the message.
@@ -19,24 +19,6 @@ const NAMED: usize = 5;
 
 /// The wait reason of a cluster that has not reported anything yet.
 const REMOVING: &str = "removing";
-
-/// Why the deletion of a protected placement does not continue.
-fn deletion_held_message(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
-    let clusters = text::count(bindings.len(), "cluster");
-    if removal::abandons(placement) {
-        return format!(
-            "Protected: the placed resources stay on {clusters}. To finish the deletion, remove the annotation {}. \
-             The resources then keep running without a placement",
-            keys::DELETION_PROTECTION
-        );
-    }
-    format!(
-        "Protected: the placed resources stay on {clusters}. To delete them there, with any data in them, remove \
-         the annotation {}. To keep them running without a placement, first set \
-         spec.strategy.deleteStrategy.propagationPolicy to Abandon",
-        keys::DELETION_PROTECTION
-    )
-}
 
 /// The condition that reports what the deletion of a placement waits for.
 pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition<'static> {
@@ -47,12 +29,6 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         message,
         observed_generation: placement.metadata.generation,
     };
-    if holds_deletion(placement) {
-        return condition(
-            DELETION_PROTECTED,
-            deletion_held_message(placement, bindings),
-        );
-    }
     let waits: BTreeMap<&str, &str> = bindings
         .iter()
         .map(|binding| {
@@ -67,8 +43,6 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         .map(|(cluster, reason)| format!("{cluster} ({reason})"));
     let what = if removal::abandons(placement) || is_protected(placement) {
         "release the placed resources"
-    } else if removal::is_deleted_by_tool(placement) {
-        "remove the placed resources, except for bound claims, which a deletion by Argo CD or Flux leaves"
     } else {
         "remove the placed resources"
     };
@@ -105,25 +79,10 @@ fn removal_condition(binding: &Binding) -> Option<&Condition> {
 
 #[cfg(test)]
 mod tests {
-    use kube_core::ResourceExt;
 
     use super::*;
     use crate::binding_status::refused::filled;
     use crate::binding_status::report::RemovalWait;
-
-    #[test]
-    fn deleting_condition_explains_that_the_placement_is_protected() {
-        let mut placement = Placement::new("web", Default::default());
-        let bindings = [Arc::new(Binding::new("web-east", Default::default()))];
-        assert_eq!(waiting(&placement, &bindings).reason, reasons::REMOVING);
-        let protection = (keys::DELETION_PROTECTION.to_owned(), "true".to_owned());
-        placement.annotations_mut().extend([protection]);
-        let reported = waiting(&placement, &bindings);
-        assert_eq!(reported.reason, DELETION_PROTECTED);
-        for part in ["1 cluster", keys::DELETION_PROTECTION, "Abandon"] {
-            assert!(reported.message.contains(part), "{}", reported.message);
-        }
-    }
 
     /// The routine and the blocked removal have the same message, so only the reason can distinguish them.
     #[test]

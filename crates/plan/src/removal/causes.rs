@@ -4,7 +4,6 @@ use serde_json::Value;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
-use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -42,21 +41,6 @@ pub const fn pruning_cause(selected: Option<&Manifest>) -> Cause {
         Some(_) => Cause::Override,
         None => Cause::Removed,
     }
-}
-
-/// The objects whose deletion on the hub skips the retention of a dropped object: itself and its Namespace. Each counts
-/// only if it [`was_on_hub`].
-#[must_use]
-pub fn hub_source_objects(
-    id: &ManifestId,
-    cause: Cause,
-    retention: DataRetention,
-) -> Vec<ManifestId> {
-    if cause != Cause::Removed || !matches!(retention, DataRetention::Limited { .. }) {
-        return Vec::new();
-    }
-    let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
-    std::iter::once(id.clone()).chain(namespace).collect()
 }
 
 /// Whether two versions of an object differ outside their metadata. Only then is a new object on the hub a replacement,

@@ -18,16 +18,20 @@ use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::data::{AffectedVolumes, VolumeHolder};
-use windlass_render::deletion::{self, Contents, Rollout, holds_data, is_container, is_workload};
+use windlass_render::data::{AffectedVolumes, VolumeHolder, VolumeInventory};
+use windlass_render::deletion::facts::HubFacts;
+use windlass_render::deletion::{
+    self, Cause, Contents, Rollout, holds_data, is_container, is_crd, is_workload,
+    may_hold_data_without_claims,
+};
+use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
 use windlass_render::succession::WorkloadSuccession;
-use windlass_render::volumes::is_volume;
+use windlass_render::volumes::{CLAIM, claim_prefixes, is_volume};
 use windlass_status::conditions::find;
 use windlass_status::health::is_custom;
 
-use super::agent::DeliveryKind;
 use super::meta::{WorkMeta, parent_of, to_manifest_id};
 use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, work_objects_annotation};
 
@@ -252,43 +256,20 @@ fn failing_objects(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
         .collect()
 }
 
-/// The contents of a Namespace or CRD, as far as manifests show them. The hub can't see other objects on a cluster with
-/// an agent.
-#[must_use]
-pub fn contents<'a>(
-    container: &Manifest,
-    staying: impl Iterator<Item = &'a Arc<Manifest>>,
-    dropped: &[Arc<Manifest>],
-) -> Contents {
-    let (staying, dropped) = (staying.map(|it| &**it), dropped.iter().map(|it| &**it));
-    expected_contents(container, staying, dropped, DeliveryKind::KubeFleetAgent)
-}
-
-/// Whether the manifests that stay, or those that are dropped, leave something in a Namespace or CRD that keeps it.
+/// The contents of a Namespace or CRD, as far as manifests show them: the objects that stay, and the claims of the
+/// dropped StatefulSets.
 #[must_use]
 pub fn expected_contents<'a, 'b>(
     container: &Manifest,
     mut staying: impl Iterator<Item = &'a Manifest>,
     mut dropped: impl Iterator<Item = &'b Manifest>,
-    delivery: DeliveryKind,
+    hub: &HubFacts,
 ) -> Contents {
-    let may_cascade = container.object["metadata"]["annotations"][keys::ALLOW_CASCADE] == "true";
-    let leaves_claims = |manifest: &Manifest| {
-        let spec = &manifest.object["spec"];
-        let loses_claims = match delivery {
-            // Nobody checks the cluster, so only the policy of Kubernetes' own kind is trusted.
-            DeliveryKind::KubeFleetAgent => holds_data(&manifest.id, &manifest.object),
-            DeliveryKind::Push | DeliveryKind::WindlassAgent => {
-                may_cascade
-                    || spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete"
-            }
-        };
-        manifest.id.kind == "StatefulSet"
-            && spec["volumeClaimTemplates"].get(0).is_some()
-            && !loses_claims
-    };
     let is_inside = |manifest: &Manifest| contains(container, &manifest.id);
-    match staying.any(is_inside) || dropped.any(|it| is_inside(it) && leaves_claims(it)) {
+    let leaves_claims = |it: &Manifest| claim_prefixes(&it.id, &it.object).next().is_some();
+    match staying.any(is_inside)
+        || !hub.deletes_data && dropped.any(|it| is_inside(it) && leaves_claims(it))
+    {
         true => Contents::Staying,
         false => Contents::Nothing,
     }
@@ -314,25 +295,52 @@ pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> Af
     }
 }
 
-/// Whether an object may take claims with it that no manifest shows: a database of an operator, its definition, or a
-/// Namespace.
+/// Whether an object stays because it may take claims with it that no manifest shows. A CRD may have the databases of
+/// others. A custom resource may be one, but most are not, so it stays only if its whole app is deleted.
 #[must_use]
-pub fn may_own_unseen_claims(id: &ManifestId) -> bool {
-    is_custom(&id.group) || is_container(id)
+pub fn may_own_unseen_claims(id: &ManifestId, hub: &HubFacts) -> bool {
+    let is_resource = hub.cause == Cause::PlacementDeleted && is_custom(&id.group);
+    !hub.deletes_data && (is_crd(id) || is_resource)
 }
 
-/// The objects in the Works that declare a claim or a volume, sorted.
+/// Whether an object has generated values, and one of the `others` declares a claim in its namespace.
 #[must_use]
-pub fn holders(works: &DesiredWorks) -> Vec<VolumeHolder> {
-    let mut all = Vec::new();
+pub fn is_generated_beside_data(manifest: &Manifest, others: &[Arc<Manifest>]) -> bool {
+    let has_claims = |it: &Arc<Manifest>| {
+        it.id.namespace == manifest.id.namespace && !declared_data(it).is_empty()
+    };
+    GeneratedFields::of(&manifest.object).is_some() && others.iter().any(has_claims)
+}
+
+/// The objects with data that a manifest declares. The claims of a StatefulSet have a name such as `data-db-*`.
+#[must_use]
+pub fn declared_data(manifest: &Manifest) -> Vec<ManifestId> {
+    let id = &manifest.id;
+    let claims = claim_prefixes(id, &manifest.object).map(|prefix| ManifestId {
+        group: String::new(),
+        kind: CLAIM.to_owned(),
+        name: prefix + "*",
+        ..id.clone()
+    });
+    let own = (is_volume(id) || may_hold_data_without_claims(id)).then(|| id.clone());
+    claims.chain(own).collect()
+}
+
+/// What the objects in the Works declare about claims and volumes.
+#[must_use]
+pub fn holdings(works: &DesiredWorks) -> VolumeInventory {
+    let mut all = VolumeInventory::default();
     for manifest in works.groups.iter().flat_map(|group| &group.manifests) {
         let volumes = volumes_deleted_with(manifest, &[]);
         if volumes != AffectedVolumes::None {
             let id = manifest.id.clone();
-            all.push(VolumeHolder { id, volumes });
+            all.holders.push(VolumeHolder { id, volumes });
         }
+        all.claims
+            .extend(declared_data(manifest).into_iter().filter(is_volume));
     }
-    all.stable_sort_by(|a, b| a.id.cmp(&b.id));
+    all.holders.stable_sort_by(|a, b| a.id.cmp(&b.id));
+    all.claims.stable_sort_by(ManifestId::cmp);
     all
 }
 
@@ -349,20 +357,11 @@ pub fn may_block_desired_workload(old: &Manifest, desired: &[Arc<Manifest>]) -> 
 /// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.
 #[must_use]
 pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
-    with_annotation(manifest, keys::KEEP, Some("true"))
-}
-
-/// Sets or removes an annotation of a manifest.
-#[must_use]
-pub fn with_annotation(manifest: &Manifest, key: &str, value: Option<&str>) -> Arc<Manifest> {
     let mut object = manifest.object.clone();
     if let Some(metadata) = object["metadata"].as_object_mut() {
         let annotations = metadata.entry("annotations").or_insert(json!(null));
         let mut all = annotations.as_object().cloned().unwrap_or_default();
-        match value {
-            Some(value) => all.insert(key.to_owned(), json!(value)),
-            None => all.remove(key),
-        };
+        all.insert(keys::KEEP.to_owned(), json!("true"));
         *annotations = all.into();
     }
     Arc::new(Manifest::of_snapshot(object))

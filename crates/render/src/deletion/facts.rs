@@ -9,16 +9,15 @@
 //! | not decided by the hub yet | [`Want::Undecided`] | the object is held |
 //! | out of the caller's reach | [`OwnerFacts::ASSUMED`], [`SurveyFacts::without_survey`] | the assumption counts |
 
-use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::registry::keys;
 
+use super::kinds::may_hold_data_without_claims;
 use super::{Cause, CoOwner, Contents, Protection, Rollout, Want, holds_data, is_kept};
 use crate::chart_crds::is_minimum;
-use crate::data::{AffectedVolumes, DataRetention};
-use crate::manifest::ManifestId;
+use crate::data::AffectedVolumes;
+use crate::manifest::{ManifestId, is_own};
 
 /// Everything that decides whether one object is deleted.
 #[derive(Clone, Debug)]
@@ -36,9 +35,8 @@ pub struct DeletionFacts<'a> {
     pub may_go_first: bool,
     /// Objects that depend on this one still exist. For a Job or a hook, its Pods have not finished.
     pub has_dependents: bool,
-    /// A retained object of this placement is inside the object, or needs it in order to be deleted later.
-    pub serves_retained: bool,
-    pub now: Timestamp,
+    /// An object that this placement leaves is inside the object, or needs it in order to be used again.
+    pub serves_left: bool,
 }
 
 impl DeletionFacts<'_> {
@@ -52,16 +50,28 @@ impl DeletionFacts<'_> {
         self.object.is_kept || self.hub.is_kept
     }
 
-    /// Why the object is left for a successor, if that is the verdict.
+    /// Whether the object stays because its deletion would delete data that nobody has named.
+    #[must_use]
+    pub fn keeps_data(&self) -> bool {
+        !self.hub.deletes_data
+            && (self.survey.has_bound_volumes() || may_hold_data_without_claims(self.object.id))
+    }
+
+    /// Whether the placement is deleted and protected. No placement remains that could hold its objects.
+    pub(super) fn leaves_everything(&self) -> bool {
+        self.hub.cause == Cause::PlacementDeleted && self.protection != Protection::Off
+    }
+
+    /// Why the object is left, if that is the verdict.
     #[must_use]
     pub fn why_left(&self) -> &'static str {
-        if self.protection != Protection::Off {
+        if self.leaves_everything() {
             "it is protected"
         } else if self.survey.has_bound_volumes() {
             "it holds data"
         } else if self.is_kept() {
-            "it is kept"
-        } else if super::kinds::may_hold_data_without_claims(self.object.id) {
+            "an annotation keeps it"
+        } else if self.keeps_data() {
             "it may hold data"
         } else {
             "other objects may need it"
@@ -79,10 +89,8 @@ impl DeletionFacts<'_> {
             "it is from a chart's folder crds/, and stays"
         } else if self.owners.co_owner != CoOwner::Nobody {
             "it has another owner, and stays"
-        } else if self.hub.retention == DataRetention::Unlimited && self.survey.has_volumes() {
-            "it holds data, which a move never deletes"
-        } else if self.survey.contents == Contents::Staying {
-            "it contains a kept object or the claims of a StatefulSet, and stays"
+        } else if !is_own(self.object.id) {
+            "other objects may need it, so it stays"
         } else {
             "the hub needs it"
         }
@@ -103,8 +111,6 @@ pub struct ObjectFacts<'a> {
     /// Objects of its kind may hold data ([`holds_data`]).
     pub holds_data: bool,
     pub is_terminating: bool,
-    /// When the object's retention began, if it has.
-    pub retained_since: Option<Timestamp>,
 }
 
 impl<'a> ObjectFacts<'a> {
@@ -112,7 +118,6 @@ impl<'a> ObjectFacts<'a> {
     #[must_use]
     pub fn of(id: &'a ManifestId, object: &Value) -> Self {
         let metadata = &object["metadata"];
-        let since = metadata["annotations"][keys::RETAINED_SINCE].as_str();
         Self {
             id,
             uid: metadata["uid"].as_str().map(str::to_owned),
@@ -120,7 +125,6 @@ impl<'a> ObjectFacts<'a> {
             is_minimum: is_minimum(object),
             holds_data: holds_data(id, object),
             is_terminating: metadata["deletionTimestamp"].is_string(),
-            retained_since: since.and_then(|text| text.parse().ok()),
         }
     }
 }
@@ -137,39 +141,8 @@ pub struct HubFacts {
     /// The placement must keep the object if it got it in an ownership transfer: a later version adds the object, or
     /// only a flag of the hub excludes it.
     pub keeps_inherited: bool,
-    /// How long the object stays if it would take a bound claim or a volume with it.
-    #[serde(default, skip_serializing_if = "is_off")]
-    pub retention: DataRetention,
-    /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_deleted_on_hub: bool,
-}
-
-fn is_off(retention: &DataRetention) -> bool {
-    *retention == DataRetention::Off
-}
-
-impl HubFacts {
-    /// Whether Argo CD or Flux has deleted the placement.
-    #[must_use]
-    pub fn is_deleted_by_tool(&self) -> bool {
-        self.cause == Cause::PlacementDeleted && self.retention == DataRetention::Unlimited
-    }
-
-    /// Whether generated values stay as long as the data beside them. Git can't bring a password back, and the data may
-    /// be useless without it. An Addon with `placement.ref` leaves its placement like any dropped object.
-    #[must_use]
-    pub fn spares_generated_values(&self) -> bool {
-        self.is_deleted_by_tool()
-            || self.cause == Cause::Removed
-                && matches!(self.retention, DataRetention::Limited { .. })
-    }
-
-    /// Whether only a rollback has dropped the object.
-    #[must_use]
-    pub fn is_rolled_back(&self) -> bool {
-        self.cause.is_pruning() && self.retention == DataRetention::Unlimited
-    }
+    /// A person has named the placement's data for deletion, and no protection prevents that.
+    pub deletes_data: bool,
 }
 
 /// What the cluster's inventory and the object's owner references say.

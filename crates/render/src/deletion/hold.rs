@@ -1,10 +1,8 @@
 //! Why an object stays with its placement for now, and how a status says that.
 
-use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 
-use crate::data::RetainedObject;
 use crate::manifest::ManifestId;
 
 /// Why an object stays with its placement for now.
@@ -34,19 +32,6 @@ pub enum Hold {
     Placed(String),
     /// The unfinished Pod with the given name refers to the object.
     InUse(String),
-    /// The object holds data, and its retention has not ended.
-    Retained {
-        /// When the retention began.
-        since: Timestamp,
-        /// When it ends.
-        until: Timestamp,
-    },
-    /// A retained object of the same placement needs the object.
-    ForRetained,
-    /// The Namespace or CRD contains the given object, which another placement retains.
-    RetainedInside(String),
-    /// The object holds data, and only a rollback has dropped it.
-    RolledBack,
 }
 
 impl Hold {
@@ -64,7 +49,7 @@ impl Hold {
             Self::CoOwned(owner) => format!("{id} can't be deleted: it is also owned by {owner}"),
             Self::Terminating => format!("{id} to be gone"),
             Self::Protected => format!(
-                "{id}, which is protected; to delete it, with any data in it, remove the annotation {} from the \
+                "{id}, which is protected; to let it go, remove the annotation {} from the \
                  placement",
                 keys::DELETION_PROTECTION
             ),
@@ -76,25 +61,13 @@ impl Hold {
             }
             Self::Dependents => format!("{id}, which is deleted after the objects that need it"),
             Self::InUse(pod) => format!("{id}, which stays while Pod {pod} refers to it"),
-            &Self::Retained { since, until } => {
-                let id = id.clone();
-                RetainedObject { id, since, until }.explain()
-            }
-            Self::ForRetained => format!("{id}, which stays as long as retained data needs it"),
-            Self::RetainedInside(what) => format!(
-                "{id}, which holds {what} that another placement retains; that placement's status says until when"
-            ),
-            Self::RolledBack => format!(
-                "{id}, which holds data, so a rollback does not delete it; if its data is not needed, delete it on \
-                 the cluster"
-            ),
             Self::Placed(what) => format!(
                 "{id}, which holds {what} that this placement did not create but another one places; it stays until \
                  that placement has left the cluster; to finish now, let another placement select {id}"
             ),
             Self::Contents(what) => format!(
-                "{id}, which holds {what} that this placement did not create; move it, or delete it if its data is \
-                 not needed; to delete {id} with all data in it, annotate it with {}=true",
+                "{id}, which holds {what} that this placement did not create; move it, or delete it; to delete it \
+                 with {id}, annotate that with {}=true",
                 keys::ALLOW_CASCADE
             ),
         }

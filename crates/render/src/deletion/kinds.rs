@@ -43,6 +43,12 @@ pub fn is_container(id: &ManifestId) -> bool {
     is_crd(id) || id.group.is_empty() && id.kind == "Namespace"
 }
 
+/// Whether the deletion of an object depends on what is in it. The content of a volume is its claim.
+#[must_use]
+pub fn has_contents(id: &ManifestId) -> bool {
+    is_container(id) || id.group.is_empty() && id.kind == "PersistentVolume"
+}
+
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
 #[must_use]
 pub fn contains(container: &ManifestId, object: &Value, id: &ManifestId) -> bool {

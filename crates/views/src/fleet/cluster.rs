@@ -12,7 +12,6 @@ use windlass_api::registry::condition_types;
 use windlass_api::{CLUSTER_GROUP, Condition, Time, labels};
 use windlass_plan::cluster::is_cordoned;
 use windlass_plan::planner::evictions::is_from_drain;
-use windlass_render::data::is_only_retaining_data;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 
@@ -187,7 +186,7 @@ fn cause(cluster: &MemberCluster, state: ClusterHealth) -> String {
 fn is_draining(cluster: &str, objects: &FleetObjects) -> bool {
     let is_being_removed = |uid: &String| {
         let mut bindings = objects.bindings.iter();
-        bindings.any(|it| it.metadata.uid.as_ref() == Some(uid) && !is_only_retaining_data(it))
+        bindings.any(|it| it.metadata.uid.as_ref() == Some(uid))
     };
     let here = objects.evictions.iter();
     let mut drains = here.filter(|it| it.spec.cluster_name == cluster && is_from_drain(it));

@@ -16,9 +16,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
 use windlass_api::version::VersionName;
 use windlass_plan::owner::placement_of;
-use windlass_plan::planner::retention;
 use windlass_plan::planner::waiting::wait_reason;
-use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
 use windlass_status::decisions::paused_condition;
 
@@ -70,20 +68,15 @@ impl AppCopy {
     }
 
     /// The copy of which only its binding tells.
-    fn unlisted(app: AppIdentity, binding: &Arc<Binding>, why: &str) -> Self {
-        let retained = retention::message(std::slice::from_ref(binding));
-        let (state, message) = match retained.filter(|_| is_only_retaining_data(binding)) {
-            Some(retained) => (CopyState::Leaving, retained),
-            None => (CopyState::Unknown, why.to_owned()),
-        };
+    fn unlisted(app: AppIdentity, why: &str) -> Self {
         Self {
             app,
             addons: Vec::new(),
-            state,
+            state: CopyState::Unknown,
             version: None,
             version_name: VersionName::default(),
             target_version: None,
-            message,
+            message: why.to_owned(),
             running: None,
         }
     }
@@ -126,11 +119,9 @@ pub(super) fn on_cluster(
     }));
     all.extend(bindings.iter().filter_map(|(key, bindings)| {
         let why = "Its placement doesn't exist, or can't be read";
-        Some(AppCopy::unlisted(
-            AppIdentity::of_key(key),
-            bindings.first()?,
-            why,
-        ))
+        bindings
+            .first()
+            .map(|_| AppCopy::unlisted(AppIdentity::of_key(key), why))
     }));
     all.stable_sort_by_key(|it| {
         (
@@ -153,7 +144,7 @@ impl ViewedCluster<'_> {
         let overview = placed.overview(self.context);
         let Some(here) = overview.clusters.iter().find(|it| it.name == self.name) else {
             let why = "The hub has not reported its state yet";
-            return Some(AppCopy::unlisted(app, bindings.first()?, why));
+            return bindings.first().map(|_| AppCopy::unlisted(app, why));
         };
         let running = running::by_cluster(placement.versions(), bindings.iter().map(Arc::as_ref))
             .remove(self.name);

@@ -46,12 +46,9 @@ pub struct View<'a> {
     /// The counts of divided workloads. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Replicas::is_empty")]
     pub replicas: Replicas,
-    /// The condition that names the objects that clusters retain because they hold data.
+    /// The condition that names the data that the placement has left on clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     data_retained: Option<ConditionView<'a>>,
-    /// These objects, on each cluster. Absent unless the caller has read the bindings.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub retained: Vec<retained::RetainedObjectRow>,
     /// The names and images of its versions. Absent unless the caller has read them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     versions: Vec<VersionStatus>,
@@ -174,7 +171,6 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         gates: Gates::of(placement),
         replicas: Replicas::default(),
         data_retained: retained::condition(placement).map(ConditionView::of),
-        retained: Vec::new(),
         versions: Vec::new(),
         clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }

@@ -68,10 +68,6 @@ pub(crate) struct HubArgs {
         value_parser = values::parse_positive_duration
     )]
     force_delete_wait_time: Duration,
-    /// How long an object stays on a cluster if its deletion would delete a bound claim or a volume, and nobody has
-    /// deleted that very object or its placement. 0 deletes it at once.
-    #[arg(long, env = "WINDLASS_DATA_RETENTION", default_value = "24h", value_parser = parse_retention)]
-    pub data_retention: Duration,
     /// How much the etcd of the hub's cluster may hold. The alert WindlassEtcdFilling compares the hub's objects with
     /// it.
     #[arg(long, env = "WINDLASS_ETCD_QUOTA", default_value = DEFAULT_ETCD_QUOTA, value_parser = parse_byte_size)]
@@ -128,14 +124,6 @@ enum StatusFormFlag {
 enum UnsetConditionsFlag {
     Unknown,
     Omit,
-}
-
-fn parse_retention(text: &str) -> Result<Duration, String> {
-    match text {
-        "0" | "0s" | "0m" | "0h" => Ok(Duration::ZERO),
-        _ => values::parse_positive_duration(text)
-            .map_err(|_| "use a duration such as 30m, 24h or 168h, or 0".to_owned()),
-    }
 }
 
 fn parse_byte_size(text: &str) -> Result<u64, String> {
@@ -201,7 +189,6 @@ pub(crate) fn options(args: HubArgs, providers: Providers) -> Result<HubOptions,
         force_delete_wait: args.force_delete_wait_time,
         filter: args.selection.filter()?,
         helm_binary: args.helm_binary,
-        data_retention: args.data_retention,
         providers,
         etcd_quota: args.etcd_quota,
         start_check: StartCheck::Full,
@@ -215,9 +202,6 @@ mod tests {
         for (flag, problem) in [
             ("--cluster-unhealthy-threshold=3m", None),
             ("-add_dir_header", None),
-            ("--data-retention=0", None),
-            ("--data-retention=168h", None),
-            ("--data-retention=-1h", Some("use a duration")),
             ("--etcd-quota=8Gi", None),
             ("--etcd-quota=8589934592", None),
             ("--etcd-quota=8GB", Some("use a size")),

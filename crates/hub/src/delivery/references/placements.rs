@@ -18,9 +18,8 @@ use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::record::ROLLED_BACK;
-use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Want, is_container};
+use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted_entries;
@@ -159,12 +158,7 @@ impl HubWants {
             if is_own && reference.is_in_latest && bound != Bound::With {
                 let is_undone = self.is_rolled_back(placement, id, bound).await?;
                 assessment.keeps_inherited = is_undone;
-                if is_undone {
-                    // Only the cluster knows whether a Namespace or CRD is empty.
-                    reference.is_in_latest =
-                        !is_container(id) && latest.get(id).is_some_and(|it| it.holds_data);
-                    assessment.retention = DataRetention::Unlimited;
-                }
+                reference.is_in_latest = !is_undone;
             }
             // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.
             if reference.reach == Reach::Direct

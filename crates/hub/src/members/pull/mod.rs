@@ -30,6 +30,7 @@ use self::status::Facts;
 use super::{DeliveryKind, Members};
 use crate::heartbeat::KnownSince;
 use crate::observe::{Skipped, skipped};
+use crate::pull::left::LeftoverRecord;
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
 const ARRIVAL: Duration = Duration::from_secs(2);
@@ -119,6 +120,8 @@ impl Members {
             silent,
             heartbeat_every,
             is_settled: agent.known_since.is_settled(now, heartbeat_every),
+            recorded_left_data: LeftoverRecord::read_for_cluster(&self.world.pull, &name)
+                .left_data(),
         };
         let recheck = self.write_pull_status(cluster, &facts).await?;
         Ok(if retry {

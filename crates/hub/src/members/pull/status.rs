@@ -17,6 +17,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::Pause;
+use windlass_api::member::LeftData;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -71,6 +72,8 @@ pub(crate) struct Facts<'a> {
     /// Whether this process has known the cluster long enough to write a heartbeat without other changes. Right after
     /// a restart, many would be due at once.
     pub is_settled: bool,
+    /// The left data in the hub's own record. KubeFleet's agent reports none.
+    pub recorded_left_data: Vec<LeftData>,
 }
 
 /// The status to write; none if the existing one is up to date.
@@ -89,6 +92,11 @@ pub(crate) fn desired(
         report_other_protocol(&mut next, cluster, now);
         set_provider_conditions(&mut next, report, generation, now);
         copy_observations(&mut next, report);
+        next.left_data
+            .clone_from(match AgentKind::of(report.agent_status.as_deref()) {
+                Some(AgentKind::Windlass) => &report.left_data,
+                _ => &facts.recorded_left_data,
+            });
         report_token_expiry(&mut next, cluster, report, now);
     }
     let due = is_heartbeat_due(&previous, facts);

@@ -34,6 +34,7 @@ fn facts(report: &InternalMemberClusterStatus, last_heartbeat: i64) -> Facts<'_>
         silent: None,
         heartbeat_every: Duration::from_secs(60),
         is_settled: true,
+        recorded_left_data: Vec::new(),
     }
 }
 
@@ -231,6 +232,7 @@ fn deleted_report_makes_health_unknown_and_then_unreachable() {
         silent: None,
         heartbeat_every: Duration::from_secs(60),
         is_settled: true,
+        recorded_left_data: Vec::new(),
     };
     let next = desired(&known(), &gone, at(110)).unwrap();
     assert_eq!(reason(&next, "Healthy"), "MemberClusterHealthUnknown");
@@ -263,6 +265,7 @@ fn cluster_without_an_agent_reports_whether_it_can_join() {
         silent: Some(Duration::from_secs(999)),
         heartbeat_every: Duration::from_secs(60),
         is_settled: true,
+        recorded_left_data: Vec::new(),
     };
     let next = desired(&cluster(None), &nothing, at(1)).unwrap();
     assert_eq!(reason(&next, "ReadyToJoin"), "MemberClusterReadyToJoin");

@@ -21,14 +21,13 @@ use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_render::app_overrides::without_overrides;
-use windlass_render::data::is_only_retaining_data;
 use windlass_render::deletion::{Cause, is_job, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
 use super::super::simulate::places_resources;
 use super::super::{HubState, Rendered, variants};
-use super::retention::ClusterDataState;
+use super::data::ClusterDataState;
 use super::{Manifests, VersionlessObjectId, versionless_id};
 
 /// The inputs for finding dropped objects that [`HubState`] lacks.
@@ -47,8 +46,6 @@ pub(super) struct ClusterDrops {
     pub dropped: Vec<DroppedObject>,
     /// The objects that the placement still wants on the cluster.
     pub remaining: Manifests,
-    /// The retained objects among these.
-    pub taken_back: Vec<ManifestId>,
     pub data: ClusterDataState,
 }
 
@@ -59,10 +56,6 @@ pub(super) struct DroppedObject {
     pub cause: Cause,
     /// What the object's deletion waits for, if the hub has already tried it.
     pub waits: Option<String>,
-    /// The objects on the hub whose deletion would skip its retention. Empty if no retention would begin.
-    pub origins: Vec<ManifestId>,
-    /// One of them is deleted.
-    pub is_deleted_on_hub: bool,
 }
 
 /// The objects that each cluster loses, and the clusters whose version is unknown.
@@ -91,9 +84,7 @@ pub(super) fn find_dropped_objects(
             let latest = latest.filter(|content| content.name == *name);
             earlier.contents.get(name).or(latest)
         };
-        if !is_only_retaining_data(binding)
-            && stored(&binding.spec.resource_snapshot_name).is_none()
-        {
+        if stored(&binding.spec.resource_snapshot_name).is_none() {
             unknown.insert(cluster.clone());
         }
         let versions = snapshots_on_cluster(binding).filter_map(stored);
@@ -101,15 +92,14 @@ pub(super) fn find_dropped_objects(
             .map(|content| (content, delivered_manifests(live, member, binding, content)))
             .collect();
         let delivery = DeliveryKind::of(member);
-        let data =
-            ClusterDataState::of(&live.picture.placement, binding, delivery, live.picture.now);
+        let data = ClusterDataState::of(&live.picture.placement, binding, member);
         let mut loss = drops_on_cluster(binding, data, &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
         let reruns = delivery != DeliveryKind::KubeFleetAgent;
         let is_rerun =
             |one: &DroppedObject| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| reruns || !is_rerun(one));
-        losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));
+        losses.extend((!loss.dropped.is_empty()).then_some(loss));
     }
     add_keep_annotations(live, next.as_ref(), earlier, &mut losses);
     (losses, unknown)
@@ -148,18 +138,13 @@ pub(super) fn has_delivered(binding: &Binding) -> bool {
         && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }
 
-/// The snapshot that a binding asks for, and the earlier one that its cluster may still have. None if the cluster only
-/// retains objects.
+/// The snapshot that a binding asks for, and the earlier one that its cluster may still have.
 pub(super) fn snapshots_on_cluster(binding: &Binding) -> impl Iterator<Item = &String> {
     let wanted = &binding.spec.resource_snapshot_name;
     let status = binding.status.as_ref();
     let reported = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
     let reported = reported.filter(|name| !name.is_empty() && *name != wanted);
-    let has_version = !is_only_retaining_data(binding);
-    [wanted]
-        .into_iter()
-        .chain(reported)
-        .filter(move |_| has_version)
+    [wanted].into_iter().chain(reported)
 }
 
 /// Whether the placement only reports differences.
@@ -262,23 +247,18 @@ fn drops_on_cluster(
     change: PlacementChangeOnCluster<'_>,
     earlier: &DropDetectionInputs,
 ) -> ClusterDrops {
-    let (next, remaining) = match change {
-        PlacementChangeOnCluster::Removal(_) => (None, Manifests::default()),
-        PlacementChangeOnCluster::Update(content, manifests) => {
-            (Some(content), Arc::clone(manifests))
-        }
+    let remaining = match change {
+        PlacementChangeOnCluster::Removal(_) => Manifests::default(),
+        PlacementChangeOnCluster::Update(_, manifests) => Arc::clone(manifests),
     };
-    let versions = Vec::from_iter(next.into_iter().chain(had.iter().map(|it| it.0)));
     let judge = DropClassifier::of(change, earlier);
     let mut dropped: BTreeMap<ManifestId, DroppedObject> = BTreeMap::new();
-    let mut add = |manifest: &Arc<Manifest>, cause, waits, origins| {
+    let mut add = |manifest: &Arc<Manifest>, cause, waits| {
         let entry = dropped.entry(manifest.id.any_version());
         entry.or_insert_with(|| DroppedObject {
             manifest: Arc::clone(manifest),
             cause,
             waits,
-            origins,
-            is_deleted_on_hub: false,
         });
     };
     for (content, manifests) in had {
@@ -291,28 +271,18 @@ fn drops_on_cluster(
                     .then_some(Cause::Replaced)
             });
             if let Some(cause) = cause {
-                let origins = data.hub_source_objects(&manifest.id, cause, &versions);
-                add(manifest, cause, None, origins);
+                add(manifest, cause, None);
             }
         }
     }
-    let mut taken_back = Vec::new();
-    for retained in data.retained() {
-        match judge.drop_cause(&retained.id) {
-            Some(cause) => add(&placeholder_manifest(&retained.id), cause, None, Vec::new()),
-            None => taken_back.push(retained.id.clone()),
-        }
-    }
-    let (status, is_over) = (binding.status.iter(), is_only_retaining_data(binding));
+    let status = binding.status.iter();
     for leftover in status.flat_map(|status| status.leftover_placements.iter().flatten()) {
         let manifest = placeholder_manifest(&id_of(&leftover.identifier));
         if let Some(cause) = judge.drop_cause(&manifest.id) {
-            let waits = cause.is_pruning() || is_over && cause == Cause::Deselected;
             add(
                 &manifest,
                 cause,
-                waits.then(|| leftover.message.clone()),
-                Vec::new(),
+                cause.is_pruning().then(|| leftover.message.clone()),
             );
         }
     }
@@ -320,7 +290,6 @@ fn drops_on_cluster(
         cluster: binding.spec.target_cluster.clone(),
         dropped: dropped.into_values().collect(),
         remaining,
-        taken_back,
         data,
     }
 }

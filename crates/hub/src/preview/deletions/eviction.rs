@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use kube::{Api, Client};
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
@@ -23,7 +22,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::app_overrides::without_overrides;
-use windlass_render::data::{AffectedVolumes, DataRecord, DataRetention, is_only_retaining_data};
+use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
@@ -47,6 +46,8 @@ pub struct PlacedObjects {
     pub placement: ObjectKey,
     /// If not, its version or its overrides can't be read, and the objects may be others.
     pub is_complete: bool,
+    /// Whether its eviction deletes its data.
+    pub deletes_data: bool,
     objects: ObjectsById,
     record: DataRecord,
     has_version: bool,
@@ -71,7 +72,7 @@ impl PlacedObjects {
         binding: &Binding,
         selected: &[ResourceIdentifier],
     ) -> Result<Self, ApiError> {
-        let has_version = has_delivered(binding) && !is_only_retaining_data(binding);
+        let has_version = has_delivered(binding);
         let stored = match has_version {
             true => {
                 let read = read_versions(client, cluster, &placement, binding).await;
@@ -84,17 +85,16 @@ impl PlacedObjects {
         let leftovers = leftovers.flatten().map(|it| &it.identifier);
         let listed = leftovers.chain(stored.is_none().then_some(selected).into_iter().flatten());
         let holders = record.holders.iter().map(|it| &it.id);
-        let reported = holders.filter(|_| !is_only_retaining_data(binding));
-        let reported = reported.chain(record.retained.iter().map(|it| &it.id));
         let is_complete = stored.as_ref().is_some_and(|it| !it.lacks_overrides);
         let mut objects = stored.unwrap_or_default().objects;
-        for id in listed.map(id_of).chain(reported.cloned()) {
+        for id in listed.map(id_of).chain(holders.cloned()) {
             let entry = objects.entry(id.any_version());
             entry.or_insert_with(|| placeholder_manifest(&id));
         }
         Ok(Self {
             placement,
             is_complete,
+            deletes_data: false,
             objects,
             record,
             has_version,
@@ -115,14 +115,6 @@ impl PlacedObjects {
             !is_crd(&container.id) && container.id.name == self.placement.namespace;
         self.has_version && is_own_namespace
             || self.objects.keys().any(|it| contains(container, it))
-    }
-
-    fn volumes_of(&self, id: &ManifestId) -> AffectedVolumes {
-        let mut retained = self.record.retained.iter();
-        match retained.any(|it| it.id.any_version() == id.any_version()) {
-            true => AffectedVolumes::Bound,
-            false => self.record.volumes_of(id),
-        }
     }
 }
 
@@ -207,7 +199,6 @@ pub struct JointEviction<'a> {
     pub leaving: Vec<&'a PlacedObjects>,
     pub staying: Vec<&'a PlacedObjects>,
     pub delivery: DeliveryKind,
-    pub now: Timestamp,
 }
 
 impl JointEviction<'_> {
@@ -247,7 +238,7 @@ impl JointEviction<'_> {
             };
             let claims = claim_patterns(manifest)
                 .filter(|_| holds_data(&manifest.id, &manifest.object) || is_with_namespace());
-            let has_volumes = placed.volumes_of(&manifest.id) != AffectedVolumes::None;
+            let has_volumes = placed.record.volumes_of(&manifest.id) != AffectedVolumes::None;
             let id = &manifest.id;
             let text = match claims {
                 Some(claims) => format!("{id}, with its claims {claims}"),
@@ -278,17 +269,12 @@ impl JointEviction<'_> {
         staying.find(|it| it.has_version && it.is_inside(container))
     }
 
-    fn contents(&self, container: &Manifest) -> Contents {
+    fn contents(&self, container: &Manifest, hub: &HubFacts) -> Contents {
         let dropped = || self.leaving.iter().flat_map(|it| it.manifests());
         let kept = dropped().filter(|it| is_kept(&it.object));
-        let expected = expected_contents(container, kept, dropped(), self.delivery);
-        let mut staying = self.staying.iter();
+        let expected = expected_contents(container, kept, dropped(), hub);
         match (expected, self.user_of(container)) {
             (Contents::Nothing, Some(user)) => Contents::Placed(user.placement.to_string()),
-            (Contents::Nothing, None) => match staying.find(|it| it.is_inside(container)) {
-                Some(retaining) => Contents::Retained(retaining.placement.to_string()),
-                None => Contents::Nothing,
-            },
             (known, _) => known,
         }
     }
@@ -297,32 +283,31 @@ impl JointEviction<'_> {
         let (id, versionless) = (&manifest.id, manifest.id.any_version());
         let wanting = self.staying.iter();
         let wanting = wanting.filter(|it| it.has_version && it.objects.contains_key(&versionless));
+        let hub = HubFacts {
+            cause: Cause::Evicted,
+            wants: wanting
+                .map(|it| Want::Wanted(it.placement.clone()))
+                .collect(),
+            is_kept: is_kept(&manifest.object),
+            keeps_inherited: false,
+            deletes_data: placed.deletes_data,
+        };
         let contents = match is_container(id) {
-            true => self.contents(manifest),
-            false => Contents::Unknown,
+            true => self.contents(manifest, &hub),
+            false => Contents::Nothing,
         };
         decide_deletion(&DeletionFacts {
             object: ObjectFacts::of(id, &manifest.object),
             placement: &placed.placement,
             // No protection holds an eviction.
             protection: Protection::Off,
-            serves_retained: false,
-            hub: HubFacts {
-                cause: Cause::Evicted,
-                wants: wanting
-                    .map(|it| Want::Wanted(it.placement.clone()))
-                    .collect(),
-                is_kept: is_kept(&manifest.object),
-                keeps_inherited: false,
-                retention: DataRetention::Off,
-                is_deleted_on_hub: false,
-            },
+            serves_left: false,
+            hub,
             owners: OwnerFacts::ASSUMED,
-            survey: SurveyFacts::without_survey(placed.volumes_of(id), contents),
+            survey: SurveyFacts::without_survey(placed.record.volumes_of(id), contents),
             rollout: Rollout::Available,
             may_go_first: false,
             has_dependents: false,
-            now: self.now,
         })
     }
 }

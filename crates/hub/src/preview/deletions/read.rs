@@ -12,10 +12,8 @@ use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
-use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_cluster::{ApiError, Discovery, clock};
-use windlass_plan::removal::tools::was_managed_by_tool;
+use windlass_cluster::{ApiError, clock};
 use windlass_plan::render;
 use windlass_plan::selection::proposed::ProposedObjects;
 use windlass_render::manifest::ManifestId;
@@ -49,7 +47,7 @@ pub async fn read(
 ) -> Result<Deletions, ApiError> {
     let earlier = read_drop_inputs(client, &live).await?;
     let state = Arc::clone(&live);
-    let ((mut losses, unknown), mut warnings) = run_blocking(move || {
+    let ((losses, unknown), mut warnings) = run_blocking(move || {
         (
             find_dropped_objects(&state, &earlier),
             change_warnings(&state, &earlier),
@@ -60,13 +58,6 @@ pub async fn read(
         warnings.push(format!(
             "can't read the version that runs on {}, so objects may be deleted there that this preview does not list",
             format_names(&unknown)
-        ));
-    }
-    let unread = mark_deleted_on_hub(client, &live, &mut losses).await?;
-    if !unread.is_empty() {
-        warnings.push(format!(
-            "can't read {} on the hub; an object that somebody has deleted there is not retained",
-            format_names(&unread)
         ));
     }
     let (others, unread) = match losses.iter().all(|loss| loss.dropped.is_empty()) {
@@ -94,65 +85,6 @@ pub async fn read_changes(
 ) -> Result<Vec<ObjectChangeGroup>, ApiError> {
     let earlier = read_drop_inputs(client, &live).await?;
     run_blocking(move || group_clusters_by_changes(&live, &earlier)).await
-}
-
-/// Marks the objects that a person has deleted on the hub, among those that would be retained otherwise. Returns the
-/// objects that the user may not read.
-async fn mark_deleted_on_hub(
-    client: &Client,
-    live: &HubState,
-    losses: &mut [ClusterDrops],
-) -> Result<BTreeSet<ManifestId>, ApiError> {
-    let dropped = losses.iter().flat_map(|loss| &loss.dropped);
-    let mut asked: BTreeSet<&ManifestId> = dropped.flat_map(|one| &one.origins).collect();
-    for selected in &live.picture.manifests {
-        asked.remove(&selected.id);
-    }
-    let discovery = Discovery::new(client.clone());
-    let (mut deleted, mut unread) = (BTreeSet::new(), BTreeSet::new());
-    for id in asked {
-        if live.filter.proposed().deletes(id) {
-            deleted.insert(id.clone());
-            continue;
-        }
-        match none_if_refused_or_missing(is_deleted(client, &discovery, id).await)? {
-            Some(true) => drop(deleted.insert(id.clone())),
-            None => drop(unread.insert(id.clone())),
-            Some(false) => {}
-        }
-    }
-    for one in losses.iter_mut().flat_map(|loss| &mut loss.dropped) {
-        let mut gone = one
-            .origins
-            .iter()
-            .filter(|id| deleted.contains(*id))
-            .peekable();
-        let snapshots = || live.picture.groups.objects().map(|it| &**it);
-        one.is_deleted_on_hub =
-            gone.peek().is_some() && !gone.any(|id| was_managed_by_tool(id, snapshots()));
-    }
-    Ok(unread)
-}
-
-/// Whether an object is gone from the hub, or is being deleted. A kind that is not served proves nothing.
-async fn is_deleted(
-    client: &Client,
-    discovery: &Discovery,
-    id: &ManifestId,
-) -> Result<bool, ApiError> {
-    let Some(kind) = discovery.kind(&id.gvk()).await? else {
-        return Ok(false);
-    };
-    let api = dynamic_api(
-        client,
-        &kind.resource,
-        id.namespace.as_deref().unwrap_or_default(),
-    );
-    let live = api
-        .get_metadata_opt(&id.name)
-        .await
-        .map_err(ApiError::from_kube)?;
-    Ok(live.is_none_or(|live| live.metadata.deletion_timestamp.is_some()))
 }
 
 /// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.

@@ -13,7 +13,6 @@ use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
-use windlass_render::data::is_only_retaining_data;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify, pending_status};
@@ -288,9 +287,7 @@ fn dependents_by_cluster(
 
 /// The clusters on which the placement with these bindings has a version, and so needs its dependencies.
 pub fn clusters_with_a_version(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &String> {
-    let has_version = |it: &&Arc<Binding>| {
-        !is_only_retaining_data(it) && !it.spec.resource_snapshot_name.is_empty()
-    };
+    let has_version = |it: &&Arc<Binding>| !it.spec.resource_snapshot_name.is_empty();
     bindings
         .iter()
         .filter(has_version)

@@ -119,8 +119,6 @@ pub(crate) struct Report {
     pub division: DivisionReport,
     pub moves: MoveReport,
     pub(crate) last_copy: Option<LastCopyNote>,
-    /// The message about retained objects.
-    pub retained: Option<String>,
 }
 
 impl Report {

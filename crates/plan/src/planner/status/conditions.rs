@@ -1,22 +1,22 @@
-//! The conditions about statuses that are reported back, missing resources, held deletions and retained objects.
+//! The conditions about statuses that are reported back, missing resources, held deletions and left data.
 
 use std::collections::BTreeSet;
 
 use windlass_api::binding::BindingState;
+use windlass_api::conditions::placement_data_retained;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::condition_types::{
     CRDS_KEPT, PODS_OUTDATED, RESOURCES_MISSING, RESTART_REQUIRED, TRACKED_ON_CLUSTER,
 };
 use windlass_api::registry::reasons;
-use windlass_api::registry::reasons::{DELETION_NOT_REQUESTED, DELETION_PROTECTED};
+use windlass_api::registry::reasons::{DATA_LEFT, DELETION_NOT_REQUESTED, DELETION_PROTECTED};
 use windlass_api::scoped::Scope;
 use windlass_status::conditions::set;
 use windlass_status::transitions::placement_deletion_held;
 
-use crate::planner::gates::report::Report;
+use crate::planner::left_data;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::protection::{held_clusters_message, is_protected};
-use crate::planner::retention;
 use crate::removal::selected;
 use crate::report_back::{self, ReportBackMode};
 use crate::{kept_crds, outdated_pods, related, restarts, tracked};
@@ -82,12 +82,10 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
     list.notice(RESTART_REQUIRED, reasons::CONFIG_CHANGED, restarts);
 }
 
-pub(super) fn set_retained(observed: &ObservedState, gates: &Report, status: &mut PlacementStatus) {
-    let list = status.conditions.get_or_insert_default();
-    retention::report(
-        &observed.placement,
-        gates.retained.clone(),
-        list,
-        observed.now,
-    );
+pub(super) fn set_left_data(observed: &ObservedState, status: &mut PlacementStatus) {
+    let type_ = placement_data_retained(Scope::of(&*observed.placement));
+    let message = left_data::message(&observed.left_data);
+    observed
+        .conditions(status)
+        .notice(type_, DATA_LEFT, message);
 }

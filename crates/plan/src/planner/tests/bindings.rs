@@ -82,8 +82,7 @@ impl Fleet {
             overrides: self.overrides.clone(),
             ..ObservedState::of(Arc::new(placement), NOW)
         };
-        let active = observed.with_active_bindings_only();
-        let context = &PlanContext::new(&observed, &active, &self.latest, "p-0");
+        let context = &PlanContext::new(&observed, &self.latest, "p-0");
         let mut draft = PlanDraft::of(context);
         scheduling::set_roles_from_schedule(context, &selected, &mut draft.clusters);
         holds::add_cluster_holds(context, &mut draft);

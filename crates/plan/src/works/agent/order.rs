@@ -38,6 +38,9 @@ pub struct AgentOrder {
     /// A removal runs no hooks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_delete_hooks: bool,
+    /// A person has named the data for the removal.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deletes_data: bool,
     /// For a removal: the `pre-delete` hooks that the cluster's version lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub late_hooks: Option<Box<LateHooks>>,
@@ -158,6 +161,7 @@ impl AgentOrder {
             protection,
             task,
             skips_delete_hooks: false,
+            deletes_data: false,
             late_hooks: None,
         }
     }

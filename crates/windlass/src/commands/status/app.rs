@@ -51,7 +51,7 @@ pub(crate) async fn show_placement(
     };
     let versions = placement.versions().to_vec();
     let mut view = view::of(placement, clocks).with_running(versions, details.running);
-    (view.replicas, view.retained) = (evidence.replicas.clone(), details.retained);
+    view.replicas = evidence.replicas.clone();
     args.output
         .print(&text, &view, [placement::name(placement)])
 }
@@ -94,12 +94,10 @@ async fn placement_of(client: &Client, addon: &Addon) -> Option<Placement> {
     Some(placed)
 }
 
-/// The retained objects, and what runs where.
+/// What runs where.
 fn tables(placed: &Placement, details: &BindingDetails, output: Output) -> String {
     let (versions, wide) = (placed.versions(), output.is_wide());
-    placement::retained::text(&details.retained, wide)
-        + &running::groups::text(versions, &details.running, wide, now())
-        + &details.unknown
+    running::groups::text(versions, &details.running, wide, now()) + &details.unknown
 }
 
 fn default_text(warnings: &str, summary: &AppSummary, tables: &str) -> String {

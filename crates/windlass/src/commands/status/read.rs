@@ -20,8 +20,8 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::app_summary::ClusterEvidence;
+use windlass_views::placement::is_external;
 use windlass_views::placement::replicas::{Replicas, is_divided};
-use windlass_views::placement::{is_external, retained};
 use windlass_views::running::{self, RunningByCluster};
 use windlass_views::timeouts::{self, Clocks};
 
@@ -74,7 +74,6 @@ pub(crate) async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<
 #[derive(Default)]
 pub(crate) struct BindingDetails {
     pub evidence: ClusterEvidence,
-    pub retained: Vec<retained::RetainedObjectRow>,
     pub running: RunningByCluster,
     /// One line for each part that can't be read. Users who can read only placements still see the status.
     pub unknown: String,
@@ -96,10 +95,6 @@ pub(crate) async fn details(
                     "can't read the replicas of each cluster",
                 ),
                 (
-                    retained::condition(placement).is_some(),
-                    "can't list the retained objects",
-                ),
-                (
                     !placement.versions().is_empty(),
                     "can't read the images of each cluster",
                 ),
@@ -113,10 +108,6 @@ pub(crate) async fn details(
     };
     objects::warn_unreadable(&found.unreadable);
     details.running = running::by_cluster(placement.versions(), &found.objects);
-
-    if retained::condition(placement).is_some() {
-        details.retained = retained::rows(&found.objects);
-    }
 
     if is_divided(placement) {
         details.evidence.replicas = Replicas::of_placement(placement, &found.objects);
