@@ -8,10 +8,12 @@ use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 use windlass_api::labels::placement_selector;
+use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, Unreadable};
 use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_views::left_data::{self, LeftOnCluster};
 use windlass_views::table::line;
 
 use crate::Failure;
@@ -109,6 +111,22 @@ where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
     Ok(once::get(api, name).await?.complete()?.pop())
+}
+
+/// All clusters; none if the user can't list them.
+pub async fn visible_clusters(client: &Client) -> Vec<MemberCluster> {
+    let found = once::list(&Api::all(client.clone()), None).await;
+    found.map(|it| it.objects).unwrap_or_default()
+}
+
+/// What the chosen placements have left on clusters, as far as the user can list those.
+pub async fn left_data(
+    client: &Client,
+    is_chosen: impl Fn(&ObjectKey) -> bool,
+) -> Vec<LeftOnCluster> {
+    let mut all = left_data::reported(&visible_clusters(client).await);
+    all.retain(|it| is_chosen(&it.data.placement_key()));
+    all
 }
 
 /// Prints a warning for each unreadable object to standard error.

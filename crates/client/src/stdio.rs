@@ -73,6 +73,20 @@ pub async fn ask_to_continue(warning: &str) -> Result<Consent, Failure> {
     })
 }
 
+/// Asks as [`ask_to_continue`] does, for a command that has `--yes`.
+///
+/// # Errors
+/// Nobody has agreed. The message starts with `outcome`, such as "nothing was changed".
+pub async fn require_consent(warning: &str, outcome: &str) -> Result<(), Failure> {
+    match ask_to_continue(warning).await? {
+        Consent::Given => Ok(()),
+        Consent::Refused => Err(outcome.into()),
+        Consent::NoTerminal => {
+            Err(format!("{outcome}; without a terminal, confirm with --yes").into())
+        }
+    }
+}
+
 /// Prints a command's result. A closed pipe, as with `| head`, is not an error.
 pub fn print(text: &str) -> Result<(), Failure> {
     write(text).map(drop)

@@ -1,10 +1,10 @@
 //! Cordons a cluster and evicts its placements within their disruption budgets. The hub does the work; this module
 //! creates the evictions, and reports their progress and the placements that remain.
 
-mod effects;
+pub(crate) mod effects;
 mod preview;
 mod rights;
-mod survey;
+pub(crate) mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,24 +17,28 @@ use windlass_api::eviction::{
     ClusterResourcePlacementEviction as Eviction, EvictionRetry, EvictionSpec,
 };
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey, backoff, names, text};
 use windlass_client::kubernetes::{ApiErrorContext, connect, wait};
-use windlass_client::stdio::{self, Consent, print_line};
+use windlass_client::stdio::{self, print_line};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
+use windlass_views::left_data::Cleanup;
 use windlass_views::table::line;
 
 use self::survey::{
     BudgetEffect, DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason, is_only_sharing,
 };
+use crate::data::{self, AppData};
 use crate::fleet::get_cluster;
 use crate::taint::cordon;
 
@@ -52,7 +56,8 @@ pub struct DrainOptions {
     pub name: String,
     /// Only say what the drain would do.
     pub dry_run: bool,
-    /// Ask on a terminal before data is deleted.
+    pub data: DataRequest,
+    /// A request to delete data needs a confirmation.
     pub asks: bool,
     /// Succeed even if PickFixed placements stay.
     pub ignore_fixed: bool,
@@ -70,7 +75,9 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
         return Err(format!("{name} is leaving the fleet, so it can't be drained").into());
     }
     if options.dry_run {
-        let plan = read_plan(&hub, &member).await.context(INSPECTING)?;
+        let plan = read_plan(&hub, &member, options.data)
+            .await
+            .context(INSPECTING)?;
         print_line(&preview::dry_run(&plan, &member, &options));
         return Ok(());
     }
@@ -90,7 +97,7 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
         evictions,
         cluster: options.name.clone(),
         member,
-        announced: BTreeSet::new(),
+        announced: BTreeMap::new(),
         until,
         options,
     };
@@ -99,9 +106,19 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
     result
 }
 
-async fn read_plan(hub: &Writer, member: &MemberCluster) -> Result<DrainPlan, ApiError> {
+async fn read_plan(
+    hub: &Writer,
+    member: &MemberCluster,
+    request: DataRequest,
+) -> Result<DrainPlan, ApiError> {
     let mut plan = survey::inspect_placements(hub.client(), member).await?;
-    Box::pin(effects::add_effects(hub.client(), member, &mut plan)).await?;
+    Box::pin(effects::add_effects(
+        hub.client(),
+        member,
+        request,
+        &mut plan,
+    ))
+    .await?;
     plan.sort();
     Ok(plan)
 }
@@ -144,7 +161,7 @@ struct Drain {
     cluster: String,
     member: MemberCluster,
     /// The placements whose data the user has been told about.
-    announced: BTreeSet<String>,
+    announced: BTreeMap<String, AppData>,
     until: Instant,
     options: DrainOptions,
 }
@@ -152,19 +169,18 @@ struct Drain {
 impl Drain {
     async fn run(&mut self) -> Result<(), Failure> {
         let first = self.inspect_placements().await?;
-        if self.announce(&first).await? == Consent::Refused {
-            return Err("nothing was changed".into());
-        }
+        self.require_same_request(&first)?;
+        self.announce(&first);
+        self.confirm("nothing was changed").await?;
         cordon(&self.hub, &self.cluster, "drained").await?;
         let mut evicted = BTreeSet::new();
         let mut remaining: Vec<RemainingPlacement>;
         loop {
             // A placement may have arrived before the cordon.
             let survey = self.inspect_placements().await?;
-            if self.announce(&survey).await? == Consent::Refused {
-                return Err(
-                    format!("the drain has stopped, and {} stays cordoned", self.cluster).into(),
-                );
+            if self.announce(&survey) > 0 {
+                let outcome = format!("the drain has stopped, and {} stays cordoned", self.cluster);
+                self.confirm(&outcome).await?;
             }
             remaining = survey.remaining;
             let (returned, new): (Vec<_>, Vec<_>) = survey
@@ -188,30 +204,62 @@ impl Drain {
         self.print_summary(evicted.len(), &remaining)
     }
 
-    /// Says what the evictions that are new in a plan delete, and asks if that is data. The time for the answer doesn't
-    /// count towards the timeout.
-    async fn announce(&mut self, plan: &DrainPlan) -> Result<Consent, Failure> {
-        let evicted = plan.items.iter().filter(|it| it.evict);
-        let new = Vec::from_iter(evicted.filter(|it| self.announced.insert(it.placement.clone())));
-        if new.is_empty() {
-            return Ok(Consent::Given);
+    /// Says what the evictions that are new in a plan do with data, and returns their number.
+    fn announce(&mut self, plan: &DrainPlan) -> usize {
+        let new = Vec::from_iter(plan.items.iter().filter(|item| {
+            let data = item.data.clone();
+            data.is_some_and(|it| self.announced.insert(item.placement.clone(), it).is_none())
+        }));
+        if !new.is_empty() {
+            let text = preview::announcement(plan, &new, &self.member, &self.options);
+            text.lines().for_each(print_line);
         }
-        preview::announcement(plan, &new, &self.options)
-            .lines()
-            .for_each(print_line);
-        if !self.options.asks || !preview::may_lose_data(&new) {
-            return Ok(Consent::Given);
+        new.len()
+    }
+
+    /// The time for the answer doesn't count towards the timeout.
+    async fn confirm(&mut self, outcome: &str) -> Result<(), Failure> {
+        if self.options.asks && self.options.data == DataRequest::Delete {
+            let asked = clock::monotonic();
+            let warning = format!("this drain deletes data on {}", self.cluster);
+            stdio::require_consent(&warning, outcome).await?;
+            self.until += clock::monotonic() - asked;
         }
-        let asked = clock::monotonic();
-        let warning = format!("this drain deletes data on {}", self.cluster);
-        let consent = stdio::ask_to_continue(&warning).await;
-        self.until += clock::monotonic() - asked;
-        consent
+        Ok(())
+    }
+
+    /// A drain goes on with the waiting evictions of an earlier one, and has no right to change them.
+    fn require_same_request(&self, plan: &DrainPlan) -> Result<(), Failure> {
+        let names = plan
+            .items
+            .iter()
+            .flat_map(|it| eviction_names(it, &self.cluster));
+        let deletes = self.options.data == DataRequest::Delete;
+        let others = Vec::from_iter(names.filter(|name| {
+            let known = self.evictions.get(&ObjectKey::cluster(name));
+            known.is_some_and(|it| {
+                !is_over(&it) && it.annotations().contains_key(keys::DELETE_DATA) != deletes
+            })
+        }));
+        if others.is_empty() {
+            return Ok(());
+        }
+        let earlier = if deletes { "without" } else { "with" };
+        Err(format!(
+            "nothing was changed, because an earlier drain of {} {earlier} --delete-data still waits. To follow it, \
+             run this command {earlier} that flag. To cancel it: kubectl delete crpe {}{}",
+            self.cluster,
+            others.join(" "),
+            suggest::flags()
+        )
+        .into())
     }
 
     async fn inspect_placements(&self) -> Result<DrainPlan, Failure> {
-        self.retry(INSPECTING, || read_plan(&self.hub, &self.member))
-            .await
+        self.retry(INSPECTING, || {
+            read_plan(&self.hub, &self.member, self.options.data)
+        })
+        .await
     }
 
     /// Retries a request after transient errors, until the drain times out.
@@ -324,7 +372,12 @@ impl Drain {
             cluster_name: self.cluster.clone(),
             retry: Some(EvictionRetry::WhenAllowed),
         };
-        Eviction::new(name, spec)
+        let mut eviction = Eviction::new(name, spec);
+        let placement = item.bound.placement.as_ref();
+        let named = placement.filter(|_| self.options.data == DataRequest::Delete);
+        let named = named.and_then(|it| Some((keys::DELETE_DATA.to_owned(), it.uid()?)));
+        eviction.metadata.annotations = named.map(|it| [it].into());
+        eviction
     }
 
     async fn read_progress(&self, item: &PlacementToDrain) -> Result<DrainProgress, ApiError> {
@@ -402,9 +455,29 @@ impl Drain {
     ) -> Result<(), Failure> {
         let cluster = &self.cluster;
         let evicted = text::count(evicted, "placement");
-        if remaining.is_empty() {
+        let stays = |app: &&AppData| {
+            remaining
+                .iter()
+                .any(|it| it.bound.as_ref().is_some_and(|it| it.key == app.placement))
+        };
+        let gone = Vec::from_iter(self.announced.values().filter(|it| !stays(it)));
+        let with_data = data::apps_with_left_data(&gone, &self.member);
+        if let Some(first) = with_data.first() {
+            let advice =
+                Cleanup::on(&self.member).advice(&first.to_string(), cluster, suggest::flags());
             print_line(&format!(
-                "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \
+                "Data of {} stays on {cluster}. {advice}",
+                text::list(&with_data)
+            ));
+        }
+        if remaining.is_empty() {
+            let left = if with_data.is_empty() {
+                "nothing"
+            } else {
+                "only that data"
+            };
+            print_line(&format!(
+                "{cluster} is drained: {evicted} evicted, {left} is left. To use it again: windlass \
                  uncordon {cluster}"
             ));
             return Ok(());
@@ -414,10 +487,6 @@ impl Drain {
             text.push_str(&format!("\n  {}", remaining.describe(&self.options)));
         }
         if remaining.iter().any(|one| !one.is_ignored(&self.options)) {
-            text.push_str(&format!(
-                "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims \
-                 and their data."
-            ));
             return Err(text.into());
         }
         print_line(&text);

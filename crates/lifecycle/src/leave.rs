@@ -1,5 +1,7 @@
 //! Removes a cluster from the fleet. The hub does the work; this module asks for it and reports the progress.
 
+mod purge;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +21,7 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::is_the_hub;
 use windlass_hub::members::pull::account;
+use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_plan::works::agent::DeliveryKind;
 
 use crate::fleet;
@@ -29,10 +32,14 @@ use crate::join::pull::installed;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How a cluster leaves.
+#[allow(clippy::struct_excessive_bools, reason = "they are flags")]
 pub struct LeaveOptions {
     pub name: String,
     /// Also delete what the hub created on the cluster.
     pub purge: bool,
+    pub data: DataRequest,
+    /// A request to delete data needs a confirmation.
+    pub asks: bool,
     /// Don't wait for a cluster that can't be reached.
     pub force: bool,
     pub ignore_not_found: bool,
@@ -44,6 +51,15 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
     // Report a mistyped name before anything changes.
     member.as_ref().map(Files::read).transpose()?;
     let hub = connect::hub(hub, "windlass-leave").await?;
+    let mut named = None;
+    if options.purge
+        && let Some(cluster) = fleet::get_cluster(&hub, &options.name).await?
+    {
+        Box::pin(purge::announce(hub.client(), &cluster, &options)).await?;
+        named = cluster
+            .uid()
+            .filter(|_| options.data == DataRequest::Delete);
+    }
     // Such an agent gets no order, so it would neither release nor remove anything.
     let obstacle =
         |cluster: &MemberCluster| cluster.other_agent_protocol().filter(|_| !options.force);
@@ -53,7 +69,9 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         }
         let purge = options.purge && update::annotate(cluster, keys::PURGE, "true");
         let force = options.force && update::annotate(cluster, keys::FORCE_LEAVE, "true");
-        purge || force
+        // Without the flag, the request of an interrupted command must not count.
+        let data = update::set_annotation(cluster, keys::DELETE_DATA, named.as_deref());
+        purge || force || data
     };
     let Some(cluster) = fleet::edit_cluster(&hub, &options.name, marks).await? else {
         let absent = format!("{} is not in the fleet", options.name);
@@ -68,11 +86,8 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         return Err(format!("{why}; to leave its objects behind as they are, add --force").into());
     }
     let has_agent = has_windlass_agent(&hub, &cluster).await;
-    let watch = LeaveWatch::start(&hub, &cluster).await?;
-    hub.delete(&cluster)
-        .await
-        .context("deleting the MemberCluster")?;
-    let gone = watch.wait_until_gone(&options.name, options.timeout);
+    let watch = begin(&hub, &cluster).await?;
+    let gone = watch.wait_until_gone(&options);
     let clean = lease::warn_during(hub.client(), gone).await?;
     let found = watch.final_report();
     let reported = match has_agent && !found.is_the_hub {
@@ -84,6 +99,24 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
     };
     remove_agent(&hub, &options.name, member.as_ref(), has_agent).await?;
     reported
+}
+
+/// Deletes the MemberCluster. If that fails, no request to delete data remains for a later deletion.
+async fn begin(hub: &Writer, cluster: &MemberCluster) -> Result<LeaveWatch, Failure> {
+    let begun = async {
+        let watch = LeaveWatch::start(hub, cluster).await?;
+        hub.delete(cluster)
+            .await
+            .context("deleting the MemberCluster")?;
+        Ok(watch)
+    };
+    let begun = begun.await;
+    if begun.is_err() {
+        let take_back =
+            |it: &mut MemberCluster| update::set_annotation(it, keys::DELETE_DATA, None);
+        drop(fleet::edit_cluster(hub, &cluster.name_any(), take_back).await);
+    }
+    begun
 }
 
 /// Whether the Windlass agent delivers to a cluster, or was installed to do so.
@@ -260,8 +293,8 @@ impl LeaveWatch {
 
     /// Prints the hub's messages until this cluster is gone. A later cluster of the same name does not count.
     /// Returns whether nothing was left behind.
-    async fn wait_until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
-        let until = clock::monotonic() + timeout;
+    async fn wait_until_gone(&self, options: &LeaveOptions) -> Result<bool, Failure> {
+        let until = clock::monotonic() + options.timeout;
         let (mut printed, mut is_abandoned) = (0, false);
         let left = wait::poll(until, POLL_INTERVAL, async || {
             // Check for the deletion first, so that the messages read below include the last one.
@@ -287,7 +320,7 @@ impl LeaveWatch {
         left.await?.ok_or_else(|| {
             let messages = self.messages.lock();
             let last = messages.last().map(|(_, message)| message.as_str());
-            timeout_message(name, timeout, last).into()
+            timeout_message(&options.name, options.timeout, options.data, last).into()
         })
     }
 
@@ -325,18 +358,23 @@ fn summary(name: &str, purge: bool, clean: bool) -> String {
 fn placed_objects_message(purge: bool) -> &'static str {
     match purge {
         true => {
-            "every object that the hub created there was deleted; objects that it took over stay, without an owner"
+            "except for data that stays, every object that the hub created there was deleted; objects that it took over stay, without an owner"
         }
         false => "every placed object keeps running, without an owner",
     }
 }
 
-fn timeout_message(name: &str, timeout: Duration, last: Option<&str>) -> String {
+fn timeout_message(name: &str, timeout: Duration, data: DataRequest, last: Option<&str>) -> String {
     let why = last.unwrap_or("the hub has not started on it yet; is the hub running?");
     let flags = suggest::flags();
+    // Without the flag, the next command would take the request back.
+    let again = match data {
+        DataRequest::Keep => "",
+        DataRequest::Delete => " --purge --delete-data",
+    };
     format!(
         "{name} has not left within {} s: {why}\nThe hub keeps trying; to check again: windlass leave {name} \
-         --ignore-not-found{flags}\n\
+         --ignore-not-found{again}{flags}\n\
          If the cluster will not come back: windlass leave {name} --force{flags}",
         timeout.as_secs()
     )
@@ -414,7 +452,7 @@ mod tests {
                 "{text}"
             );
         }
-        let text = timeout_message("a", Duration::from_secs(5), None);
+        let text = timeout_message("a", Duration::from_secs(5), DataRequest::Keep, None);
         assert!(
             text.contains("within 5 s: the hub has not started on it") && text.contains("--force"),
             "{text}"

@@ -14,6 +14,7 @@
 //! | `recover` | compares and accepts versions that clusters keep and the hub does not know |
 //! | `orphans` | finds, adopts and deletes objects that no placement owns |
 //! | `restore` | brings objects back from a cluster to the hub, for `recover` and `orphans` |
+//! | `data` | says what a drain or a purge does with data |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
 //!
 //! # Where a change goes
@@ -25,6 +26,7 @@
 //! - **Which credentials `join` creates and revokes; when a token is renewed:** `join/method.rs` and `grant.rs`;
 //!   `crates/member/src/join/lifetime.rs`.
 
+mod data;
 pub mod discover;
 pub mod drain;
 mod fleet;

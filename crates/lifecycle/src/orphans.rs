@@ -75,9 +75,8 @@ impl OrphanOptions {
         }
         let placements = placements_named(&self.name);
         let is_of_app = |it: &&Orphan| {
-            it.placement
-                .as_ref()
-                .is_some_and(|it| placements.contains(it))
+            let app = it.placement.clone().or_else(|| it.left_by());
+            app.is_some_and(|it| placements.contains(&it))
         };
         let of_app = Vec::from_iter(here().filter(is_of_app));
         if of_app.len() > 1 {

@@ -19,6 +19,7 @@ use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
 
@@ -26,6 +27,7 @@ use self::cluster::ClusterSummary;
 use self::copies::AppCopy;
 use self::problems::UnhealthyApp;
 pub use self::text::{TextStyle, held_clusters_note};
+use crate::left_data::{self, LeftOnCluster};
 use crate::naming::AppNames;
 use crate::overview::ClusterContext;
 
@@ -63,8 +65,29 @@ pub struct FleetQuery {
     pub only_unhealthy: bool,
 }
 
+impl FleetQuery {
+    /// Whether the query is about a placement, which may no longer exist.
+    fn covers(&self, placement: &ObjectKey, objects: &FleetObjects) -> bool {
+        let own = placement.name.strip_prefix(ADDON_PLACEMENT_PREFIX);
+        let addons = apps::addons_of(placement, objects).into_iter();
+        let mut addons = addons
+            .filter_map(|it| it.metadata.name.as_deref())
+            .chain(own.filter(|_| placement.namespace.is_empty()));
+        match &self.subject {
+            FleetSubject::Placement(key) => key == placement,
+            FleetSubject::Addon(name) => addons.any(|it| it == name),
+            FleetSubject::Addons => addons.next().is_some(),
+            _ => self
+                .namespace
+                .as_ref()
+                .is_none_or(|it| *it == placement.namespace),
+        }
+    }
+}
+
 /// The answer to a query. `-o json` prints it.
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct FleetReport {
     #[serde(skip)]
     query: FleetQuery,
@@ -72,6 +95,11 @@ pub struct FleetReport {
     app_names: AppNames,
     #[serde(flatten)]
     content: ReportContent,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    left_data: Vec<LeftOnCluster>,
+    /// What the placements say about left data, if the user can't read the clusters.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    data_retained: Vec<String>,
     pub warnings: Vec<String>,
 }
 
@@ -107,7 +135,18 @@ impl FleetReport {
                 ReportContent::Lists { clusters, apps }
             }
         };
+        let mut left_data = left_data::reported(objects.clusters.iter().map(Arc::as_ref));
+        left_data.retain(|it| {
+            query.covers(&it.data.placement_key(), objects)
+                && !matches!(&query.subject, FleetSubject::Cluster(name) if *name != it.cluster)
+        });
+        let placements = objects.placements.iter().map(Arc::as_ref);
+        let data_retained = placements
+            .filter(|it| objects.clusters.is_empty() && query.covers(&ObjectKey::of(*it), objects))
+            .filter_map(|it| Some(left_data::condition(it)?.message.clone()));
         Self {
+            left_data,
+            data_retained: data_retained.collect(),
             query: query.clone(),
             app_names,
             content,

@@ -13,6 +13,7 @@ pub mod fleet;
 pub mod groups;
 pub mod history;
 pub mod image_search;
+pub mod left_data;
 pub mod log;
 pub mod manifest;
 pub mod naming;

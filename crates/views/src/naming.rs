@@ -19,7 +19,8 @@ pub fn fleet_name(kind: &str, object: &str) -> String {
 }
 
 /// The Addon for which the hub has created a placement. The placement stands for that Addon.
-pub(crate) fn owning_addon(placement: &Placement) -> Option<&String> {
+#[must_use]
+pub fn owning_addon(placement: &Placement) -> Option<&String> {
     let addon = placement.labels().get(keys::ADDON);
     addon.filter(|_| placement.namespace().is_none())
 }

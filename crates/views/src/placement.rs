@@ -3,7 +3,6 @@
 pub mod gates;
 pub mod progress;
 pub mod replicas;
-pub mod retained;
 pub(crate) mod rollback;
 pub mod view;
 
@@ -67,11 +66,11 @@ pub(crate) fn list_row(placement: &Placement, now: Timestamp) -> Vec<String> {
     row
 }
 
-/// The last cell of a placement's row: the retained data, the message, and what else holds the placement back.
+/// The last cell of a placement's row: the left data, the message, and what else holds the placement back.
 pub(crate) fn list_message(placement: &Placement, message: &str) -> String {
     let message = Gates::of(placement).append_blockers_to(message);
-    let retained = retained::condition(placement).map(|condition| &*condition.message);
-    let parts = retained.into_iter().chain([&*message]);
+    let left = crate::left_data::condition(placement).map(|condition| &*condition.message);
+    let parts = left.into_iter().chain([&*message]);
     let parts = Vec::from_iter(parts.filter(|part| !part.is_empty()));
     line(&parts.join("; "))
 }
@@ -175,10 +174,12 @@ pub fn of_clusters(
     text + "\n" + &table::truncated_table(head, rows, limit)
 }
 
-/// The warnings about data that will be deleted.
+/// The warnings about left data, and about objects that another tool tracks.
 pub(crate) fn warning_lines(placement: &Placement) -> String {
     let tracked = find(placement.conditions(), condition_types::TRACKED_ON_CLUSTER);
-    let all = retained::condition(placement).into_iter().chain(tracked);
+    let all = crate::left_data::condition(placement)
+        .into_iter()
+        .chain(tracked);
     all.map(|it| format!("  WARNING: {}\n", line(&it.message)))
         .collect()
 }

@@ -24,6 +24,7 @@ mod place;
 mod plan;
 mod rebalance;
 mod recover;
+mod remove;
 mod resume;
 mod rollback;
 mod run;
@@ -63,10 +64,10 @@ pub(crate) enum CliCommand {
     Diff(diff::DiffArgs),
     /// Join the clusters that Cluster API, Argo CD, ClusterProfiles or a kubeconfig list.
     Discover(Box<discover::DiscoverArgs>),
-    /// Evict all apps from a cluster, and delete their data there.
+    /// Evict all apps from a cluster.
     ///
-    /// It keeps to their disruption budgets, and keeps new apps off the cluster. Their objects there are deleted,
-    /// including claims and their data.
+    /// It keeps to their disruption budgets, and keeps new apps off the cluster. Their data stays there, unless you use
+    /// --delete-data.
     Drain(drain::DrainArgs),
     /// List an app's versions, and who did what.
     ///
@@ -112,6 +113,10 @@ pub(crate) enum CliCommand {
     Rebalance(rebalance::RebalanceArgs),
     /// Choose a version after a restore, if clusters run one that the hub does not know.
     Recover(recover::RecoverArgs),
+    /// Remove an app from the hub and from all its clusters.
+    ///
+    /// It shows what goes, asks, and waits. The app's data stays on the clusters, unless you use --delete-data.
+    Remove(remove::RemoveArgs),
     /// Let an app or a cluster get new versions again, after pause or rollback.
     Resume(resume::ResumeArgs),
     /// Take an app back to an earlier version.
@@ -182,6 +187,7 @@ impl CliCommand {
             Self::Plan(args) => plan::run(args).await,
             Self::Rebalance(args) => rebalance::run(args).await,
             Self::Recover(args) => recover::run(args).await,
+            Self::Remove(args) => Box::pin(remove::run(args)).await,
             Self::Resume(args) => resume::run(args).await,
             Self::Rollback(args) => rollback::run(args).await,
             Self::Run(args) => run::run(args).await,

@@ -26,7 +26,7 @@ impl Group {
 
 /// What people do every day comes first.
 pub(crate) const COMMANDS: [Group; 7] = [
-    Group::new("Deploy apps", "place plan wait"),
+    Group::new("Deploy apps", "place plan wait remove"),
     Group::new("See what runs", "status history diff dashboard"),
     Group::new("Control a rollout", "run rollback pause resume"),
     Group::new(
@@ -158,23 +158,16 @@ pub(crate) fn arrange(cli: Command) -> Command {
 
 /// The error for a word that users try in order to remove an app. By its spelling, clap would suggest `leave`.
 pub(crate) fn removal_advice(word: &str) -> Option<clap::Error> {
-    ["remove", "delete", "rm", "uninstall"]
-        .contains(&word)
-        .then(|| {
-            let message = format!(
-                "there is no command '{word}'
+    ["delete", "rm", "uninstall"].contains(&word).then(|| {
+        let message = format!(
+            "there is no command '{word}'
 
-To remove an app, delete its placement or Addon. That deletes it on all clusters, with its data.
-  preview it:             windlass plan NAME --delete
-  an app:                 kubectl delete crp NAME
-  an app in a namespace:  kubectl delete rp NAME -n NAMESPACE
-  an Addon:               kubectl delete addon NAME
-
+To remove an app: windlass remove APP
 To remove a cluster from the fleet: windlass leave CLUSTER
 "
-            );
-            clap::Error::raw(ErrorKind::InvalidSubcommand, message)
-        })
+        );
+        clap::Error::raw(ErrorKind::InvalidSubcommand, message)
+    })
 }
 
 fn list_commands(cli: &Command) -> String {

@@ -41,6 +41,14 @@ pub fn annotate<K: ResourceExt>(object: &mut K, key: &str, value: &str) -> bool 
         != Some(value)
 }
 
+/// Sets or removes an annotation, and returns whether it changed.
+pub fn set_annotation<K: ResourceExt>(object: &mut K, key: &str, value: Option<&str>) -> bool {
+    match value {
+        Some(value) => annotate(object, key, value),
+        None => object.annotations_mut().remove(key).is_some(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use windlass_api::member::MemberCluster;

@@ -5,7 +5,7 @@ use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_plan::identifier::id_of;
 use windlass_views::table::{cells, line, table};
 
-/// The label for an object whose data is deleted with it.
+/// The label for an object that is data, or would take data with it.
 pub const DATA: &str = "holds data";
 
 /// Formats the plan's section on deletions; empty if no object is affected.
@@ -38,7 +38,7 @@ pub fn summary(deletions: &[Deletion]) -> &'static str {
     if deletions.iter().any(|one| one.effect.loses_data()) {
         "This would delete objects that hold data. The hub can't restore that data."
     } else if deletions.iter().any(deletes) {
-        "This would delete no claim, volume, Namespace or CustomResourceDefinition."
+        "This would delete no data."
     } else {
         "This would delete no object now."
     }

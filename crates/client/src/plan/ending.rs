@@ -31,8 +31,8 @@ pub fn of(deleting: &Deleting) -> String {
 pub(super) fn start(deleting: &Deleting) -> String {
     let strategy = match deleting.delete_strategy {
         DeletePropagationPolicy::Delete => {
-            "deleteStrategy Delete: objects that the placement created are deleted, with their data unless Argo CD or \
-             Flux manages it; objects that it took over stay"
+            "deleteStrategy Delete: objects that the placement created are deleted; data that nobody has named \
+             stays, and so do objects that it took over"
         }
         DeletePropagationPolicy::Abandon => "deleteStrategy Abandon: all placed objects stay",
     };
@@ -109,7 +109,7 @@ mod tests {
             of(&deleting),
             "\
 Deletion was requested at 2026-01-01T00:00:00Z. The hub now ignores changes of its spec, except for deleteStrategy.
-deleteStrategy Delete: objects that the placement created are deleted, with their data unless Argo CD or Flux manages it; objects that it took over stay.
+deleteStrategy Delete: objects that the placement created are deleted; data that nobody has named stays, and so do objects that it took over.
 ClusterResourcePlacementDeleting=True (WaitingForClusters): Waiting for 2 clusters
 
 CLUSTERS

@@ -1,6 +1,8 @@
 //! The pages for the fleet and for one cluster.
 
 use maud::{Markup, html};
+use windlass_api::text::some_of;
+use windlass_views::left_data::{self, LeftOnCluster};
 
 use super::names::{images_on_cluster, named, started, version_on_cluster};
 use super::parts::{
@@ -90,7 +92,12 @@ fn row(cluster: &Cluster) -> Markup {
                     " " (relative_time(cluster.since)) small { (truncate_brief(problem)) }
                 }
             }
-            td { (or_dash(cluster.placements.as_ref().map(placements))) }
+            td {
+                (or_dash(cluster.placements.as_ref().map(placements)))
+                @if !cluster.left_data.is_empty() {
+                    small { "data left by " (some_of(cluster.left_data.iter().map(|it| &it.data.placement), MAX_PER_ROW)) }
+                }
+            }
             td { (or_dash(cluster.version.as_deref().map(truncate_brief))) }
             td { (or_dash(cluster.nodes)) }
             td { (capacity(cluster.cpu, "")) }
@@ -158,8 +165,26 @@ pub(crate) fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent 
             }))
             (table_footer(route, placements.listed.len(), "No placement selects this cluster."))
         }
+        (left_data_section(&cluster.left_data))
     };
     PageContent::new(&cluster.name, body)
+}
+
+/// The apps have no links, because they may be gone.
+fn left_data_section(all: &[LeftOnCluster]) -> Markup {
+    html! {
+        @if let Some(first) = all.first() {
+            section.card #retained {
+                h2 { "Left data" }
+                (table("Left data", &["Left by", "Data"], &html! {
+                    @for left in all {
+                        tr { th scope="row" { (left.data.placement) } td { (left_data::objects(&left.data).join(", ")) } }
+                    }
+                }))
+                p.muted { (first.advice("")) }
+            }
+        }
+    }
 }
 
 fn placement_row(cluster: &str, here: &PlacementOnCluster) -> Markup {

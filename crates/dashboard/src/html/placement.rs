@@ -6,8 +6,9 @@ use windlass_api::placement::{ResourceIdentifier, VersionStatus};
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_status::decisions::rollback_condition;
+use windlass_views::left_data;
 use windlass_views::overview::{ClusterCopyView, CopyState, Overview};
-use windlass_views::placement::{cluster_summary_condition, notes, policy_and_strategy, retained};
+use windlass_views::placement::{cluster_summary_condition, notes, policy_and_strategy};
 use windlass_views::run::view::View;
 use windlass_views::tone::{Badge, Tone};
 
@@ -153,7 +154,7 @@ fn gate_lines(overview: &Overview<'_>) -> Markup {
 /// The data that the placement has left on clusters.
 fn left_data_section(overview: &Overview<'_>) -> Markup {
     html! {
-        @if let Some(left) = retained::condition(overview.placement) {
+        @if let Some(left) = left_data::condition(overview.placement) {
             section.card #retained {
                 h2 { "Left data" }
                 p.notice.warning { (truncate_long(&left.message)) }

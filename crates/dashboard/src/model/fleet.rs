@@ -15,6 +15,7 @@ use windlass_api::{ObjectKey, labels, text};
 use windlass_member::properties::{NODE_COUNT, VERSION};
 use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
+use windlass_views::left_data::{self, LeftOnCluster};
 use windlass_views::overview::{
     ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition,
 };
@@ -50,6 +51,7 @@ pub(crate) struct Cluster {
     pub labels: Vec<String>,
     pub taints: Vec<String>,
     pub pause: Option<Pause>,
+    pub left_data: Vec<LeftOnCluster>,
     /// The cluster's placements. `None` if the viewer can't read placements.
     pub placements: Option<ClusterPlacementSummary>,
 }
@@ -216,6 +218,7 @@ fn row(
         delivery: if cluster.is_push() { "push" } else { "pull" },
         labels: own.map(|(key, value)| format!("{key}={value}")).collect(),
         pause: Pause::of(cluster),
+        left_data: left_data::reported([cluster]),
         taints: taints
             .map(|taint| {
                 let value = taint.value.as_deref().unwrap_or_default();

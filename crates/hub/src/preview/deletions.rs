@@ -25,10 +25,12 @@ use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
 use windlass_render::deletion::{
     Cause, Contents, Hold, Protection, Verdict, Want, decide_deletion, is_container, is_job,
-    is_kept,
+    is_kept, may_hold_data_without_claims,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::volumes::is_volume;
 
+use self::data::has_created;
 use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
 pub use self::read::read_changes;
@@ -66,7 +68,7 @@ pub struct Effect {
     pub action: Action,
     /// Machine-readable reason why the placement drops or replaces the object.
     pub cause: &'static str,
-    /// Whether deleting the object may delete data.
+    /// Whether the object is data, or would take data with it.
     pub holds_data: bool,
     /// The placement that takes the object over.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,6 +111,19 @@ impl Action {
 }
 
 impl Effect {
+    fn new(action: Action, cause: Cause, id: &ManifestId, detail: Option<String>) -> Self {
+        let (cause, why) = cause_name_and_text(cause, id);
+        let after_cause = detail.map(|it| format!("; {it}")).unwrap_or_default();
+        Self {
+            action,
+            cause,
+            holds_data: false,
+            handed_over_to: None,
+            message: why + &after_cause,
+            after_cause,
+        }
+    }
+
     /// Words the message for a placement that nobody has deleted yet.
     pub fn suppose_deletion(&mut self) {
         if self.cause == PLACEMENT_DELETED {
@@ -157,7 +172,7 @@ fn decide_deletions(
             .dropped
             .iter()
             .partition(|it| is_container(&it.manifest.id));
-        let mut staying = Vec::new();
+        let (mut staying, mut effects) = (Vec::new(), Vec::new());
         for dropped in objects.into_iter().chain(containers) {
             let (manifest, id) = (&*dropped.manifest, &dropped.manifest.id);
             let hub = HubFacts {
@@ -177,10 +192,12 @@ fn decide_deletions(
             let facts = loss.data.deletion_facts(&key, manifest, hub, survey);
             let effect = deletion_effect(dropped, &facts);
             staying.extend((effect.action != Action::Delete).then_some(id));
-            clusters
-                .entry((id, effect))
-                .or_default()
-                .insert(&loss.cluster);
+            effects.push((manifest, effect));
+        }
+        let claims = created_claims(loss, &effects);
+        let own = effects.into_iter().map(|(it, effect)| (&it.id, effect));
+        for entry in own.chain(claims) {
+            clusters.entry(entry).or_default().insert(&loss.cluster);
         }
     }
     let entries = clusters.into_iter();
@@ -195,6 +212,41 @@ fn decide_deletions(
         (!deletes, effect.action, !effect.holds_data)
     });
     all
+}
+
+/// What happens to the claims that no manifest has, because a StatefulSet or an operator has created them.
+fn created_claims<'a>(
+    loss: &'a ClusterDrops,
+    effects: &[(&Manifest, Effect)],
+) -> Vec<(&'a ManifestId, Effect)> {
+    let decide = |claim: &'a ManifestId| {
+        if effects
+            .iter()
+            .any(|(it, _)| versionless_id(&it.id) == versionless_id(claim))
+        {
+            return None;
+        }
+        let set = effects.iter().position(|(it, _)| has_created(it, claim));
+        let dropped = set.and_then(|at| {
+            loss.dropped
+                .iter()
+                .find(|it| it.manifest.id == effects[at].0.id)
+        });
+        let cause = dropped.map(|it| it.cause).or(loss.removal)?;
+        let mut effect = match set.map(|at| &effects[at].1) {
+            _ if cause == Cause::Replaced => return None,
+            Some(of_set) if of_set.action != Action::Delete => of_set.clone(),
+            _ if loss.data.deletes_data(cause) => Effect::new(Action::Delete, cause, claim, None),
+            _ => Effect::new(Action::Keep, cause, claim, Some(stays("it holds data"))),
+        };
+        effect.holds_data = true;
+        Some((claim, effect))
+    };
+    loss.data.claims().iter().filter_map(decide).collect()
+}
+
+fn stays(why: &str) -> String {
+    format!("{why}, so it stays until a placement takes it back, or you delete it")
 }
 
 fn references_by_object<'a>(
@@ -242,28 +294,21 @@ fn deletion_effect(dropped: &DroppedObject, facts: &DeletionFacts<'_>) -> Effect
             Some(format!("placement {new_owner} wants it")),
         ),
         (Verdict::Release, _) => (Action::Keep, Some(facts.why_orphaned().to_owned())),
-        (Verdict::Leave, _) => (
-            Action::Keep,
-            Some(format!(
-                "{}, so it stays until a placement takes it back, or you delete it",
-                facts.why_left()
-            )),
-        ),
+        (Verdict::Leave, _) => (Action::Keep, Some(stays(facts.why_left()))),
         (Verdict::Hold(hold), _) => (Action::Hold, Some(hold_message(hold, facts))),
         _ => (Action::Delete, None),
     };
-    let (cause, why) = cause_name_and_text(dropped.cause, facts.object.id);
-    let after_cause = detail.map(|it| format!("; {it}")).unwrap_or_default();
+    let id = facts.object.id;
     Effect {
-        action,
-        cause,
-        holds_data: facts.has_data(),
+        // A claim that may be deleted is named even if its cluster has not reported it yet.
+        holds_data: facts.survey.has_bound_volumes()
+            || may_hold_data_without_claims(id)
+            || facts.hub.deletes_data && is_volume(id),
         handed_over_to: match verdict {
             Verdict::HandOver(new_owner) => Some(new_owner.to_string()),
             _ => None,
         },
-        message: why + &after_cause,
-        after_cause,
+        ..Effect::new(action, dropped.cause, id, detail)
     }
 }
 

@@ -39,10 +39,10 @@ impl Placements for PlacementsAndAddons {
 }
 
 /// The placements that depend on this one, as far as the user may see them.
-pub(super) async fn list_dependents(
-    client: &Client,
-    key: &ObjectKey,
-) -> Result<Vec<ObjectKey>, ApiError> {
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn list_dependents(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey>, ApiError> {
     let mut found: Vec<Arc<Placement>> = list_visible(&api_in(client.clone(), ""), None).await?;
     let namespaced = match key.namespace.is_empty() {
         true => Api::all_with(client.clone(), &Scope::Namespaced),

@@ -4,14 +4,16 @@ use futures::{StreamExt, TryStreamExt, stream};
 use kube::Client;
 use windlass_api::member::MemberCluster;
 use windlass_cluster::ApiError;
-use windlass_hub::preview::deletions::eviction::{JointEviction, PlacedObjects, SharedContainer};
-use windlass_plan::works::agent::DeliveryKind;
+use windlass_hub::preview::deletions::eviction::{
+    DataRequest, JointEviction, PlacedObjects, SharedContainer,
+};
 use windlass_render::deletion::is_crd;
 
 use super::survey::{
     BoundPlacement, DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason, SharedWith,
     is_only_sharing,
 };
+use crate::data::AppData;
 
 /// How many placements are read at the same time.
 const AT_ONCE: usize = 8;
@@ -20,29 +22,34 @@ const AT_ONCE: usize = 8;
 struct ClusterContents {
     leaving: Vec<(PlacementToDrain, PlacedObjects)>,
     staying: Vec<(RemainingReason, PlacedObjects)>,
-    delivery: DeliveryKind,
 }
 
 pub(crate) async fn add_effects(
     client: &Client,
     cluster: &MemberCluster,
+    request: DataRequest,
     plan: &mut DrainPlan,
 ) -> Result<(), ApiError> {
     if plan.items.is_empty() {
         return Ok(());
     }
     let items = std::mem::take(&mut plan.items);
-    let leaving = read_all(client, cluster, items.iter().map(|it| &it.bound).collect()).await?;
+    let leaving = read_all(
+        client,
+        cluster,
+        request,
+        items.iter().map(|it| &it.bound).collect(),
+    )
+    .await?;
     let (reasons, bound): (Vec<_>, Vec<_>) = plan
         .remaining
         .iter()
         .filter_map(|it| Some((it.why.clone(), it.bound.as_ref()?)))
         .unzip();
-    let staying = read_all(client, cluster, bound).await?;
+    let staying = read_all(client, cluster, request, bound).await?;
     let mut contents = ClusterContents {
         leaving: items.into_iter().zip(leaving).collect(),
         staying: reasons.into_iter().zip(staying).collect(),
-        delivery: DeliveryKind::of(cluster),
     };
     while let Some(remaining) = contents.keep_one() {
         plan.remaining.push(remaining);
@@ -51,21 +58,17 @@ pub(crate) async fn add_effects(
     for (item, placed) in &contents.leaving {
         plan.items.push(PlacementToDrain {
             shared: contents.shared_with(&eviction, placed),
-            lost_data: if item.evict {
-                eviction.lost_data(placed)
-            } else {
-                Vec::new()
-            },
-            is_data_known: placed.is_complete || !item.evict,
+            data: item.evict.then(|| AppData::of(&eviction, placed, cluster)),
             ..item.clone()
         });
     }
     Ok(())
 }
 
-async fn read_all(
+pub(crate) async fn read_all(
     client: &Client,
     cluster: &MemberCluster,
+    request: DataRequest,
     all: Vec<&BoundPlacement>,
 ) -> Result<Vec<PlacedObjects>, ApiError> {
     let mut reads = Vec::new();
@@ -76,7 +79,8 @@ async fn read_all(
             cluster,
             key,
             &it.binding,
-            &it.selected,
+            it.placement.as_deref(),
+            request,
         ));
     }
     stream::iter(reads).buffered(AT_ONCE).try_collect().await
@@ -87,7 +91,6 @@ impl ClusterContents {
         JointEviction {
             leaving: self.leaving.iter().map(|it| &it.1).collect(),
             staying: self.staying.iter().map(|it| &it.1).collect(),
-            delivery: self.delivery,
         }
     }
 

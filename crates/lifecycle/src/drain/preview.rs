@@ -3,15 +3,12 @@
 use windlass_api::decisions::Pause;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::member::MemberCluster;
-use windlass_api::text;
 use windlass_client::suggest;
 use windlass_views::table::line;
 
 use super::DrainOptions;
 use super::survey::{BudgetEffect, DrainPlan, PlacementToDrain};
-
-/// How many placements a sentence names.
-const NAMED: usize = 10;
+use crate::data::{self, section};
 
 /// All that `--dry-run` prints.
 pub(crate) fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainOptions) -> String {
@@ -20,7 +17,7 @@ pub(crate) fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainO
     let removed = plan.items.iter().filter(|it| !it.evict);
     let stays = plan.remaining.iter().map(|it| it.describe(options));
     let mut parts = vec![
-        data(&evicted, cluster, "would delete"),
+        describe_data(&evicted, member),
         section(
             &format!("It would cordon {cluster}, and evict:"),
             evicted.iter().map(|it| with_notes(it)),
@@ -33,8 +30,12 @@ pub(crate) fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainO
     ];
     if evicted.is_empty() {
         parts[0] = format!("The drain would cordon {cluster}, and evict nothing.\n");
-    } else if parts[0].is_empty() {
-        parts[0] = format!("The drain would delete no data on {cluster}.\n");
+    } else if !evicted
+        .iter()
+        .filter_map(|it| it.data.as_ref())
+        .any(|it| it.is_deleted)
+    {
+        parts[0] += &format!("The drain would delete no data on {cluster}.\n");
     }
     if plan.would_fail(options) {
         parts.push(
@@ -63,6 +64,7 @@ pub(crate) fn dry_run(plan: &DrainPlan, member: &MemberCluster, options: &DrainO
 pub(crate) fn announcement(
     plan: &DrainPlan,
     new: &[&PlacementToDrain],
+    member: &MemberCluster,
     options: &DrainOptions,
 ) -> String {
     let cluster = &options.name;
@@ -70,7 +72,7 @@ pub(crate) fn announcement(
     let waiting = new
         .iter()
         .filter(|it| it.budget >= BudgetEffect::AllowsNone);
-    let data = data(new, cluster, "deletes");
+    let data = describe_data(new, member);
     let hint = if data.is_empty() {
         String::new()
     } else {
@@ -90,42 +92,11 @@ pub(crate) fn announcement(
     .concat()
 }
 
-/// Whether a user should confirm these evictions.
-pub(crate) fn may_lose_data(items: &[&PlacementToDrain]) -> bool {
-    items
-        .iter()
-        .any(|it| !it.lost_data.is_empty() || !it.is_data_known)
-}
-
-fn section(title: &str, rows: impl Iterator<Item = String>) -> String {
-    let rows = String::from_iter(rows.map(|it| format!("  {}\n", line(&it))));
-    if rows.is_empty() {
-        rows
-    } else {
-        format!("{title}\n{rows}")
-    }
-}
-
-fn data(items: &[&PlacementToDrain], cluster: &str, verb: &str) -> String {
-    let rows = items.iter().flat_map(|item| {
-        let lost = item.lost_data.iter();
-        lost.map(|object| format!("{}: {object}", item.placement))
-    });
-    let title = format!("The drain {verb} data on {cluster}, and the hub can't restore it:");
-    let unknown = Vec::from_iter(
-        items
-            .iter()
-            .filter(|it| !it.is_data_known)
-            .map(|it| &it.placement),
-    );
-    let warning = (!unknown.is_empty()).then(|| {
-        format!(
-            "warning: can't read the versions or overrides of {}. The drain may delete data that is not listed, and \
-             keep some that is.\n",
-            text::some_of(unknown, NAMED)
-        )
-    });
-    section(&title, rows) + &warning.unwrap_or_default()
+fn describe_data(items: &[&PlacementToDrain], member: &MemberCluster) -> String {
+    data::describe(
+        &Vec::from_iter(items.iter().filter_map(|it| it.data.as_ref())),
+        member,
+    )
 }
 
 fn with_notes(item: &PlacementToDrain) -> String {

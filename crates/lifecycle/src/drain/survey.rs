@@ -10,11 +10,8 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget, DisruptionBudgetSpec,
 };
 use windlass_api::member::{MemberCluster, Taint};
-use windlass_api::placement::{
-    ClusterResourcePlacement, PlacementPolicy, PlacementType, ResourceIdentifier,
-    RolloutStrategyType,
-};
-use windlass_api::scoped::{Binding, Scope};
+use windlass_api::placement::{PlacementPolicy, PlacementType, RolloutStrategyType};
+use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
@@ -28,6 +25,7 @@ use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
 use super::DrainOptions;
+use crate::data::AppData;
 use crate::taint::cordon_taint;
 
 #[derive(Debug, Default)]
@@ -68,18 +66,18 @@ impl DrainPlan {
 pub(crate) struct BoundPlacement {
     pub key: ObjectKey,
     pub binding: Arc<Binding>,
-    /// The objects that its status names.
-    pub selected: Vec<ResourceIdentifier>,
+    /// None if it is gone, or was not read.
+    pub placement: Option<Arc<Placement>>,
 }
 
 impl BoundPlacement {
-    pub(super) fn of(binding: Binding) -> Self {
+    pub(crate) fn of(binding: Binding) -> Self {
         let label = binding.labels().get(labels::PARENT_PLACEMENT);
         let name = label.cloned().unwrap_or_else(|| binding.name_any());
         Self {
             key: ObjectKey::namespaced(binding.namespace().unwrap_or_default(), name),
             binding: Arc::new(binding),
-            selected: Vec::new(),
+            placement: None,
         }
     }
 }
@@ -99,10 +97,8 @@ pub(crate) struct PlacementToDrain {
     pub budget: BudgetEffect,
     /// Who keeps one of its containers on the cluster after the rest is gone.
     pub shared: Option<SharedWith>,
-    /// The objects with data that its eviction deletes.
-    pub lost_data: Vec<String>,
-    /// Whether that list is complete.
-    pub is_data_known: bool,
+    /// None if it needs no eviction.
+    pub data: Option<AppData>,
 }
 
 impl PlacementToDrain {
@@ -116,8 +112,7 @@ impl PlacementToDrain {
             tolerates: false,
             budget: BudgetEffect::None,
             shared: None,
-            lost_data: Vec::new(),
-            is_data_known: true,
+            data: None,
         }
     }
 }
@@ -297,7 +292,7 @@ pub(crate) async fn inspect_placements(
     cluster: &MemberCluster,
 ) -> Result<DrainPlan, ApiError> {
     let (mut survey, name) = (DrainPlan::default(), cluster.name_any());
-    let placements: Api<ClusterResourcePlacement> = Api::all(client.clone());
+    let placements: Api<Placement> = Api::all_with(client.clone(), &Scope::Cluster);
     let budgets = once::list::<Budget>(&Api::all(client.clone()), None).await;
     let budgets = none_if_refused_or_missing(budgets)?
         .unwrap_or_default()
@@ -311,15 +306,12 @@ pub(crate) async fn inspect_placements(
                 .push(RemainingPlacement::unreadable(placement));
             continue;
         }
-        let placement = found.objects.pop();
-        let status = placement.as_ref().and_then(|it| it.status.as_ref());
-        bound.selected = status
-            .and_then(|it| it.selected_resources.clone())
-            .unwrap_or_default();
+        let placement = found.objects.pop().map(Arc::new);
+        bound.placement.clone_from(&placement);
         let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
         let is_held = placement.as_ref().is_some_and(|it| {
             rollout_type(it.spec.strategy.as_ref()) == RolloutStrategyType::External
-                || Pause::by_user(it).or(Pause::of(cluster)).is_some()
+                || Pause::by_user(&**it).or(Pause::of(cluster)).is_some()
         });
         let policy = placement.as_ref().map(|it| it.spec.policy.as_ref());
         let verdict = match is_held && is_undeployed(&bound.binding) {
@@ -492,6 +484,7 @@ mod tests {
         let options = DrainOptions {
             name: "east".to_owned(),
             dry_run: false,
+            data: super::super::DataRequest::Keep,
             asks: false,
             ignore_fixed: false,
             ignore_namespaced: false,

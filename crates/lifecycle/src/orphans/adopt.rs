@@ -37,8 +37,8 @@ pub async fn run(
     let orphan = which.find_orphan(&found)?;
     if let Some(placement) = orphan.left_by() {
         return Err(format!(
-            "AppliedWork {} lists what placement {placement} left when Argo CD or Flux deleted it; restore the app in \
-             Git, or place its objects again: a placement of any name takes them back",
+            "AppliedWork {} lists what placement {placement} has left, which is not a whole app; place \
+             the app on that cluster again: a placement of any name takes the objects back",
             orphan.name
         )
         .into());

@@ -43,10 +43,12 @@ pub struct Orphan {
 }
 
 impl Orphan {
-    /// The placement whose deletion by Argo CD or Flux has left the objects. Such an orphan has no
-    /// [`Self::placement`], because bindings and Works of that name belong to a successor.
-    pub fn left_by(&self) -> Option<&String> {
-        self.work.annotations().get(keys::LEFT_BY)
+    /// The placement that has left the objects, if this is a list of left objects. Such an orphan has no
+    /// [`Self::placement`], because the bindings and Works of that name are not its own, and may be in use.
+    pub fn left_by(&self) -> Option<ObjectKey> {
+        let text = self.work.annotations().get(keys::LEFT_BY)?;
+        let (namespace, name) = text.split_once('/').unwrap_or(("", text));
+        Some(ObjectKey::namespaced(namespace, name))
     }
 
     pub fn entries(&self) -> &[AppliedResourceMeta] {

@@ -67,6 +67,10 @@ impl NewOwnerCandidates {
         let existing: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
         let ids: Vec<ManifestId> = orphan.entries().iter().map(id_of).collect();
         let (mut new_owners, filter) = (Self::none(orphan), ApiFilter::default());
+        // A placement that still exists may want its left objects back, as any other.
+        if let Some(gone) = orphan.left_by().filter(|it| !existing.contains(it)) {
+            new_owners.former = gone;
+        }
         for placement in placements
             .iter()
             .filter(|p| p.metadata.deletion_timestamp.is_none())

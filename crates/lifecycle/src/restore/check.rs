@@ -151,7 +151,7 @@ fn selection_problems(
         let namespace = namespace.map(|namespace| format!(" -n {namespace}"));
         problems.push(format!(
             "placement {placement} also selects {id}, which the cluster does not have; to leave the cluster \
-             unchanged, delete it on the hub first, which also deletes it and its data on clusters that have it: \
+             unchanged, delete it on the hub first, which also deletes it on clusters that have it: \
              kubectl delete {} {}{}{}",
             id.kind.to_lowercase(),
             id.name,

@@ -14,6 +14,7 @@ use super::copies::AppCopy;
 use super::problems::UnhealthyApp;
 use super::{FleetReport, FleetSubject, ReportContent};
 use crate::groups::table_with_details;
+use crate::left_data;
 use crate::naming::AppNames;
 use crate::table::{age, age_or_dash, cells, line, table};
 
@@ -51,8 +52,9 @@ impl FleetReport {
             }
         }
         parts.extend(self.empty_message().map(|it| it + "\n"));
+        parts.extend(self.data_retained.iter().map(|it| line(it) + "\n"));
         parts.retain(|it| !it.is_empty());
-        parts.join("\n")
+        parts.join("\n") + &left_data::section(&self.left_data, style.flags)
     }
 
     /// One line for each cluster and app, with its name. The lines have no ages, so they change only with the news.
@@ -66,7 +68,7 @@ impl FleetReport {
             let name = format!("cluster/{}", it.cluster);
             news(name, &[state_word(it.state), &holds(it), &it.message])
         };
-        match &self.content {
+        let mut all: Vec<_> = match &self.content {
             ReportContent::Cluster { cluster, apps } => {
                 let apps = apps.iter().map(|it| {
                     let [number, revision] = version_cells(it);
@@ -83,7 +85,14 @@ impl FleetReport {
                     .map(|it| news(it.app.word(&self.app_names), &[it.state.1, &it.message]));
                 clusters.iter().map(of_cluster).chain(apps).collect()
             }
-        }
+        };
+        all.extend(self.left_data.iter().map(|it| {
+            let name = format!("data that {} has left on {}", it.data.placement, it.cluster);
+            news(name, &[&left_data::objects(&it.data).join(", ")])
+        }));
+        let retained = self.data_retained.join(" ");
+        all.extend((!retained.is_empty()).then(|| news("left data".to_owned(), &[&retained])));
+        all
     }
 
     /// What it means that nothing is listed. With a warning, it claims no more than the user can see.

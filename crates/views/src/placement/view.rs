@@ -11,8 +11,9 @@ use super::gates::{Gates, has_pending_rollout};
 use super::replicas::Replicas;
 use super::{
     cluster_summary_condition, count_available_and_selected, entries, has_failing_workload,
-    not_ready_condition, observed_index, of_placement, retained, sorted_entries,
+    not_ready_condition, observed_index, of_placement, sorted_entries,
 };
+use crate::left_data;
 use crate::running::{ClusterRunning, RunningByCluster};
 use crate::timeouts::{Clocks, Running};
 
@@ -170,7 +171,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         rollback: super::rollback::condition(placement).map(ConditionView::of),
         gates: Gates::of(placement),
         replicas: Replicas::default(),
-        data_retained: retained::condition(placement).map(ConditionView::of),
+        data_retained: left_data::condition(placement).map(ConditionView::of),
         versions: Vec::new(),
         clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }

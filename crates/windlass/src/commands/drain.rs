@@ -3,24 +3,32 @@
 use std::time::Duration;
 
 use windlass_client::Failure;
+use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::drain::{self, DrainOptions};
 
 use crate::flags::connection::HubConnectionFlags;
 use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
+#[allow(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct DrainArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
     name: String,
     #[command(flatten)]
     hub: HubConnectionFlags,
-    /// Change nothing. Show the data that would be deleted, what would be evicted, and what would stay.
+    /// Change nothing. Show what would be evicted, what would stay, and what would happen to data.
     #[arg(long)]
     dry_run: bool,
-    /// Don't ask on a terminal before data is deleted. Without a terminal, the drain never asks.
+    /// Also delete the data of the evicted apps, unless they are protected. It lists their claims, and asks.
     #[arg(long)]
-    prune: bool,
+    delete_data: bool,
+    /// With --delete-data: don't ask.
+    #[arg(long, short)]
+    yes: bool,
+    /// Has no effect.
+    #[arg(long = "prune", hide = true)]
+    _prune: bool,
     /// Succeed even if placements that name their clusters (PickFixed) stay.
     #[arg(long)]
     ignore_fixed: bool,
@@ -37,7 +45,8 @@ pub(crate) async fn run(args: DrainArgs) -> Result<(), Failure> {
     let options = DrainOptions {
         name: args.name,
         dry_run: args.dry_run,
-        asks: !args.prune,
+        data: DataRequest::of_flag(args.delete_data),
+        asks: !args.yes,
         ignore_fixed: args.ignore_fixed,
         ignore_namespaced: args.ignore_namespaced,
         timeout: args.timeout,

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
 use windlass_client::Failure;
+use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::leave::{self, LeaveOptions};
 
 use crate::flags::connection::{self, HubConnectionFlags};
 use crate::flags::{cluster, values};
 
 #[derive(clap::Args)]
+#[allow(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct LeaveArgs {
     /// The cluster: NAME or cluster/NAME.
     #[arg(value_parser = cluster::name_parser())]
@@ -23,9 +25,16 @@ pub(crate) struct LeaveArgs {
     /// Context of the member. Without --member-kubeconfig, it comes from the hub's kubeconfig or from kubectl's.
     #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     member_context: Option<String>,
-    /// Also delete what the hub created on the cluster, including claims and their data. What was there before stays.
+    /// Also delete what the hub created on the cluster. Data stays, and so does what was there before.
     #[arg(long)]
     purge: bool,
+    /// With --purge: also delete the data of the cluster's apps, unless they are protected. It lists their claims, and
+    /// asks.
+    #[arg(long, requires = "purge")]
+    delete_data: bool,
+    /// With --delete-data: don't ask.
+    #[arg(long, short)]
+    yes: bool,
     /// Don't wait for a cluster that can't be reached: what runs there is left behind and listed. Without this flag,
     /// the hub waits for its --force-delete-wait-time.
     #[arg(long)]
@@ -49,6 +58,8 @@ pub(crate) async fn run(args: LeaveArgs) -> Result<(), Failure> {
     let options = LeaveOptions {
         name: args.name,
         purge: args.purge,
+        data: DataRequest::of_flag(args.delete_data),
+        asks: !args.yes,
         force: args.force,
         ignore_not_found: args.ignore_not_found,
         timeout: args.timeout,

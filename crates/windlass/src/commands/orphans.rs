@@ -1,5 +1,5 @@
-//! `windlass orphans`: lists, deletes or adopts objects on member clusters that no placement owns, for example after
-//! the hub was restored from a backup.
+//! `windlass orphans`: lists, deletes or adopts objects on member clusters that no placement owns, such as the data
+//! that an app has left, or what a restored hub does not know.
 
 use std::io::{BufRead, IsTerminal};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ use crate::terminal::output::Output;
   windlass orphans                                      list orphans on all clusters
   windlass orphans --member-context '{cluster}'         read clusters with an agent through your own contexts
   windlass orphans adopt web-work --cluster east        bring the objects back to the hub, with a placement
-  windlass orphans delete web-work --cluster east       delete the objects and their data on the cluster"
+  windlass orphans delete web --cluster east            delete what web has left on the cluster, with its data"
 )]
 pub(crate) struct OrphansArgs {
     #[command(subcommand)]
@@ -243,9 +243,9 @@ impl<'a> OrphanView<'a> {
             applied_work: &orphan.name,
             placement: orphan
                 .placement
-                .as_ref()
-                .map(ToString::to_string)
-                .or_else(|| orphan.left_by().cloned()),
+                .clone()
+                .or_else(|| orphan.left_by())
+                .map(|it| it.to_string()),
             objects: orphan.entries().len(),
             created: orphan.work.metadata.creation_timestamp.clone(),
         }

@@ -58,7 +58,7 @@ const FIELD_MANAGER: &str = "windlass-place";
   windlass place web -f web.yaml --print           write the objects for Git
   windlass place web -f web.yaml --set 'metadata.annotations[\"{RESTART_ON_CONFIG_CHANGE}\"]=true'
 
-Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
+Run it again to change the app. To remove the app: windlass remove NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
 succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that

@@ -19,15 +19,18 @@ use kube::{Api, Client, ResourceExt};
 
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_client::kubernetes::{connect, scoped_apis};
-use windlass_client::{Failure, api_failure, lease, objects};
+use windlass_client::{Failure, api_failure, lease, objects, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::images::ImageQuery;
+use windlass_views::fleet::held_clusters_note;
+use windlass_views::left_data::{self, LeftOnCluster};
 use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
 use windlass_views::placement::{self, view};
@@ -231,14 +234,22 @@ async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> 
         true => addon::texts(&found.objects, now())?,
         false => app_summary::addon_list(&found.objects, now()),
     };
-    print_list(args.output, &table, "", &views, names, &unreadable)
+    let is_of_addon =
+        |it: &ObjectKey| it.namespace.is_empty() && it.name.starts_with(ADDON_PLACEMENT_PREFIX);
+    let left = left_data_note(&objects::left_data(client, is_of_addon).await, args.output);
+    print_list(args.output, &table, &left, &views, names, &unreadable)
 }
 
 async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
     let mut found = list_placements(client, &args.namespace).await?;
     silence::mark_unreachable_clusters(client, found.objects.iter_mut().collect()).await;
     let list = &found.objects;
-    let (mut notes, mut stopped) = (String::new(), String::new());
+    let clusters = objects::visible_clusters(client).await;
+    let mut left = left_data::reported(&clusters);
+    left.retain(|it| {
+        args.namespace.is_empty() || it.data.placement_key().namespace == args.namespace
+    });
+    let (mut notes, mut stopped) = (left_data_note(&left, args.output), String::new());
     if args.output.is_text() {
         // An override may target a placement that can't be read.
         let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
@@ -249,7 +260,7 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
             &missing::find_missing_placements(client, &args.namespace, &found).await?,
         );
         notes += &idle::report_unused_overrides(client, list, among).await?;
-        notes += &fleet::held_clusters_note(client).await;
+        notes += &held_clusters_note(&clusters, suggest::flags());
         stopped = lease::warning(client, now()).await;
     }
     let mut addons = Vec::new();
@@ -273,6 +284,17 @@ async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), F
         list.iter().map(placement::name),
         &UnreadableEntry::from_scoped_objects::<Placement>("placement", &found.unreadable),
     )
+}
+
+/// A list for programs has no entry for an app that is gone, so the note then goes to standard error.
+fn left_data_note(left: &[LeftOnCluster], output: Output) -> String {
+    if !output.is_text() && !left.is_empty() {
+        eprintln!(
+            "windlass: apps have left data; to list it: windlass status clusters -o json{}",
+            suggest::flags()
+        );
+    }
+    left_data::section(left, suggest::flags())
 }
 
 fn view_with_versions(placement: &Placement) -> view::View<'_> {

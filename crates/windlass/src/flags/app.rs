@@ -12,6 +12,7 @@ use std::fmt;
 use kube::{Api, Client};
 use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::kubernetes::{ApiErrorContext, scoped_apis};
@@ -21,6 +22,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
 use windlass_render::spelling::closest;
+use windlass_views::left_data;
 use windlass_views::naming::placement_text;
 use windlass_views::reference::{PLACEMENTS, addon_name};
 
@@ -206,6 +208,15 @@ pub(crate) async fn missing(hub: &Client, key: &ObjectKey, word: &str, command: 
         true => suggest_app(key, &visible_apps(hub, &key.namespace).await),
         false => None,
     };
+    let of_addon = ObjectKey::cluster(format!("{ADDON_PLACEMENT_PREFIX}{word}"));
+    let left = objects::left_data(hub, |it| it == key || *it == of_addon).await;
+    if !left.is_empty() {
+        let left = left_data::section(&left, flags);
+        return format!(
+            "there is no {what}, but it has left data:{}",
+            left.trim_end()
+        );
+    }
     let advice = advice.unwrap_or_else(|| format!("to list the apps: windlass status{flags}"));
     format!("there is no {what}; {advice}")
 }

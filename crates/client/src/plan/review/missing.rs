@@ -139,13 +139,10 @@ fn missing_warnings(all: &[PruneCandidate<'_>], mut units: BTreeSet<SyncUnit>) -
         }
     }
     let warnings = by_tool.into_iter().map(|(tool, names)| {
-        let (who, data) = match tool {
-            Some(tool) => (tool.to_string(), "bound claims stay"),
-            None => ("your tool".to_owned(), "that can delete data, unless the tool is Argo CD or Flux"),
-        };
+        let who = tool.map_or_else(|| "your tool".to_owned(), |it| it.to_string());
         format!(
             "the files no longer have {}. What {who} prunes is deleted on its clusters, unless another placement \
-             already wants the objects; {data}. To preview that: windlass plan NAME --delete",
+             already wants the objects. To preview that: windlass plan NAME --delete",
             text::some_of(names, 20)
         )
     });
@@ -167,12 +164,12 @@ mod tests {
     #[test]
     fn tracking_marks_or_else_common_objects_show_what_the_files_lack() {
         for (of_files, of_missing, overlaps, expected) in [
-            (Some("a"), Some("a"), false, Some("bound claims stay")),
+            (Some("a"), Some("a"), false, Some("What Flux prunes")),
             (Some("a"), Some("b"), true, None),
             (Some("a"), None, true, None),
             (None, Some("a"), true, Some("What Flux prunes")),
             (None, Some("a"), false, None),
-            (None, None, true, Some("can delete data")),
+            (None, None, true, Some("What your tool prunes")),
             (None, None, false, None),
         ] {
             let (present, missing) = (applied_by(of_files), applied_by(of_missing));

@@ -1,8 +1,8 @@
-//! What a plan deletes. Every object whose data may be lost has its own line.
+//! What a plan deletes. Every object whose data is lost has its own line.
 
 use windlass_api::collections::StableSort;
 use windlass_api::text::count;
-use windlass_hub::preview::deletions::{Action, Deletion};
+use windlass_hub::preview::deletions::Deletion;
 use windlass_views::groups::counted;
 use windlass_views::table::{cells, line, table};
 
@@ -10,14 +10,8 @@ use super::super::View;
 use super::{named_objects, titled};
 use crate::plan::deletions::{self, loses_data};
 
-/// How many causes are shown, apart from those that may lose data.
+/// How many causes are shown, apart from those that lose data.
 const CAUSES: usize = 3;
-
-fn may_lose_data(deletion: &Deletion) -> bool {
-    let effect = &deletion.effect;
-    loses_data(deletion)
-        || effect.holds_data && matches!(effect.action, Action::Recreate | Action::Hold)
-}
 
 /// Splits deletions into those with equal keys, in the order of their first ones.
 fn split_by<'a, K: PartialEq>(
@@ -36,7 +30,7 @@ fn split_by<'a, K: PartialEq>(
 
 pub(super) fn section(all: &[Deletion]) -> String {
     let mut causes = split_by(all, |it| (&it.effect.message, &it.clusters));
-    let is_harmless = |part: &Vec<&Deletion>| !part.iter().any(|it| may_lose_data(it));
+    let is_harmless = |part: &Vec<&Deletion>| !part.iter().any(|it| loses_data(it));
     causes.stable_sort_by_key(is_harmless);
     let harmful = causes.iter().filter(|it| !is_harmless(it)).count();
     let (shown, hidden) = causes.split_at(causes.len().min(harmful + CAUSES));
@@ -52,7 +46,7 @@ pub(super) fn section(all: &[Deletion]) -> String {
 
 /// The lines for objects with the same cause and clusters.
 fn cause_lines(all: &[&Deletion]) -> Vec<String> {
-    let (data, others): (Vec<_>, Vec<_>) = all.iter().copied().partition(|it| may_lose_data(it));
+    let (data, others): (Vec<_>, Vec<_>) = all.iter().copied().partition(|it| loses_data(it));
     let row = |part: &[&Deletion]| {
         let holds_data = part.iter().all(|it| it.effect.holds_data);
         cells([

@@ -7,7 +7,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_plan::removal;
 use windlass_plan::works::agent::DeliveryKind;
-use windlass_plan::works::retain::{contains, may_own_unseen_claims};
+use windlass_plan::works::retain::{contains, declared_data, may_own_unseen_claims};
 use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
@@ -15,6 +15,12 @@ use windlass_render::deletion::facts::{
 use windlass_render::deletion::{Cause, Protection, Rollout, is_container};
 use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::volumes::is_claim_of;
+
+/// Whether an object is the StatefulSet of a claim. With KubeFleet's agent, the claim has a name such as `data-db-*`.
+pub(super) fn has_created(set: &Manifest, claim: &ManifestId) -> bool {
+    is_claim_of(&set.id, &set.object, claim) || declared_data(set).contains(claim)
+}
 
 /// What the hub knows about the data on one cluster.
 pub(super) struct ClusterDataState {
@@ -43,6 +49,10 @@ impl ClusterDataState {
                 .is_some()
                 .then(|| cluster.clone()),
         }
+    }
+
+    pub(super) fn claims(&self) -> &[ManifestId] {
+        &self.record.claims
     }
 
     pub(super) fn deletes_data(&self, cause: Cause) -> bool {

@@ -44,6 +44,8 @@ pub(super) struct DropDetectionInputs {
 pub(super) struct ClusterDrops {
     pub cluster: String,
     pub dropped: Vec<DroppedObject>,
+    /// The cause, if the whole placement is removed from the cluster.
+    pub removal: Option<Cause>,
     /// The objects that the placement still wants on the cluster.
     pub remaining: Manifests,
     pub data: ClusterDataState,
@@ -289,6 +291,7 @@ fn drops_on_cluster(
     ClusterDrops {
         cluster: binding.spec.target_cluster.clone(),
         dropped: dropped.into_values().collect(),
+        removal: judge.removal,
         remaining,
         data,
     }

@@ -1,14 +1,13 @@
 //! What happens on a cluster if several placements are evicted from it at once. Unlike [`super::read`], this needs
 //! only their bindings and stored versions, and no rights on what they select.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::{Api, Client};
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::ResourceIdentifier;
-use windlass_api::scoped::Binding;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
@@ -18,17 +17,17 @@ use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::copies::copy_of;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
+use windlass_plan::removal::has_disposable_data;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::app_overrides::without_overrides;
-use windlass_render::data::{AffectedVolumes, DataRecord};
+use windlass_render::data::{AffectedVolumes, DataRecord, MAX_LISTED};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, holds_data,
-    is_container, is_crd, is_kept, is_workload, may_hold_data_without_claims,
+    Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, is_container,
+    is_crd, is_kept, is_workload, may_hold_data_without_claims,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::volumes::is_volume;
@@ -36,9 +35,47 @@ use windlass_status::assignment::Assignment;
 
 use super::super::listed::read_groups;
 use super::super::stored::read_group_content;
+use super::data::has_created;
 use super::dropped::{has_delivered, placeholder_manifest, snapshots_on_cluster};
 
 type ObjectsById = BTreeMap<ManifestId, Arc<Manifest>>;
+
+/// Whether a command has `--delete-data`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DataRequest {
+    Keep,
+    Delete,
+}
+
+impl DataRequest {
+    #[must_use]
+    pub const fn of_flag(delete_data: bool) -> Self {
+        if delete_data {
+            Self::Delete
+        } else {
+            Self::Keep
+        }
+    }
+
+    /// Whether a removal with this request deletes a placement's data.
+    #[must_use]
+    pub fn deletes_data_of(self, placement: &Placement) -> bool {
+        Protection::of(placement) == Protection::Off
+            && (self == Self::Delete || has_disposable_data(placement))
+    }
+}
+
+/// What a removal does with the data of one placement on a cluster.
+#[derive(Clone, Debug, Default)]
+pub struct DataEffect {
+    pub deleted: BTreeSet<String>,
+    /// The claims, volumes and snapshots that stay.
+    pub left: BTreeSet<String>,
+    /// The objects that stay because they would take data with them.
+    pub running: BTreeSet<String>,
+    /// Whether the lists may lack objects.
+    pub is_partial: bool,
+}
 
 /// The objects that a placement has on a cluster.
 #[derive(Debug)]
@@ -61,7 +98,7 @@ pub struct SharedContainer {
 }
 
 impl PlacedObjects {
-    /// `selected` stands in for the version if the user may not read that.
+    /// The status of `live` stands in for the version if the user may not read that.
     ///
     /// # Errors
     /// The hub did not answer.
@@ -70,7 +107,8 @@ impl PlacedObjects {
         cluster: &MemberCluster,
         placement: ObjectKey,
         binding: &Binding,
-        selected: &[ResourceIdentifier],
+        live: Option<&Placement>,
+        request: DataRequest,
     ) -> Result<Self, ApiError> {
         let has_version = has_delivered(binding);
         let stored = match has_version {
@@ -83,7 +121,11 @@ impl PlacedObjects {
         let record = DataRecord::of(binding);
         let leftovers = binding.status.iter().flat_map(|it| &it.leftover_placements);
         let leftovers = leftovers.flatten().map(|it| &it.identifier);
-        let listed = leftovers.chain(stored.is_none().then_some(selected).into_iter().flatten());
+        let status = live
+            .filter(|_| stored.is_none())
+            .and_then(|it| it.status.as_ref());
+        let selected = status.and_then(|it| it.selected_resources.as_ref());
+        let listed = leftovers.chain(selected.into_iter().flatten());
         let holders = record.holders.iter().map(|it| &it.id);
         let is_complete = stored.as_ref().is_some_and(|it| !it.lacks_overrides);
         let mut objects = stored.unwrap_or_default().objects;
@@ -94,7 +136,7 @@ impl PlacedObjects {
         Ok(Self {
             placement,
             is_complete,
-            deletes_data: false,
+            deletes_data: live.is_some_and(|it| request.deletes_data_of(it)),
             objects,
             record,
             has_version,
@@ -198,7 +240,6 @@ async fn read_overrides(
 pub struct JointEviction<'a> {
     pub leaving: Vec<&'a PlacedObjects>,
     pub staying: Vec<&'a PlacedObjects>,
-    pub delivery: DeliveryKind,
 }
 
 impl JointEviction<'_> {
@@ -224,44 +265,30 @@ impl JointEviction<'_> {
         held.min_by_key(|it| !is_crd(&it.container))
     }
 
-    /// The objects of a placement that hold data and are deleted, each with what it takes with it.
+    /// What happens to the data of a placement that leaves.
     #[must_use]
-    pub fn lost_data(&self, placed: &PlacedObjects) -> Vec<String> {
-        let lost = placed.manifests().filter_map(|manifest| {
-            let is_with_namespace = || {
-                let namespace = manifest
-                    .id
-                    .namespace
-                    .as_deref()
-                    .map(ManifestId::of_namespace);
-                namespace.is_some_and(|it| self.deletes(&it))
-            };
-            let claims = claim_patterns(manifest)
-                .filter(|_| holds_data(&manifest.id, &manifest.object) || is_with_namespace());
-            let has_volumes = placed.record.volumes_of(&manifest.id) != AffectedVolumes::None;
-            let id = &manifest.id;
-            let text = match claims {
-                Some(claims) => format!("{id}, with its claims {claims}"),
-                None if is_crd(id) => format!("{id}, with all its resources"),
-                None if has_volumes && !is_container(id) && !is_volume(id) => {
-                    format!("{id}, with its claims")
-                }
-                None if holds_data(id, &manifest.object) => id.to_string(),
-                None if may_hold_data_without_claims(id) => {
-                    format!("{id}, with all that it has applied")
-                }
-                None => return None,
-            };
-            matches!(self.verdict(placed, manifest), Verdict::Delete(_)).then_some(text)
+    pub fn data_effect(&self, placed: &PlacedObjects) -> DataEffect {
+        let record = &placed.record;
+        let holders = placed.objects.keys().filter(|id| {
+            may_hold_data_without_claims(id)
+                || !is_container(id) && record.volumes_of(id) == AffectedVolumes::Bound
         });
-        lost.collect()
-    }
-
-    fn deletes(&self, id: &ManifestId) -> bool {
-        self.leaving.iter().any(|placed| {
-            let manifest = placed.objects.get(&id.any_version());
-            manifest.is_some_and(|it| matches!(self.verdict(placed, it), Verdict::Delete(_)))
-        })
+        let mut effect = DataEffect {
+            is_partial: !placed.is_complete || record.claims.len() >= MAX_LISTED,
+            ..DataEffect::default()
+        };
+        for id in record.claims.iter().chain(holders) {
+            let own = placed.objects.get(&id.any_version()).map(Arc::as_ref);
+            let deciding = own.or_else(|| placed.manifests().find(|it| has_created(it, id)));
+            let list = match deciding.map(|it| self.verdict(placed, it)) {
+                Some(Verdict::HandOver(_)) => continue,
+                None | Some(Verdict::Delete(_)) if placed.deletes_data => &mut effect.deleted,
+                _ if is_volume(id) || may_hold_data_without_claims(id) => &mut effect.left,
+                _ => &mut effect.running,
+            };
+            list.insert(id.to_string());
+        }
+        effect
     }
 
     fn user_of(&self, container: &Manifest) -> Option<&PlacedObjects> {
@@ -310,14 +337,4 @@ impl JointEviction<'_> {
             has_dependents: false,
         })
     }
-}
-
-/// The names of the claims that a StatefulSet creates, such as `data-db-*`.
-fn claim_patterns(manifest: &Manifest) -> Option<String> {
-    let templates = manifest.object["spec"]["volumeClaimTemplates"].as_array()?;
-    let names = templates
-        .iter()
-        .filter_map(|it| it["metadata"]["name"].as_str());
-    let patterns = Vec::from_iter(names.map(|it| format!("{it}-{}-*", manifest.id.name)));
-    (manifest.id.kind == "StatefulSet" && !patterns.is_empty()).then(|| patterns.join(", "))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kube::Client;
+use serde::Serialize;
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::Placement;
@@ -11,6 +12,7 @@ use windlass_client::{Failure, fleeting_marks, lease, objects};
 use windlass_cluster::clock::now;
 use windlass_views::app_summary::{self, AppSummary};
 use windlass_views::groups::WIDE_HINT;
+use windlass_views::left_data::{self, LeftOnCluster};
 use windlass_views::placement::{self, of_clusters, view};
 use windlass_views::table::line;
 use windlass_views::{addon, running};
@@ -19,6 +21,16 @@ use super::idle::{self, PlacementCoverage};
 use super::read::{self, BindingDetails};
 use super::{StatusArgs, silence};
 use crate::terminal::output::Output;
+
+/// An app in JSON or YAML output.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct AppView<V> {
+    #[serde(flatten)]
+    view: V,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    left_data: Vec<LeftOnCluster>,
+}
 
 pub(crate) async fn show_placement(
     client: &Client,
@@ -52,6 +64,10 @@ pub(crate) async fn show_placement(
     let versions = placement.versions().to_vec();
     let mut view = view::of(placement, clocks).with_running(versions, details.running);
     view.replicas = evidence.replicas.clone();
+    let view = AppView {
+        view,
+        left_data: details.left_data,
+    };
     args.output
         .print(&text, &view, [placement::name(placement)])
 }
@@ -83,7 +99,11 @@ pub(crate) async fn show_addon(
             default_text(&(stopped + &warnings), &summary, &tables)
         }
     };
-    output.print(&text, &object.view(), [object.name(ADDON_GROUP)])
+    let view = AppView {
+        view: object.view(),
+        left_data: details.left_data,
+    };
+    output.print(&text, &view, [object.name(ADDON_GROUP)])
 }
 
 /// Without the right to read its placement, an Addon still has its own status.
@@ -94,10 +114,12 @@ async fn placement_of(client: &Client, addon: &Addon) -> Option<Placement> {
     Some(placed)
 }
 
-/// What runs where.
+/// The left data, and what runs where.
 fn tables(placed: &Placement, details: &BindingDetails, output: Output) -> String {
     let (versions, wide) = (placed.versions(), output.is_wide());
-    running::groups::text(versions, &details.running, wide, now()) + &details.unknown
+    left_data::table_of(&details.left_data)
+        + &running::groups::text(versions, &details.running, wide, now())
+        + &details.unknown
 }
 
 fn default_text(warnings: &str, summary: &AppSummary, tables: &str) -> String {

@@ -6,16 +6,14 @@ mod subject;
 
 use std::io::IsTerminal;
 
-use kube::{Api, Client, ResourceExt};
+use kube::{Client, ResourceExt};
 use tokio::sync::watch;
-use windlass_api::member::MemberCluster;
 use windlass_client::kubernetes::connect;
 use windlass_client::member_clusters::no_cluster;
 use windlass_client::stdio::{self, PipeState};
 use windlass_client::{Failure, lease, suggest};
-use windlass_cluster::cache::once;
 use windlass_cluster::clock::now;
-use windlass_views::fleet::{self, FleetQuery, FleetReport, FleetSubject, TextStyle};
+use windlass_views::fleet::{FleetQuery, FleetReport, FleetSubject, TextStyle};
 use windlass_views::table::line;
 
 use self::changes::PrintedLines;
@@ -60,13 +58,6 @@ pub(crate) async fn show(
     };
     args.output
         .print(&report.text(style), &report, report.names())
-}
-
-/// Names the clusters that are paused or cordoned, if the user may list them.
-pub(crate) async fn held_clusters_note(client: &Client) -> String {
-    let found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await;
-    let clusters = found.map(|it| it.objects).unwrap_or_default();
-    fleet::held_clusters_note(&clusters, suggest::flags())
 }
 
 struct ReportSource {

@@ -10,16 +10,18 @@ use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::labels::placement_selector;
 use windlass_api::member::MemberCluster;
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
 use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::{Failure, objects};
+use windlass_client::{Failure, objects, suggest};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::app_summary::ClusterEvidence;
+use windlass_views::left_data::{self, LeftOnCluster};
 use windlass_views::placement::is_external;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::running::{self, RunningByCluster};
@@ -52,9 +54,17 @@ pub(crate) async fn addon(client: &Client, name: &str) -> Result<Addon, Failure>
     let found = objects::get(&api, name)
         .await
         .context("reading the Addon")?;
-    found.ok_or_else(|| {
-        format!("there is no Addon {name}; to list all Addons: windlass status addons").into()
-    })
+    if let Some(found) = found {
+        return Ok(found);
+    }
+    let own = ObjectKey::cluster(format!("{ADDON_PLACEMENT_PREFIX}{name}"));
+    let left = objects::left_data(client, |it| *it == own).await;
+    let left = left_data::section(&left, suggest::flags());
+    Err(format!(
+        "there is no Addon {name}; to list all Addons: windlass status addons{}",
+        left.trim_end()
+    )
+    .into())
 }
 
 /// Reads the clusters if an Addon has variants. Without the right to, the status only has their number.
@@ -66,15 +76,15 @@ pub(crate) async fn clusters_of_variants(client: &Client, addon: &Addon) -> Vec<
     {
         return Vec::new();
     }
-    let found = once::list(&Api::all(client.clone()), None).await;
-    found.map(|it| it.objects).unwrap_or_default()
+    objects::visible_clusters(client).await
 }
 
-/// What only the bindings of a placement tell.
+/// What only the bindings and clusters of a placement tell.
 #[derive(Default)]
 pub(crate) struct BindingDetails {
     pub evidence: ClusterEvidence,
     pub running: RunningByCluster,
+    pub left_data: Vec<LeftOnCluster>,
     /// One line for each part that can't be read. Users who can read only placements still see the status.
     pub unknown: String,
 }
@@ -85,6 +95,11 @@ pub(crate) async fn details(
     output: Output,
 ) -> BindingDetails {
     let mut details = BindingDetails::default();
+    // The status of a placement that is being deleted has no such condition.
+    if left_data::condition(placement).is_some() || placement.metadata.deletion_timestamp.is_some()
+    {
+        details.left_data = objects::left_data(client, |it| *it == ObjectKey::of(placement)).await;
+    }
     let found = match bindings(client, placement).await {
         Ok(found) => found,
         Err(error) => {
