@@ -490,23 +490,17 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="east", object="Database shop/main"}', values: '_x119 90000'}
-      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="west", object="Database shop/main"}', values: '_x119 86400 86400'}
+      - {series: 'windlass_placement_retained_objects{placement="shop", cluster="east"}', values: '2x120'}
+      - {series: 'windlass_placement_retained_objects{placement="shop", cluster="west"}', values: '_x100 1x20'}
     alert_rule_test:
       - alertname: WindlassDataRetained
         eval_time: 2h
         exp_alerts:
-          - exp_labels: {severity: critical, placement: shop, object: Database shop/main}
+          - exp_labels: {severity: warning, placement: shop, cluster: east}
             exp_annotations:
-              summary: >-
-                Database shop/main of placement shop is no longer placed, and will be deleted with its data at
-                1970-01-02 00:00:00 +0000 UTC.
-              description: >-
-                To keep it, place it again, or annotate it on the cluster with windlass.dev/keep=true. To delete it now,
-                annotate the placement with windlass.dev/delete-retained, as its condition DataRetained says
-                (under Flux: in Git, or with --field-manager=flux-client-side-apply).
+              summary: Placement shop has left data on cluster east.
               runbook_url: docs/operations/monitoring.md#windlassdataretained
   - interval: 1m
     input_series:
-      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="east", object="Database shop/main"}', values: '86400x115 stale'}
+      - {series: 'windlass_placement_retained_objects{placement="shop", cluster="east"}', values: '1x115 stale'}
     alert_rule_test: [{alertname: WindlassDataRetained, eval_time: 2h, exp_alerts: []}]

@@ -122,18 +122,13 @@ spec:
           annotations:
             summary: Placement {{ $labels.placement }} has too few clusters, or invalid selectors.
             runbook_url: docs/operations/monitoring.md#windlassplacementnotscheduled
-        # No delay: the time until the deadline may be short.
+        # During a rename, the next placement takes the data back within minutes.
         - alert: WindlassDataRetained
-          expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds) > 0
-          labels: {severity: critical}
+          expr: max by (placement, cluster) (windlass_placement_retained_objects) > 0
+          for: 1h
+          labels: {severity: warning}
           annotations:
-            summary: >-
-              {{ $labels.object }} of placement {{ $labels.placement }} is no longer placed, and will be deleted with
-              its data at {{ $value | humanizeTimestamp }}.
-            description: >-
-              To keep it, place it again, or annotate it on the cluster with windlass.dev/keep=true. To delete it now,
-              annotate the placement with windlass.dev/delete-retained, as its condition DataRetained says
-              (under Flux: in Git, or with --field-manager=flux-client-side-apply).
+            summary: Placement {{ $labels.placement }} has left data on cluster {{ $labels.cluster }}.
             runbook_url: docs/operations/monitoring.md#windlassdataretained
         - alert: WindlassUpdateRunFailing
           expr: max by (placement, run) (windlass_update_run_state{state=~"stuck|failed"}) == 1

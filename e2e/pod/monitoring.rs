@@ -87,7 +87,6 @@ fn has_data(port: u16, expression: &str) -> bool {
     response.matches(r#""value":"#).count() > response.matches(r#""NaN""#).count()
 }
 
-/// Drops the claim through a selector. Deleting its envelope would delete it at once.
 fn retain_the_claim(fleet: &NodeFleet, port: u16) {
     eventually("the claim is placed", || {
         condition(fleet, "data", "Applied", "status") == "True"
@@ -95,7 +94,7 @@ fn retain_the_claim(fleet: &NodeFleet, port: u16) {
     let patch = json!([{"op": "add", "path": "/spec/resourceSelectors/0/selectionScope", "value": "NamespaceOnly"}]);
     fleet.run(&format!("kubectl patch crp data --type=json -p '{patch}'"));
     eventually("the claim is retained", || {
-        has_data(port, "windlass_retained_deadline_timestamp_seconds")
+        has_data(port, "windlass_placement_retained_objects")
     });
 }
 

@@ -275,7 +275,7 @@ data:
           "id": 14,
           "type": "table",
           "title": "What fails where",
-          "gridPos": {"x": 0, "y": 18, "w": 8, "h": 8},
+          "gridPos": {"x": 0, "y": 18, "w": 6, "h": 8},
           "datasource": {"type": "prometheus", "uid": "${datasource}"},
           "targets": [
             {
@@ -294,7 +294,7 @@ data:
           "id": 15,
           "type": "timeseries",
           "title": "Clusters by version (top 20)",
-          "gridPos": {"x": 8, "y": 18, "w": 8, "h": 8},
+          "gridPos": {"x": 6, "y": 18, "w": 6, "h": 8},
           "datasource": {"type": "prometheus", "uid": "${datasource}"},
           "targets": [
             {
@@ -309,13 +309,28 @@ data:
           "id": 16,
           "type": "timeseries",
           "title": "Clusters by availability",
-          "gridPos": {"x": 16, "y": 18, "w": 8, "h": 8},
+          "gridPos": {"x": 12, "y": 18, "w": 6, "h": 8},
           "datasource": {"type": "prometheus", "uid": "${datasource}"},
           "targets": [
             {
               "refId": "A",
               "expr": "sum by (status) (windlass_placement_clusters{condition=\"Available\", placement=~\"$placement\"})",
               "legendFormat": "Available={{status}}"
+            }
+          ],
+          "fieldConfig": {"defaults": {"unit": "short", "decimals": 0, "min": 0}, "overrides": []}
+        },
+        {
+          "id": 34,
+          "type": "timeseries",
+          "title": "Left data (top 10 placements)",
+          "gridPos": {"x": 18, "y": 18, "w": 6, "h": 8},
+          "datasource": {"type": "prometheus", "uid": "${datasource}"},
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "topk(10, sum by (placement) (windlass_placement_retained_objects))",
+              "legendFormat": "{{placement}}"
             }
           ],
           "fieldConfig": {"defaults": {"unit": "short", "decimals": 0, "min": 0}, "overrides": []}
@@ -688,17 +703,13 @@ spec:
         severity: warning
     - alert: WindlassDataRetained
       annotations:
-        description: 'To keep it, place it again, or annotate it on the cluster with
-          windlass.dev/keep=true. To delete it now, annotate the placement with windlass.dev/delete-retained,
-          as its condition DataRetained says (under Flux: in Git, or with --field-manager=flux-client-side-apply).'
         runbook_url: docs/operations/monitoring.md#windlassdataretained
-        summary: '{{ $labels.object }} of placement {{ $labels.placement }} is no
-          longer placed, and will be deleted with its data at {{ $value | humanizeTimestamp
-          }}.'
-      expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds)
-        > 0
+        summary: Placement {{ $labels.placement }} has left data on cluster {{ $labels.cluster
+          }}.
+      expr: max by (placement, cluster) (windlass_placement_retained_objects) > 0
+      for: 1h
       labels:
-        severity: critical
+        severity: warning
     - alert: WindlassUpdateRunFailing
       annotations:
         runbook_url: docs/operations/monitoring.md#windlassupdaterunfailing
