@@ -167,6 +167,29 @@ spec:
                   - type
                   type: object
                 type: array
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`. It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
+                  type: object
+                type: array
               namespaces:
                 additionalProperties:
                   type: string
@@ -379,6 +402,29 @@ spec:
                   - reason
                   - status
                   - type
+                  type: object
+                type: array
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`. It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
                   type: object
                 type: array
               namespaces:

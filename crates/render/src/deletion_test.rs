@@ -3,7 +3,7 @@ use serde_json::json;
 use super::facts::SurveyedFact::{Known, Unknown};
 use super::facts::{HubFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use super::*;
-use crate::data::{AffectedVolumes, DataRetention};
+use crate::data::AffectedVolumes;
 use crate::manifest::Manifest;
 
 const CAUSES: [Cause; 7] = [
@@ -44,8 +44,7 @@ fn facts_of<'a>(
             wants: wants.to_vec(),
             is_kept: false,
             keeps_inherited: false,
-            retention: DataRetention::Off,
-            is_deleted_on_hub: false,
+            deletes_data: false,
         },
         owners: OwnerFacts {
             is_adopted: false,
@@ -56,8 +55,7 @@ fn facts_of<'a>(
         rollout: Rollout::Available,
         may_go_first: false,
         has_dependents: false,
-        serves_retained: false,
-        now: jiff::Timestamp::UNIX_EPOCH,
+        serves_left: false,
     }
 }
 
@@ -75,8 +73,6 @@ fn verdict(
         Verdict::Delete(_) => "Delete".to_owned(),
         Verdict::HandOver(successor) => format!("HandOver {successor}"),
         Verdict::Hold(Hold::Undecided(placement)) => format!("Undecided {placement}"),
-        Verdict::Retain { until, .. } => format!("Retain {}", until.as_second()),
-        Verdict::Hold(Hold::Retained { until, .. }) => format!("Retained {}", until.as_second()),
         Verdict::Hold(hold) => format!("{hold:?}"),
         other => format!("{other:?}"),
     }
@@ -262,7 +258,7 @@ fn namespace_with_kept_or_foreign_objects_is_not_deleted() {
     let rows = [
         (Contents::Unknown, "Inspect"),
         (Contents::Nothing, "Delete"),
-        (Contents::Staying, "Release"),
+        (Contents::Staying, "Leave"),
         (
             Contents::Foreign("Secret s".into()),
             "Contents(\"Secret s\")",
@@ -318,195 +314,116 @@ fn running_protected_kept_or_adopted_jobs_are_not_replaced() {
     }
 }
 
-fn at(second: i64) -> Timestamp {
-    Timestamp::from_second(second).unwrap()
-}
-
-/// Gives an object a bound claim and a retention of 100 s, at second 1,000.
 fn with_data(facts: &mut DeletionFacts<'_>) {
-    (facts.survey.volumes, facts.now) = (Known(AffectedVolumes::Bound), at(1000));
-    facts.hub.retention = DataRetention::Limited {
-        seconds: 100,
-        confirmed: None,
-        wanted: None,
-    };
+    facts.survey.volumes = Known(AffectedVolumes::Bound);
 }
 
 #[test]
-fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
-    type Change = fn(&mut DeletionFacts<'_>);
-    fn confirm(facts: &mut DeletionFacts<'_>, second: i64) {
-        facts.object.retained_since = Some(at(950));
-        facts.hub.retention = DataRetention::Limited {
-            seconds: 100,
-            confirmed: Some(at(second)),
-            wanted: None,
-        };
-    }
-    fn want(facts: &mut DeletionFacts<'_>, second: i64) {
-        facts.object.retained_since = Some(at(500));
-        facts.hub.retention = DataRetention::Limited {
-            seconds: 100,
-            confirmed: None,
-            wanted: Some(at(second)),
-        };
-    }
+fn data_stays_for_every_cause_unless_a_person_has_named_it() {
+    let bound = AffectedVolumes::Bound;
     #[rustfmt::skip]
-    let rows: [(Change, &str); 18] = [
-        (|_| (), "Retain 1100"),
-        (|facts| facts.object.retained_since = Some(at(901)), "Retained 1001"),
-        (|facts| facts.object.retained_since = Some(at(900)), "Delete"),
-        (|facts| facts.survey.volumes = Known(AffectedVolumes::Unbound), "Delete"),
-        (|facts| facts.hub.retention = DataRetention::Off, "Delete"),
-        (|facts| confirm(facts, 950), "Delete"),
-        (|facts| confirm(facts, 9000), "Retained 1050"),
-        (|facts| confirm(facts, 949), "Retained 1050"),
-        (|facts| facts.hub.is_deleted_on_hub = true, "Delete"),
-        (|facts| (facts.hub.is_deleted_on_hub, facts.object.retained_since) = (true, Some(at(950))), "Retained 1050"),
-        (|facts| want(facts, 501), "Retain 1100"),
-        (|facts| want(facts, 500), "Delete"),
-        (|facts| (facts.rollout, facts.object.retained_since) = (Rollout::Applied, Some(at(950))), "Retained 1050"),
-        // The time starts when the object could first be deleted.
+    let rows = [
+        ("v1", "PersistentVolumeClaim", bound, "Leave"),
+        ("v1", "PersistentVolumeClaim", AffectedVolumes::Unbound, "Delete"),
+        ("v1", "PersistentVolume", bound, "Leave"),
+        ("v1", "Namespace", bound, "Leave"),
+        ("v1", "Namespace", AffectedVolumes::None, "Delete"),
+        ("apiextensions.k8s.io/v1", "CustomResourceDefinition", bound, "Leave"),
+        ("apiextensions.k8s.io/v1", "CustomResourceDefinition", AffectedVolumes::None, "Delete"),
+        ("example.com/v1", "Database", bound, "Leave"),
+        ("example.com/v1", "Database", AffectedVolumes::None, "Delete"),
+        ("snapshot.storage.k8s.io/v1", "VolumeSnapshot", AffectedVolumes::None, "Leave"),
+        ("kustomize.toolkit.fluxcd.io/v1", "Kustomization", AffectedVolumes::None, "Leave"),
+        ("helm.toolkit.fluxcd.io/v2", "HelmRelease", AffectedVolumes::None, "Leave"),
+        ("argoproj.io/v1alpha1", "Application", AffectedVolumes::None, "Leave"),
+        ("app.k8s.io/v1beta1", "Application", AffectedVolumes::None, "Delete"),
+        ("source.toolkit.fluxcd.io/v1", "GitRepository", AffectedVolumes::None, "Delete"),
+    ];
+    for (api_version, kind, volumes, expected) in rows {
+        for cause in CAUSES.into_iter().filter(|it| *it != Cause::Replaced) {
+            let found = [false, true].map(|is_named| {
+                verdict(&manifest(api_version, kind), cause, &[], |facts| {
+                    facts.survey = SurveyFacts::without_survey(volumes, Contents::Nothing);
+                    facts.hub.deletes_data = is_named;
+                })
+            });
+            assert_eq!(found, [expected, "Delete"], "{kind} {volumes:?} {cause:?}");
+        }
+    }
+}
+
+#[test]
+fn an_object_is_left_only_when_it_could_be_deleted() {
+    type Change = fn(&mut DeletionFacts<'_>);
+    #[rustfmt::skip]
+    let rows: [(Change, &str); 5] = [
         (|facts| facts.rollout = Rollout::Applied, "NotAvailable"),
         (|facts| (facts.rollout, facts.may_go_first) = (Rollout::Applied, true), "NotAvailable"),
         (|facts| facts.has_dependents = true, "Dependents"),
-        // What stays anyway gets no deadline.
-        (|facts| facts.object.is_kept = true, "Release"),
         (|facts| facts.protection = Protection::All, "Protected"),
+        (|facts| facts.hub.wants = vec![Want::Undecided(key("a"))], "Undecided a"),
     ];
-    let database = manifest("example.com/v1", "Database");
-    for (row, (change, expected)) in rows.into_iter().enumerate() {
-        let found = verdict(&database, Cause::Removed, &[], |facts| {
-            with_data(facts);
-            change(facts);
-        });
-        assert_eq!(found, expected, "{row}");
-    }
-}
-
-#[test]
-fn an_undecided_placement_hides_no_deadline_but_prevents_the_deletion() {
-    let database = manifest("example.com/v1", "Database");
-    for (since, expected) in [
-        (None, "Undecided a"),
-        (Some(950), "Retained 1050"),
-        (Some(900), "Undecided a"),
-    ] {
+    for (change, expected) in rows {
         let found = verdict(
-            &database,
-            Cause::Deselected,
-            &[Want::Undecided(key("a"))],
-            |facts| {
-                with_data(facts);
-                facts.object.retained_since = since.map(at);
-            },
-        );
-        assert_eq!(found, expected, "{since:?}");
-    }
-}
-
-#[test]
-fn a_namespace_gets_a_deadline_only_if_it_would_be_deleted() {
-    let inside = || Contents::Retained("x".into());
-    for (contents, has_data, serves_retained, expected) in [
-        (Contents::Unknown, true, true, "Inspect"),
-        (Contents::Nothing, true, true, "Retain 1100"),
-        (Contents::Staying, true, true, "Release"),
-        (
-            Contents::Foreign("x".into()),
-            true,
-            false,
-            "Contents(\"x\")",
-        ),
-        (inside(), true, false, "Retain 1100"),
-        (inside(), false, false, "RetainedInside(\"x\")"),
-        (Contents::Unknown, false, true, "ForRetained"),
-        (Contents::Nothing, false, true, "ForRetained"),
-    ] {
-        let row = format!("{contents:?} {has_data} {serves_retained}");
-        let found = verdict(
-            &manifest("v1", "Namespace"),
-            Cause::Deselected,
+            &manifest("example.com/v1", "Database"),
+            Cause::Removed,
             &[],
             |facts| {
-                if has_data {
-                    with_data(facts);
-                }
-                (facts.survey.contents, facts.serves_retained) = (contents, serves_retained);
+                with_data(facts);
+                change(facts);
             },
         );
-        assert_eq!(found, expected, "{row}");
+        assert_eq!(found, expected);
     }
 }
 
 #[test]
-fn the_hub_never_deletes_a_claim_by_its_own_choice() {
-    let database = manifest("example.com/v1", "Database");
-    for (cause, volumes, expected) in [
-        (Cause::Deselected, AffectedVolumes::Bound, "Release"),
-        (Cause::Deselected, AffectedVolumes::Unbound, "Release"),
-        (Cause::Deselected, AffectedVolumes::None, "Delete"),
-        (Cause::Removed, AffectedVolumes::Bound, "RolledBack"),
-        (Cause::Replaced, AffectedVolumes::Bound, "Immutable"),
-    ] {
-        let found = verdict(&database, cause, &[], |facts| {
-            (facts.survey.volumes, facts.hub.retention) =
-                (Known(volumes), DataRetention::Unlimited);
-        });
-        assert_eq!(found, expected, "{cause:?} {volumes:?}");
-    }
-}
-
-#[test]
-fn a_tools_deletion_leaves_what_a_successor_needs() {
+fn a_deleted_placement_leaves_what_a_successor_needs_and_waits_for_nobody() {
     type Edit = fn(&mut DeletionFacts<'_>);
     const CLAIM: &str = "PersistentVolumeClaim";
     #[rustfmt::skip]
     let rows: [(&str, Edit, &str); 14] = [
-        (CLAIM, |it| it.survey.volumes = Known(AffectedVolumes::Bound), "Leave"),
-        (CLAIM, |it| it.survey.volumes = Known(AffectedVolumes::Unbound), "Delete"),
         (CLAIM, |it| it.survey.volumes = Unknown, "Inspect"),
         (CLAIM, |it| it.owners.is_adopted = true, "Leave"),
         (CLAIM, |it| it.hub.wants = vec![Want::Wanted(key("new"))], "HandOver new"),
+        (CLAIM, |it| (it.hub.is_kept, it.hub.deletes_data) = (true, true), "Release"),
         ("Secret", |_| (), "Delete"),
         ("Secret", |it| it.protection = Protection::On, "Leave"),
         ("Secret", |it| it.hub.is_kept = true, "Leave"),
-        ("Secret", |it| it.serves_retained = true, "Leave"),
+        ("Secret", |it| it.serves_left = true, "Leave"),
         ("Secret", |it| it.owners.is_adopted = true, "Release"),
         ("Secret", |it| it.owners.co_owner = CoOwner::Work, "Release"),
         ("Namespace", |it| it.survey.contents = Contents::Unknown, "Inspect"),
-        ("Namespace", |it| it.survey.contents = Contents::Nothing, "Delete"),
+        ("Namespace", |it| it.survey.contents = Contents::Foreign("x".into()), "Leave"),
         ("Namespace", |it| it.survey.contents = Contents::Placed("x".into()), "Leave"),
+        ("PersistentVolume", |it| (it.survey.contents, it.hub.deletes_data) = (Contents::Staying, true), "Release"),
     ];
     for (row, (kind, edit, expected)) in rows.into_iter().enumerate() {
-        let found = verdict(
-            &manifest("v1", kind),
-            Cause::PlacementDeleted,
-            &[],
-            |facts| {
-                facts.hub.retention = DataRetention::Unlimited;
-                edit(facts);
-            },
-        );
+        let found = verdict(&manifest("v1", kind), Cause::PlacementDeleted, &[], edit);
         assert_eq!(found, expected, "row {row}");
     }
 }
 
 #[test]
-fn a_tools_deletion_leaves_snapshots_and_appliers() {
-    for (api_version, kind, expected) in [
-        ("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "Leave"),
-        ("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "Leave"),
-        ("helm.toolkit.fluxcd.io/v2", "HelmRelease", "Leave"),
-        ("argoproj.io/v1alpha1", "Application", "Leave"),
-        ("app.k8s.io/v1beta1", "Application", "Delete"),
-        ("source.toolkit.fluxcd.io/v1", "GitRepository", "Delete"),
+fn only_an_explicit_answer_of_the_hub_lets_an_agent_delete_data() {
+    for (retention, expected) in [
+        (Some(json!("Off")), true),
+        (Some(json!("Unlimited")), false),
+        (Some(json!({"Limited": {"seconds": 1}})), false),
+        (None, false),
     ] {
-        let object = manifest(api_version, kind);
-        let found = verdict(&object, Cause::PlacementDeleted, &[], |facts| {
-            facts.hub.retention = DataRetention::Unlimited;
-        });
-        assert_eq!(found, expected, "{api_version} {kind}");
+        let mut answer =
+            json!({"cause": "Evicted", "wants": [], "isKept": false, "keepsInherited": false});
+        answer
+            .as_object_mut()
+            .unwrap()
+            .extend(retention.map(|it| ("retention".to_owned(), it)));
+        let facts: HubFacts = serde_json::from_value(answer).unwrap();
+        assert_eq!(facts.deletes_data, expected);
+        assert_eq!(
+            json!(facts)["retention"],
+            if expected { "Off" } else { "Unlimited" }
+        );
     }
 }
 
@@ -552,7 +469,6 @@ fn surveys(id: &ManifestId) -> Vec<SurveyFacts> {
                 Contents::Staying,
                 Contents::Foreign("x".into()),
                 Contents::Placed("x".into()),
-                Contents::Retained("x".into()),
             ];
             all.extend(contents.map(|contents| SurveyFacts {
                 volumes,
@@ -578,9 +494,9 @@ fn no_object_is_deleted_while_a_fact_that_could_save_it_is_unknown() {
     let situations: [fn(&mut DeletionFacts<'_>); 5] = [
         |_| (),
         with_data,
-        |it| it.hub.retention = DataRetention::Unlimited,
+        |it| it.hub.deletes_data = true,
         |it| (it.rollout, it.may_go_first) = (Rollout::Applied, true),
-        |it| it.serves_retained = true,
+        |it| it.serves_left = true,
     ];
     let objects = [
         manifest("v1", "ConfigMap"),

@@ -24,9 +24,8 @@
 //! - **Whether an object is deleted, handed over, orphaned or held:** `deletion.rs`; its input: `deletion/facts.rs`;
 //!   what a cluster says: `crates/member/src/removal/examiner.rs`; the cause: `crates/plan/src/removal/causes.rs`; what
 //!   a placement wants: `crates/plan/src/demand.rs`; what is in a Namespace: `crates/member/src/removal/contents.rs`.
-//! - **Which objects hold data; how long they are retained:** `volumes.rs`; `crates/plan/src/removal.rs`; in a
-//!   placement's status: `crates/plan/src/planner/retention.rs`; in previews:
-//!   `crates/hub/src/preview/deletions/retention.rs`.
+//! - **Which objects hold data; when it may go:** `volumes.rs`; `crates/plan/src/removal.rs`; in a placement's status:
+//!   `crates/plan/src/planner/left_data.rs`; in previews: `crates/hub/src/preview/deletions/data.rs`.
 //! - **When a CRD from a chart's `crds/` is applied:** the table in `chart_crds.rs`; on a cluster:
 //!   `crates/member/src/sync/inspect/chart_crds.rs`.
 //! - **What clusters add by themselves:** the table in `added.rs`.

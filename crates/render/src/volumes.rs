@@ -281,7 +281,7 @@ mod tests {
             ("shop", "data-db-", false),
         ] {
             let found = claim(|it| {
-                it["metadata"] = json!({"name": name, "namespace": namespace, "uid": "u"})
+                it["metadata"] = json!({"name": name, "namespace": namespace, "uid": "u"});
             });
             assert_eq!(
                 is_claim_of(&set.id, &set.object, &found.unwrap().id),

@@ -68,7 +68,7 @@ pub(crate) fn tests() -> Vec<Group> {
         modes::migrations_in_both_directions_keep_every_object,
         modes::hub_keeps_its_rights_until_the_printed_agent_has_reported,
         modes::placement_deleted_during_a_migration_leaves_no_work,
-        modes::migrations_neither_wait_for_a_retention_nor_end_it,
+        modes::left_data_stays_and_is_shown_across_migrations,
     };
     vec![list.build()]
 }

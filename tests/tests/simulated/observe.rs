@@ -552,11 +552,13 @@ fn retained_claim_appears_in_metrics_until_it_is_deleted(metrics: &Metrics) {
         "hub",
         &placement.replace("numberOfClusters: 2", "numberOfClusters: 1"),
     );
-    let labels = ["object=\"PersistentVolumeClaim files/data\""];
-    let deadline = || metrics.value("windlass_retained_deadline_timestamp_seconds", &labels);
-    eventually("the claim has a deadline", || deadline().is_some());
+    let left = || metrics.value("windlass_placement_retained_objects", &["placement=\"files\""]);
+    eventually("the claim is counted", || left().is_some());
     fleet.kubectl("hub", "delete crp files --timeout=90s");
-    eventually("its series is removed", || deadline().is_none());
+    for member in MEMBERS {
+        fleet.kubectl(member, "delete pvc data -n files");
+    }
+    eventually("its series is removed", || left().is_none());
 }
 
 fn token_that_never_expires_is_counted(metrics: &Metrics) {

@@ -9,6 +9,9 @@ use std::ops::{Deref, DerefMut};
 use windlass_tests::agents::Agents;
 use windlass_tests::{Fleet, Group, condition, eventually, fleets, is_pull, manifests, scenarios};
 
+use crate::deletions::app::uid;
+use crate::retention::app::is_left;
+
 const CLUSTERS: &str = "policy: {placementType: PickAll}
   strategy: {rollingUpdate: {maxUnavailable: '100%'}}";
 const PROTECT: &str = "windlass.dev/deletion-protection";
@@ -143,19 +146,19 @@ impl DerefMut for Fixture {
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         protected_namespace_stays_on_members_after_deletion_on_the_hub,
-        deleting_a_protected_placement_waits_until_protection_ends,
+        deleting_a_protected_placement_leaves_everything_running,
         placement_deleted_without_its_finalizer_leaves_objects_running,
         a_protected_placement_outlives_its_namespace,
         agent_removes_only_the_work_of_the_unprotected_placement after [
             protected_namespace_stays_on_members_after_deletion_on_the_hub,
-            deleting_a_protected_placement_waits_until_protection_ends,
+            deleting_a_protected_placement_leaves_everything_running,
             placement_deleted_without_its_finalizer_leaves_objects_running,
         ],
         recreated_placement_changes_nothing_until_recover_accepts_it,
         deleting_the_placement_crd_leaves_objects_running,
         deleting_the_member_cluster_crd_leaves_objects_running,
         agent_removes_nothing_when_placements_or_crds_are_lost after [
-            deleting_a_protected_placement_waits_until_protection_ends,
+            deleting_a_protected_placement_leaves_everything_running,
             recreated_placement_changes_nothing_until_recover_accepts_it,
             deleting_the_placement_crd_leaves_objects_running,
             deleting_the_member_cluster_crd_leaves_objects_running,
@@ -243,35 +246,14 @@ fn protected_namespace_stays_on_members_after_deletion_on_the_hub(fleet: &mut Fl
     assert_eq!(value(fleet, name), "2");
 }
 
-fn deleting_a_protected_placement_waits_until_protection_ends(fleet: &Fleet) {
+fn deleting_a_protected_placement_leaves_everything_running(fleet: &Fleet) {
     let name = "held";
     protect(fleet, name, true);
-    let before = placed(fleet, name);
-    fleet.kubectl("hub", "delete crp held --wait=false");
-    eventually("it says what it waits for", || {
-        condition(fleet, name, "Deleting", "reason") == "DeletionProtected"
-            && condition(fleet, name, "Deleting", "message").contains(PROTECT)
-    });
-    let types = fleet.get(
-        "hub",
-        &format!("crp {name}"),
-        "{.status.conditions[*].type}",
-    );
-    assert!(
-        types.contains("Deleting") && !types.contains("Ready"),
-        "{types}"
-    );
-    eventually("an event says it, too", || {
-        events(fleet, "DeletionProtected", name).len() == 1
-    });
-    drop(fleet.settled(|_| true));
-    assert_eq!(placed(fleet, name), before);
-    assert_eq!(owned(fleet, "crb", name, ".metadata.deletionTimestamp"), "");
-    protect(fleet, name, false);
-    eventually("without the annotation it goes", || {
-        placed(fleet, name).concat().is_empty()
-            && fleet.get("hub", "crp held", "{.metadata.name}").is_empty()
-    });
+    let uids = || ["ns held", "cm c", "deploy d"].map(|it| uid(fleet, it, name));
+    let before = uids();
+    fleet.kubectl("hub", "delete crp held --timeout=60s");
+    assert_eq!(uids(), before);
+    assert!(is_left(fleet, "deploy d", name));
 }
 
 /// The API server deletes a Namespace's objects in any order. Here it deletes the binding first.
@@ -290,24 +272,15 @@ fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
         let messages = "{.items[*].status.conditions[*].message}";
         fleet
             .get("hub", "rb -n inside", messages)
-            .contains("protected")
+            .contains("deleted with its Namespace")
     });
     let is_deleted = || fleet.get("hub", "rp p -n inside", "{.metadata.deletionTimestamp}");
     assert_eq!((is_deleted(), object()), (String::new(), before.clone()));
     let policy = "validatingadmissionpolicybinding,validatingadmissionpolicy keeps";
     fleet.kubectl("hub", &format!("delete {policy}"));
-    eventually("the placement is deleted, too", || !is_deleted().is_empty());
-    drop(fleet.settled(|_| true));
+    eventually("the placement is deleted, too", || is_left(fleet, "cm c", "inside"));
     assert_eq!(object(), before);
-    fleet.kubectl("hub", &format!("annotate rp p -n inside {PROTECT}-"));
-    eventually("without the annotation it goes", || object().is_empty());
-    fleet.kubectl("hub", "delete crp inside --wait=false");
-    protect(fleet, "inside", false);
-    eventually("nothing is left", || {
-        fleet
-            .get("member-1", "ns inside", "{.metadata.name}")
-            .is_empty()
-    });
+    fleet.kubectl("hub", "delete crp inside --timeout=60s");
 }
 
 /// Simulates a restore that has created the bindings before their placement.

@@ -1,21 +1,19 @@
-//! Data outlives a mistake (docs/reference/deletion.md#data-waits). Each scenario has its own Namespace.
+//! No data goes unless a person names it (docs/reference/deletion.md#what-stays). Each scenario has its own Namespace.
 
 pub(crate) mod app;
 mod kubefleet;
+mod named;
 mod returned;
 mod rolled_back;
 mod successors;
-mod tools;
-
-use std::time::Duration;
+mod removed;
 
 use serde_json::json;
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, unchanged_for, within};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use self::app::{
-    MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition, finalizer,
-    install_operator, is_ready, object, operate, place, placement, retained, running, select,
-    sends_event, since, write,
+    MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition, install_operator, is_left,
+    is_ready, object, operate, place, placement, retained, running, select, sends_event, shows_left_data, stateful_set, write,
 };
 use crate::deletions::app::{
     GROUP, delete, is_deleted, messages, namespace, owner, reports, uid, whole,
@@ -23,21 +21,16 @@ use crate::deletions::app::{
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_database_outlives_a_broken_version_and_then_waits,
+        a_database_outlives_a_broken_version_and_is_then_left,
         a_claim_is_found_through_several_owners,
         the_owner_of_a_namespace_holds_its_data,
-        a_mistyped_policy_removes_the_app_and_keeps_its_data,
-        another_placement_takes_retained_data_over,
-        an_override_of_type_delete_retains_a_claim,
-        a_person_who_deletes_the_claim_or_its_namespace_gets_no_retention,
-        deleting_the_placement_deletes_its_retained_data,
-        a_retained_object_can_be_kept_or_deleted_now,
-        what_stays_anyway_gets_no_deadline,
+        a_deselected_cluster_loses_the_app_and_keeps_its_data,
+        another_placement_takes_left_data_over,
+        an_override_of_type_delete_leaves_a_claim,
+        a_claim_stays_if_it_or_its_namespace_is_deleted_on_the_hub,
+        the_claims_of_a_stateful_set_stay_with_their_volume_until_it_returns,
+        the_status_and_the_log_name_left_data_until_it_is_gone,
         a_resource_with_data_is_not_recreated_for_an_immutable_field,
-        a_restored_placement_keeps_the_deadline,
-        the_operator_stays_until_the_retention_ends_across_a_restart,
-        no_retention_ends_while_the_cluster_is_paused,
-        a_retention_of_zero_deletes_at_once,
     };
     let several = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-pick", &[MEMBER, "member-2"]) };
         pick_n_returns_to_the_cluster_with_the_data,
@@ -46,9 +39,10 @@ pub(crate) fn tests() -> Vec<Group> {
         list.build(),
         several.build(),
         kubefleet::tests(),
+        named::tests(),
         returned::tests(),
         rolled_back::tests(),
-        tools::tests(),
+        removed::tests(),
         successors::tests(),
     ]
 }
@@ -69,7 +63,7 @@ fn place_with_claim(fleet: &Fleet, app: &str) -> String {
     uid
 }
 
-fn a_database_outlives_a_broken_version_and_then_waits(fleet: &Fleet) {
+fn a_database_outlives_a_broken_version_and_is_then_left(fleet: &Fleet) {
     place(fleet, "db", &[database("shop", "db", "main")]);
     let data = operate(fleet, "shop", "db");
     let main = uid(fleet, MAIN, "db");
@@ -80,15 +74,13 @@ fn a_database_outlives_a_broken_version_and_then_waits(fleet: &Fleet) {
         "db",
         "Database db/main, which stays until the workloads",
     );
-    assert_eq!(since(fleet, MAIN, "db"), "", "the time has not started");
+    assert!(!is_left(fleet, MAIN, "db"));
     write(fleet, "db", &[renamed(), running("db", "web")]);
     retained(fleet, MAIN, "db");
     is_ready(fleet, "db");
-    let named = "Database db/main, which holds data and is retained until";
-    reports(fleet, "db", named);
-    sends_event(fleet, "DataRetained", named);
+    sends_event(fleet, "DataRetained", "PersistentVolumeClaim db/main-1 on member-1");
     write(fleet, "db", &[database("shop", "db", "main")]);
-    eventually("it is taken back", || since(fleet, MAIN, "db").is_empty());
+    eventually("it is taken back", || owner(fleet, MAIN, "db") == "db-work" );
     is_deleted(fleet, &database_in("shop", "renamed"), "db");
     assert_eq!(
         [uid(fleet, MAIN, "db"), uid(fleet, "pvc main-1", "db")],
@@ -135,41 +127,41 @@ fn pick_n_returns_to_the_cluster_with_the_data(fleet: &Fleet) {
         }
         fleet.apply("hub", &one.to_string());
     };
+    let count = |number: u8| {
+        let patch = json!({"spec": {"policy": {"numberOfClusters": number}}});
+        fleet.kubectl("hub", &format!("patch crp one --type=merge -p {patch}"));
+    };
     write(fleet, "one", &[claim("one", "data"), running("one", "web")]);
     pick(Some(MEMBER));
     let data = bind(fleet, "one", "data");
     is_ready(fleet, "one");
     // Without its data, member-1 would lose the tie against member-2.
-    pick(Some("membr-1"));
-    retained(fleet, "ns one", "one");
+    count(0);
+    shows_left_data(fleet, MEMBER, "one", "PersistentVolumeClaim one/data");
     pick(None);
     appears(fleet, "deploy web", "one");
     is_ready(fleet, "one");
     assert_eq!(uid(fleet, "pvc data", "one"), data);
-    assert_eq!(since(fleet, "pvc data", "one"), "");
+    shows_left_data(fleet, MEMBER, "one", "");
 }
 
-fn a_mistyped_policy_removes_the_app_and_keeps_its_data(fleet: &Fleet) {
+fn a_deselected_cluster_loses_the_app_and_keeps_its_data(fleet: &Fleet) {
     let data = place_with_claim(fleet, "typo");
     let home = uid(fleet, "ns typo", "typo");
     select(fleet, "typo", "membr-1");
     is_deleted(fleet, "deploy web", "typo");
     retained(fleet, "ns typo", "typo");
-    reports(
-        fleet,
-        "typo",
-        "PersistentVolumeClaim typo/data, which holds data",
-    );
+    eventually("the removal has finished", || messages(fleet, "typo").trim().is_empty());
     select(fleet, "typo", MEMBER);
     appears(fleet, "deploy web", "typo");
     is_ready(fleet, "typo");
     for (what, before) in [("pvc data", data), ("ns typo", home)] {
         assert_eq!(uid(fleet, what, "typo"), before);
-        assert_eq!(since(fleet, what, "typo"), "");
+        assert!(!is_left(fleet, what, "typo"), "{what}");
     }
 }
 
-fn another_placement_takes_retained_data_over(fleet: &Fleet) {
+fn another_placement_takes_left_data_over(fleet: &Fleet) {
     let data = place_with_claim(fleet, "first");
     select(fleet, "first", "none");
     retained(fleet, "ns first", "first");
@@ -177,10 +169,7 @@ fn another_placement_takes_retained_data_over(fleet: &Fleet) {
     is_ready(fleet, "second");
     assert_eq!(uid(fleet, "pvc data", "first"), data);
     assert_eq!(owner(fleet, "pvc data", "first"), "second-work");
-    assert_eq!(since(fleet, "pvc data", "first"), "");
-    eventually("the old binding is gone", || {
-        messages(fleet, "first").trim().is_empty()
-    });
+    shows_left_data(fleet, MEMBER, "first", "");
 }
 
 /// Places a bound claim that is not in an envelope, and a ConfigMap.
@@ -193,7 +182,7 @@ fn place_directly(fleet: &Fleet, app: &str) -> String {
     uid
 }
 
-fn an_override_of_type_delete_retains_a_claim(fleet: &Fleet) {
+fn an_override_of_type_delete_leaves_a_claim(fleet: &Fleet) {
     let data = place_directly(fleet, "over");
     let delete = json!({"apiVersion": GROUP, "kind": "ResourceOverride", "metadata": {"name": "o", "namespace": "over"},
         "spec": {"placement": {"name": "over"},
@@ -204,67 +193,57 @@ fn an_override_of_type_delete_retains_a_claim(fleet: &Fleet) {
     assert_eq!(uid(fleet, "pvc data", "over"), data);
 }
 
-fn a_person_who_deletes_the_claim_or_its_namespace_gets_no_retention(fleet: &Fleet) {
-    place_directly(fleet, "very");
+fn a_claim_stays_if_it_or_its_namespace_is_deleted_on_the_hub(fleet: &Fleet) {
+    let data = place_directly(fleet, "very");
     fleet.kubectl("hub", "delete pvc data -n very --wait=false");
-    is_deleted(fleet, "pvc data", "very");
+    retained(fleet, "pvc data", "very");
+    assert_eq!(uid(fleet, "pvc data", "very"), data);
 
-    place_with_claim(fleet, "whole");
+    let data = place_with_claim(fleet, "whole");
     fleet.kubectl("hub", "delete ns whole --wait=false");
-    is_deleted(fleet, "ns whole", "whole");
-
-    // The same claim is retained if it only leaves the selectors.
-    place_directly(fleet, "narrow");
-    let only = whole("narrow", "narrow").replace("NamespaceWithResources", "NamespaceOnly");
-    fleet.apply("hub", &only);
-    is_deleted(fleet, "cm c", "narrow");
-    retained(fleet, "pvc data", "narrow");
+    retained(fleet, "ns whole", "whole");
+    assert_eq!(uid(fleet, "deploy web", "whole"), "");
+    assert_eq!(uid(fleet, "pvc data", "whole"), data);
 }
 
-fn deleting_the_placement_deletes_its_retained_data(fleet: &Fleet) {
-    place(fleet, "ended", &[database("shop", "ended", "main")]);
-    operate(fleet, "shop", "ended");
-    select(fleet, "ended", "none");
-    retained(fleet, MAIN, "ended");
-    delete(fleet, "ended");
-    assert_eq!(uid(fleet, "ns ended", "ended"), "");
-    let claim = "PersistentVolumeClaim ended/main-1 on cluster member-1: its placement was deleted";
-    sends_event(fleet, "ClaimDeleted", claim);
+/// Places a StatefulSet with the volume of its claim `data-db-0`. Returns the claim's UID.
+fn place_with_stateful_set(fleet: &Fleet, app: &str) -> String {
+    let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": format!("{app}-data-db-0")},
+        "spec": {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}, "hostPath": {"path": "/data"}}});
+    place(fleet, app, &[volume, stateful_set(app)]);
+    is_ready(fleet, app);
+    fleet.apply(MEMBER, &claim(app, "data-db-0").to_string());
+    bind(fleet, app, "data-db-0")
 }
 
-fn a_retained_object_can_be_kept_or_deleted_now(fleet: &Fleet) {
-    let claims = ["kept", "gone", "unbound"].map(|name| claim("ways", name));
-    place(fleet, "ways", &claims);
-    let kept = bind(fleet, "ways", "kept");
-    bind(fleet, "ways", "gone");
-    write(fleet, "ways", &[]);
-    is_deleted(fleet, "pvc unbound", "ways");
-    retained(fleet, "pvc kept", "ways");
-    let advice = format!(
-        "windlass.dev/delete-retained={}",
-        retained(fleet, "pvc gone", "ways")
-    );
-    reports(fleet, "ways", &advice);
-    fleet.kubectl(MEMBER, "annotate pvc kept -n ways windlass.dev/keep=true");
-    eventually("the claim is released", || {
-        owner(fleet, "pvc kept", "ways").is_empty()
+fn the_claims_of_a_stateful_set_stay_with_their_volume_until_it_returns(fleet: &Fleet) {
+    let data = place_with_stateful_set(fleet, "set");
+    let volume = uid(fleet, "pv set-data-db-0", "set");
+    delete(fleet, "set");
+    assert_eq!(uid(fleet, "statefulset db", "set"), "");
+    let left = "PersistentVolume set-data-db-0 PersistentVolumeClaim set/data-db-0";
+    shows_left_data(fleet, MEMBER, "set", left);
+    fleet.apply("hub", &placement("next", "set", MEMBER).to_string());
+    shows_left_data(fleet, MEMBER, "set", "");
+    is_ready(fleet, "next");
+    assert!(!is_left(fleet, "pvc data-db-0", "set"));
+    assert_eq!(uid(fleet, "pvc data-db-0", "set"), data);
+    assert_eq!(uid(fleet, "pv set-data-db-0", "set"), volume);
+}
+
+fn the_status_and_the_log_name_left_data_until_it_is_gone(fleet: &Fleet) {
+    let condition = || fleet.condition("crp cost", "ClusterResourcePlacementDataRetained", "message");
+    let named = "PersistentVolumeClaim cost/data on member-1";
+    place_with_claim(fleet, "cost");
+    write(fleet, "cost", &[running("cost", "web")]);
+    eventually("the placement names the claim", || condition().contains(named));
+    is_ready(fleet, "cost");
+    delete(fleet, "cost");
+    eventually("the log names the claim", || {
+        fleet.get("hub", "clusterplacementlog cost", "{.spec.entries[*].message}").contains(named)
     });
-    fleet.kubectl("hub", &format!("annotate crp ways {advice}"));
-    is_deleted(fleet, "pvc gone", "ways");
-    assert_eq!(uid(fleet, "pvc kept", "ways"), kept);
-    assert_eq!(since(fleet, "pvc kept", "ways"), "");
-}
-
-fn what_stays_anyway_gets_no_deadline(fleet: &Fleet) {
-    place_with_claim(fleet, "set");
-    fleet.apply(MEMBER, &claim("set", "data-db-0").to_string());
-    bind(fleet, "set", "data-db-0");
-    select(fleet, "set", "none");
-    retained(fleet, "pvc data", "set");
-    eventually("the Namespace is released", || {
-        owner(fleet, "ns set", "set").is_empty()
-    });
-    assert_eq!(since(fleet, "ns set", "set"), "");
+    fleet.kubectl(MEMBER, "delete pvc data -n cost");
+    shows_left_data(fleet, MEMBER, "cost", "");
 }
 
 fn a_resource_with_data_is_not_recreated_for_an_immutable_field(fleet: &mut Fleet) {
@@ -291,106 +270,4 @@ fn a_resource_with_data_is_not_recreated_for_an_immutable_field(fleet: &mut Flee
     fleet.start_hub();
     reports(fleet, "fixed", "PersistentVolumeClaim fixed/data");
     assert_eq!(uid(fleet, "pvc data", "fixed"), data);
-}
-
-fn a_restored_placement_keeps_the_deadline(fleet: &mut Fleet) {
-    let data = place_with_claim(fleet, "back");
-    write(fleet, "back", &[running("back", "web")]);
-    let advice = format!("delete-retained={}", retained(fleet, "pvc data", "back"));
-    is_ready(fleet, "back");
-    // A restore from objects has the placement with a new UID, and nothing that the hub has made from it.
-    fleet.kill_hub();
-    let label = "-l kubernetes-fleet.io/parent-CRP=back";
-    let binding = fleet.get("hub", &format!("crb {label}"), "{.items[0].metadata.name}");
-    for what in [&format!("crb {binding}"), "crp back"] {
-        let patch = json!({"metadata": {"finalizers": null}});
-        fleet.kubectl("hub", &format!("patch {what} --type=merge -p {patch}"));
-        fleet.kubectl("hub", &format!("delete {what}"));
-    }
-    for kind in [
-        "clusterresourcesnapshots",
-        "clusterschedulingpolicysnapshots",
-    ] {
-        fleet.kubectl("hub", &format!("delete {kind} {label}"));
-    }
-    select(fleet, "back", MEMBER);
-    fleet.start_hub();
-    reports(fleet, "back", &advice);
-    assert_eq!(uid(fleet, "pvc data", "back"), data);
-    assert_eq!(owner(fleet, "pvc data", "back"), "back-work");
-}
-
-fn the_operator_stays_until_the_retention_ends_across_a_restart(fleet: &mut Fleet) {
-    let main = database_in("late", "main");
-    let kind = definition("late", &[("v1", true)]);
-    place(
-        fleet,
-        "late",
-        &[
-            kind,
-            running("late", "operator"),
-            database("late", "late", "main"),
-        ],
-    );
-    operate(fleet, "late", "late");
-    finalizer(fleet, &main, "late", true);
-    is_ready(fleet, "late");
-    let operator = uid(fleet, "deploy operator", "late");
-    select(fleet, "late", "none");
-    let began = retained(fleet, &main, "late");
-    reports(
-        fleet,
-        "late",
-        "Deployment late/operator, which stays as long as retained data needs it",
-    );
-    fleet.kill_hub();
-    fleet.start_hub_with(&["--data-retention=8s"]);
-    reports(
-        fleet,
-        "late",
-        "Database late/main to be gone (finalizers: example.com/cleanup)",
-    );
-    assert_eq!(since(fleet, &main, "late"), began);
-    let path = "{.metadata.deletionTimestamp}";
-    let deleted = fleet.get(MEMBER, &format!("{main} -n late"), path);
-    let [began, deleted] = [began, deleted].map(|it| it.parse::<jiff::Timestamp>().unwrap());
-    assert!(
-        deleted.duration_since(began).as_secs() >= 8,
-        "{began} {deleted}"
-    );
-    assert_eq!(uid(fleet, "deploy operator", "late"), operator);
-    finalizer(fleet, &main, "late", false);
-    // The garbage collector of a real cluster may need half a minute to notice a new kind.
-    within(Duration::from_mins(2), "the Namespace is deleted", || {
-        uid(fleet, "ns late", "late").is_empty()
-    });
-}
-
-fn no_retention_ends_while_the_cluster_is_paused(fleet: &mut Fleet) {
-    fleet.kill_hub();
-    fleet.start_hub();
-    let data = place_with_claim(fleet, "still");
-    write(fleet, "still", &[running("still", "web")]);
-    retained(fleet, "pvc data", "still");
-    let hub = format!("--kubeconfig={}", fleet.kubeconfig("hub").display());
-    fleet
-        .windlass(&["pause", "cluster/member-1", &hub])
-        .unwrap();
-    reports(fleet, "still", "until the end of the cluster's pause");
-    fleet.kill_hub();
-    fleet.start_hub_with(&["--data-retention=1s"]);
-    let found = unchanged_for(Duration::from_secs(5), || uid(fleet, "pvc data", "still"));
-    assert_eq!(found, data);
-    fleet
-        .windlass(&["resume", "cluster/member-1", &hub])
-        .unwrap();
-    is_deleted(fleet, "pvc data", "still");
-}
-
-fn a_retention_of_zero_deletes_at_once(fleet: &mut Fleet) {
-    fleet.kill_hub();
-    fleet.start_hub_with(&["--data-retention=0"]);
-    place_with_claim(fleet, "zero");
-    select(fleet, "zero", "none");
-    is_deleted(fleet, "ns zero", "zero");
 }

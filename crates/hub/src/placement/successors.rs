@@ -13,6 +13,7 @@ use windlass_cluster::error::none_if_refused;
 use windlass_plan::left_apps::{self, AppIdentity};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::removal::{self, deleted_placement};
+use windlass_render::deletion::Cause;
 
 use super::actor::Actor;
 
@@ -30,7 +31,9 @@ impl Actor {
             && bindings
                 .iter()
                 .all(|it| it.metadata.deletion_timestamp.is_some());
-        if has_begun || !left_apps::picks_some(placement) {
+        let deletes_data =
+            |it: &Arc<Binding>| removal::deletes_data(Cause::PlacementDeleted, placement, it, None);
+        if has_begun || !left_apps::picks_some(placement) || bindings.iter().any(deletes_data) {
             return Ok(());
         }
         for (cluster, app) in self.copies_with_data(&ObjectKey::of(placement)).await? {

@@ -142,7 +142,28 @@ pub struct HubFacts {
     /// only a flag of the hub excludes it.
     pub keeps_inherited: bool,
     /// A person has named the placement's data for deletion, and no protection prevents that.
+    #[serde(default, rename = "retention", with = "retention")]
     pub deletes_data: bool,
+}
+
+/// The protocol's words for [`HubFacts::deletes_data`]. Only one of them lets data go.
+mod retention {
+    use serde::{Deserialize, Deserializer, Serializer};
+    use serde_json::Value;
+
+    const OFF: &str = "Off";
+
+    #[allow(
+        clippy::trivially_copy_pass_by_ref,
+        reason = "serde passes a reference"
+    )]
+    pub(super) fn serialize<S: Serializer>(deletes: &bool, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(if *deletes { OFF } else { "Unlimited" })
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+        Ok(Value::deserialize(from)? == OFF)
+    }
 }
 
 /// What the cluster's inventory and the object's owner references say.

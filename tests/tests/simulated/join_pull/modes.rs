@@ -1,8 +1,9 @@
 //! `migrate` installs and removes our agent.
 
 use windlass_api::registry::keys::DELIVERY;
-use windlass_tests::{condition, eventually};
+use windlass_tests::{eventually};
 
+use crate::retention::app::shows_left_data;
 use super::leaving::agent_objects;
 use super::{
     ACCOUNT, MEMBER, app_state, assert_has, exists, install, is_accepted, roll_out, run,
@@ -105,7 +106,7 @@ pub(super) fn placement_deleted_during_a_migration_leaves_no_work() {
     assert!(exists(&fleet, "hub", ACCOUNT), "the migration has ended");
 }
 
-pub(super) fn migrations_neither_wait_for_a_retention_nor_end_it() {
+pub(super) fn left_data_stays_and_is_shown_across_migrations() {
     let fleet = set_up("pull-modes-retained", 1);
     install(&fleet, "join member-1 --pull");
     let claim = "pvc data -n app";
@@ -121,14 +122,8 @@ pub(super) fn migrations_neither_wait_for_a_retention_nor_end_it() {
         {"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"no":"cluster"}}}]}}}}}}"#;
     let nowhere: String = nowhere.split_whitespace().collect();
     fleet.kubectl("hub", &format!("patch crp app --type merge -p {nowhere}"));
-    let record = || {
-        fleet.get(
-            "hub",
-            "clusterresourcebindings",
-            "{.items[*].metadata.annotations}",
-        )
-    };
-    eventually("the cluster only retains", || record().contains("remains"));
+    let is_shown = || shows_left_data(&fleet, MEMBER, "app", "PersistentVolumeClaim app/data");
+    is_shown();
     let state = || {
         fleet.get(
             MEMBER,
@@ -143,11 +138,5 @@ pub(super) fn migrations_neither_wait_for_a_retention_nor_end_it() {
     assert_eq!(state(), before);
     install(&fleet, "migrate member-1 --to pull");
     assert_eq!(state(), before);
-
-    let message = condition(&fleet, "app", "DataRetained", "message");
-    let mut words = message.split(' ');
-    let confirmed = words.find(|word| word.starts_with("windlass.dev/delete-retained="));
-    let confirmed = confirmed.unwrap_or_else(|| panic!("no advice in {message:?}"));
-    fleet.kubectl("hub", &format!("annotate crp app {confirmed}"));
-    eventually("the claim is deleted", || !exists(&fleet, MEMBER, claim));
+    is_shown();
 }

@@ -5,6 +5,7 @@ use windlass_tests::place::{self, NAMESPACE};
 use windlass_tests::upgrades::{App, KUBEFLEET, MEMBERS, PULLED, ROLLING, Shop, apply};
 use windlass_tests::{Fleet, eventually, manifests};
 
+use crate::retention::app::shows_left_data;
 use super::rollouts::ON_MEMBERS;
 use super::{Feature, Release, Story};
 
@@ -241,25 +242,23 @@ fn version_drops_a_claim(fleet: &Fleet) {
     write_envelope(fleet, "");
 }
 
-fn retaining_members(fleet: &Fleet) -> usize {
-    let has_mark = |member: &&str| {
-        let marks = fleet.get(member, "pvc data -n data", "{.metadata.annotations}");
-        marks.contains("windlass.dev/retained-since")
-    };
-    MEMBERS.into_iter().filter(has_mark).count()
-}
 
 fn claims_are_retained(fleet: &Fleet) {
-    eventually("each member retains its claim", || {
-        let is_reported = windlass_tests::condition(fleet, "data", "DataRetained", "status");
-        retaining_members(fleet) == MEMBERS.len() && is_reported == "True"
+    eventually("the placement reports the claims", || {
+        windlass_tests::condition(fleet, "data", "DataRetained", "status") == "True"
     });
+    let path = "{.metadata.name}{.metadata.deletionTimestamp}";
+    App::named(fleet, "data").has("pvc data", path, "data data data");
 }
 
 fn claims_are_taken_back(fleet: &Fleet) {
     let app = App::named(fleet, "data");
     let uids = app.read(&MEMBERS, "pvc data", "{.metadata.uid}");
+    let are_shown = |objects| MEMBERS.map(|it| shows_left_data(fleet, it, "data", objects));
+    are_shown("PersistentVolumeClaim data/data");
+    let marks = app.read(&MEMBERS, "pvc data", "{.metadata.annotations}");
+    assert!(!marks.contains("retained-since"), "{marks}");
     write_envelope(fleet, &format!("claim: {CLAIM}"));
-    eventually("no claim is retained", || retaining_members(fleet) == 0);
+    are_shown("");
     app.has("pvc data", "{.metadata.uid}", &uids);
 }

@@ -190,18 +190,58 @@ pub(crate) fn finalizer(fleet: &Fleet, what: &str, namespace: &str, is_set: bool
     );
 }
 
-/// When the retention of an object began; empty if it is not retained.
-pub(crate) fn since(fleet: &Fleet, what: &str, namespace: &str) -> String {
-    let path = r"{.metadata.annotations.windlass\.dev/retained-since}";
-    fleet.get(MEMBER, &format!("{what} -n {namespace}"), path)
+/// Whether an object is on a list of left objects, and has no placement.
+pub(crate) fn is_left(fleet: &Fleet, what: &str, namespace: &str) -> bool {
+    let lists = fleet.kubectl(MEMBER, "get appliedworks -o json");
+    let (lists, uid) = (serde_json::from_str::<Value>(&lists).unwrap(), uid(fleet, what, namespace));
+    let names_it = |work: &&Value| !uid.is_empty() && work["status"].to_string().contains(&uid);
+    let works = lists["items"].as_array().unwrap().iter().filter(names_it);
+    let is_list = |work: &Value| work["metadata"]["annotations"]["windlass.dev/left-by"].is_string();
+    Vec::from_iter(works.map(is_list)) == [true]
 }
 
-/// Waits until an object is retained, and returns since when.
-pub(crate) fn retained(fleet: &Fleet, what: &str, namespace: &str) -> String {
-    eventually(&format!("{what} is retained"), || {
-        !since(fleet, what, namespace).is_empty()
+/// Waits until an object is left.
+pub(crate) fn retained(fleet: &Fleet, what: &str, namespace: &str) {
+    eventually(&format!("{what} is left"), || is_left(fleet, what, namespace));
+}
+
+/// Waits until a cluster's status names exactly this data for a placement.
+pub(crate) fn shows_left_data(fleet: &Fleet, cluster: &str, placement: &str, objects: &str) {
+    let path = format!("{{.status.leftData[?(@.placement==\"{placement}\")].objects[*]}}");
+    eventually(&format!("{placement} has left {objects:?}"), || {
+        fleet.get("hub", &format!("membercluster {cluster}"), &path) == objects
     });
-    since(fleet, what, namespace)
+}
+
+/// A StatefulSet `db` with the template `data`, which runs no Pod.
+pub(crate) fn stateful_set(namespace: &str) -> Value {
+    let mut set = running(namespace, "db");
+    set["kind"] = json!("StatefulSet");
+    let template = json!({"metadata": {"name": "data"}, "spec": claim(namespace, "data")["spec"]});
+    set["spec"]["volumeClaimTemplates"] = json!([template]);
+    (set["spec"]["serviceName"], set["spec"]["replicas"]) = (json!("db"), json!(0));
+    set
+}
+
+/// A Deployment with a Service, a ConfigMap, and one right on the resources of an API group.
+pub(crate) fn workload_with_right(namespace: &str, name: &str, group: &str, verb: &str) -> Vec<Value> {
+    let rbac = |kind| object("rbac.authorization.k8s.io/v1", kind, namespace, name);
+    let core = |kind| object("v1", kind, namespace, name);
+    let (mut role, mut binding, mut service) = (rbac("Role"), rbac("RoleBinding"), core("Service"));
+    role["rules"] = json!([{"apiGroups": [group], "resources": ["*"], "verbs": [verb]}]);
+    binding["roleRef"] =
+        json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+    binding["subjects"] = json!([{"kind": "ServiceAccount", "name": name}]);
+    service["spec"] = json!({"selector": {"app": name}, "ports": [{"port": 80}]});
+    let pod = json!({"serviceAccountName": name, "volumes": [{"name": "v", "configMap": {"name": name}}]});
+    vec![
+        deployment(namespace, name, &pod),
+        core("ServiceAccount"),
+        core("ConfigMap"),
+        role,
+        binding,
+        service,
+    ]
 }
 
 pub(crate) fn sends_event(fleet: &Fleet, reason: &str, text: &str) {

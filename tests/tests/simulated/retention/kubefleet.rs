@@ -1,21 +1,22 @@
-//! With KubeFleet's agent, a declared claim is retained in its Work.
+//! With KubeFleet's agent, the hub goes by the manifests.
 
 use serde_json::json;
 use windlass_tests::agents::Agents;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
-use super::app::{claim, definition, is_ready, running, select, sends_event, write};
+use super::app::{claim, definition, is_ready, running, select, sends_event, shows_left_data, stateful_set, write};
 use crate::deletions::agent::{Fixture, objects, set_up_as};
-use crate::deletions::app::{delete, messages, reports};
+use crate::deletions::app::delete;
 
 pub(super) fn tests() -> Group {
     let list = scenarios! { || set_up_as("retention-agent");
-        a_dropped_claim_stays_in_its_work_until_it_is_confirmed,
+        a_dropped_claim_stays_in_its_work_until_its_data_is_disposable,
         a_deselected_cluster_keeps_the_claim_and_its_namespace,
-        a_cluster_that_is_behind_retains_the_namespace_of_the_latest_claim,
-        a_tools_deletion_leaves_the_claim_or_all_that_is_protected,
-        a_tools_deletion_leaves_a_custom_resource_and_its_namespace,
-        a_tools_deletion_leaves_a_definition_whose_resources_it_cannot_see,
+        a_cluster_that_is_behind_keeps_the_namespace_of_the_latest_claim,
+        a_deletion_leaves_the_claim_or_all_that_is_protected,
+        the_claims_of_a_stateful_set_keep_their_namespace,
+        a_deletion_leaves_a_custom_resource_and_its_namespace,
+        a_deletion_leaves_a_definition_whose_resources_it_cannot_see,
     };
     list.build()
 }
@@ -37,28 +38,19 @@ fn has_removed_nothing(agents: &Agents, app: &str) -> bool {
     !agents.removed().contains(&work)
 }
 
-fn a_dropped_claim_stays_in_its_work_until_it_is_confirmed(Fixture { fleet, .. }: &Fixture) {
+fn a_dropped_claim_stays_in_its_work_until_its_data_is_disposable(Fixture { fleet, .. }: &Fixture) {
     place(fleet, "drop");
-    let get = "get clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=drop -o json";
-    let binding = fleet.kubectl("hub", get);
-    assert!(binding.contains("retentionSeconds"), "{binding}");
     write(fleet, "drop", &[]);
     has(fleet, "drop", "data drop");
-    reports(
-        fleet,
-        "drop",
-        "PersistentVolumeClaim drop/data, which holds data and is retained until",
-    );
+    shows_left_data(fleet, "agent-1", "drop", "PersistentVolumeClaim drop/data");
     is_ready(fleet, "drop");
-    let said = messages(fleet, "drop");
-    let mut words = said.split_whitespace();
-    let advice = words.find(|word| word.starts_with("windlass.dev/delete-retained="));
-    fleet.kubectl("hub", &format!("annotate crp drop {}", advice.unwrap()));
+    fleet.kubectl("hub", "annotate crp drop windlass.dev/disposable-data=true");
+    shows_left_data(fleet, "agent-1", "drop", "");
     has(fleet, "drop", "drop");
 }
 
 /// The hub's records are the same if the cluster has got the claim, and a restore of etcd has undone that.
-fn a_cluster_that_is_behind_retains_the_namespace_of_the_latest_claim(
+fn a_cluster_that_is_behind_keeps_the_namespace_of_the_latest_claim(
     Fixture { fleet, .. }: &Fixture,
 ) {
     write(fleet, "late", &[running("late", "web")]);
@@ -80,35 +72,26 @@ fn a_cluster_that_is_behind_retains_the_namespace_of_the_latest_claim(
     eventually("the claim has its snapshot", || index() != before);
     select(fleet, "late", "agnt-1");
     fleet.kubectl("hub", "annotate crp late windlass.dev/pause-");
-    reports(
-        fleet,
-        "late",
-        "Namespace late, which holds data and is retained until",
-    );
-    has(fleet, "late", "late");
+    sends_event(fleet, "ObjectsLeft", "Namespace late");
 }
 
 fn a_deselected_cluster_keeps_the_claim_and_its_namespace(Fixture { agents, fleet }: &Fixture) {
     place(fleet, "typo");
     select(fleet, "typo", "agnt-1");
-    has(fleet, "typo", "data typo");
-    reports(fleet, "typo", "which holds data and is retained until");
+    shows_left_data(fleet, "agent-1", "typo", "PersistentVolumeClaim typo/data");
+    has(fleet, "typo", "");
     select(fleet, "typo", "agent-1");
     has(fleet, "typo", "data typo web");
     is_ready(fleet, "typo");
-    let works = fleet.kubectl(
-        "hub",
-        "get works -n fleet-member-agent-1 -l kubernetes-fleet.io/parent-CRP=typo -o json",
-    );
-    assert!(!works.contains("retained-since"), "{works}");
+    shows_left_data(fleet, "agent-1", "typo", "");
     assert!(has_removed_nothing(agents, "typo"));
 }
 
-fn a_tools_deletion_leaves_the_claim_or_all_that_is_protected(Fixture { fleet, agents }: &Fixture) {
+fn a_deletion_leaves_the_claim_or_all_that_is_protected(Fixture { fleet, agents }: &Fixture) {
     for (app, protection) in [("pruned", false), ("guarded", true)] {
         place(fleet, app);
         let marks = format!(
-            "argocd.argoproj.io/tracking-id=a windlass.dev/deletion-protection={protection}"
+            "windlass.dev/deletion-protection={protection}"
         );
         fleet.kubectl("hub", &format!("annotate crp {app} {marks}"));
         delete(fleet, app);
@@ -135,34 +118,34 @@ fn a_tools_deletion_leaves_the_claim_or_all_that_is_protected(Fixture { fleet, a
     }
 }
 
-fn a_tools_deletion_leaves_a_custom_resource_and_its_namespace(Fixture { fleet, .. }: &Fixture) {
+fn a_deletion_leaves_a_custom_resource_and_its_namespace(Fixture { fleet, .. }: &Fixture) {
     let metadata = json!({"name": "main", "namespace": "custom"});
     let database =
         json!({"apiVersion": "example.com/v1", "kind": "Database", "metadata": metadata});
     write(fleet, "custom", &[database, running("custom", "web")]);
     select(fleet, "custom", "agent-1");
     is_ready(fleet, "custom");
-    fleet.kubectl(
-        "hub",
-        "annotate crp custom argocd.argoproj.io/tracking-id=a",
-    );
     delete(fleet, "custom");
     sends_event(fleet, "ObjectsLeft", "custom/main");
     sends_event(fleet, "ObjectsLeft", "Namespace custom");
 }
 
-fn a_tools_deletion_leaves_a_definition_whose_resources_it_cannot_see(
+fn a_deletion_leaves_a_definition_whose_resources_it_cannot_see(
     Fixture { fleet, .. }: &Fixture,
 ) {
     let kind = definition("unseen", &[("v1", true)]);
     write(fleet, "unseen", &[kind, running("unseen", "operator")]);
     select(fleet, "unseen", "agent-1");
     is_ready(fleet, "unseen");
-    fleet.kubectl(
-        "hub",
-        "annotate crp unseen argocd.argoproj.io/tracking-id=a",
-    );
     delete(fleet, "unseen");
     sends_event(fleet, "ObjectsLeft", "databases.unseen.example.com");
-    sends_event(fleet, "ObjectsLeft", "Namespace unseen");
+}
+
+fn the_claims_of_a_stateful_set_keep_their_namespace(Fixture { fleet, .. }: &Fixture) {
+    write(fleet, "set", &[stateful_set("set")]);
+    select(fleet, "set", "agent-1");
+    is_ready(fleet, "set");
+    delete(fleet, "set");
+    sends_event(fleet, "ObjectsLeft", "Namespace set");
+    shows_left_data(fleet, "agent-1", "set", "PersistentVolumeClaim set/data-db-*");
 }

@@ -14,7 +14,7 @@ pub(super) fn tests() -> Group {
         a_rejoined_cluster_loses_dropped_fields_and_objects,
         fields_that_others_have_set_meanwhile_stay,
         objects_that_others_have_kept_or_taken_meanwhile_stay,
-        a_claim_that_was_dropped_meanwhile_is_retained,
+        a_claim_that_was_dropped_meanwhile_is_left,
         dropped_objects_go_even_if_all_were_renamed,
         kept_and_adopted_objects_lose_dropped_fields_when_selected_again,
         another_placement_removes_nothing,
@@ -190,7 +190,7 @@ fn objects_that_others_have_kept_or_taken_meanwhile_stay(fleet: &Fleet) {
     }
 }
 
-fn a_claim_that_was_dropped_meanwhile_is_retained(fleet: &Fleet) {
+fn a_claim_that_was_dropped_meanwhile_is_left(fleet: &Fleet) {
     let app = "stored";
     let all = [config(app, "c", &["a"]), claim(app, "data")];
     place(fleet, app, &all);
@@ -200,14 +200,6 @@ fn a_claim_that_was_dropped_meanwhile_is_retained(fleet: &Fleet) {
     retained(fleet, "pvc data", app);
     while_away(fleet, || assert_eq!(owner(fleet, "pvc data", app), ""));
     retained(fleet, "pvc data", app);
-    assert_eq!(owner(fleet, "pvc data", app), "stored-work");
-    fleet.kubectl(MEMBER, "annotate pvc data -n stored windlass.dev/keep=true");
-    shows(
-        fleet,
-        "pvc data -n stored",
-        "{.metadata.ownerReferences}",
-        "",
-    );
     delete(fleet, app);
     assert_eq!(uid(fleet, "pvc data", app), before);
 }

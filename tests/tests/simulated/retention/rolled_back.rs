@@ -5,15 +5,15 @@ use windlass_tests::place::App;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, database, database_in, definition, deployment, finalizer,
-    install_operator, object, operate, running,
+    MEMBER, bind, claim, database, database_in, definition, finalizer,
+    install_operator, object, operate, running, retained, workload_with_right,
 };
 use crate::deletions::app::uid;
 
 pub(super) fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("rolled-back", &[MEMBER]) };
         both_go_after_the_operator_has_finalized_its_resource,
-        only_the_operator_stays_with_a_spared_resource,
+        only_the_operator_stays_with_a_left_resource,
         data_elsewhere_holds_neither_back,
         allow_cascade_deletes_the_objects_of_others,
         allow_cascade_spares_kept_objects,
@@ -97,12 +97,9 @@ impl<'a> GrownApp<'a> {
     }
 
     fn both_stay(&self) {
-        self.app.says(&format!(
-            "databases.{}.example.com, which holds data",
-            self.annex
-        ));
-        self.app
-            .says(&format!("Namespace {}, which holds data", self.annex));
+        for what in self.containers() {
+            retained(self.app.fleet, &what, self.annex);
+        }
         for what in self.containers().into_iter().chain([self.resource()]) {
             assert!(self.has(&what), "{what}");
         }
@@ -121,28 +118,8 @@ fn both_go_after_the_operator_has_finalized_its_resource(fleet: &Fleet) {
     grown.both_go();
 }
 
-/// A Deployment with a Service, a ConfigMap, and one right on the resources of an API group.
-fn workload_with_right(namespace: &str, name: &str, group: &str, verb: &str) -> Vec<Value> {
-    let rbac = |kind| object("rbac.authorization.k8s.io/v1", kind, namespace, name);
-    let core = |kind| object("v1", kind, namespace, name);
-    let (mut role, mut binding, mut service) = (rbac("Role"), rbac("RoleBinding"), core("Service"));
-    role["rules"] = json!([{"apiGroups": [group], "resources": ["*"], "verbs": [verb]}]);
-    binding["roleRef"] =
-        json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
-    binding["subjects"] = json!([{"kind": "ServiceAccount", "name": name}]);
-    service["spec"] = json!({"selector": {"app": name}, "ports": [{"port": 80}]});
-    let pod = json!({"serviceAccountName": name, "volumes": [{"name": "v", "configMap": {"name": name}}]});
-    vec![
-        deployment(namespace, name, &pod),
-        core("ServiceAccount"),
-        core("ConfigMap"),
-        role,
-        binding,
-        service,
-    ]
-}
 
-fn only_the_operator_stays_with_a_spared_resource(fleet: &Fleet) {
+fn only_the_operator_stays_with_a_left_resource(fleet: &Fleet) {
     let mut backups = definition("g", &[("v1", true)]);
     backups["metadata"]["name"] = json!("backups.g.example.com");
     backups["spec"]["names"] = json!({"kind": "Backup", "plural": "backups"});
@@ -170,16 +147,9 @@ fn only_the_operator_stays_with_a_spared_resource(fleet: &Fleet) {
     eventually("the other workloads are gone", || {
         parts("reader") == [false; 6] && parts("scaler") == [false; 6]
     });
-    grown.app.says("Database g/main, which holds data");
+    retained(fleet, &grown.resource(), "g");
     assert_eq!(parts("manager"), [true; 6]);
     assert!(grown.has("crd backups.g.example.com"));
-
-    grown.kubectl(&format!("delete {} --wait=false", grown.resource()));
-    grown.app.says("Database g/main is still being deleted");
-    assert_eq!(parts("manager"), [true; 6]);
-    finalizer(fleet, &grown.resource(), "g", false);
-    eventually("the operator is gone", || parts("manager") == [false; 6]);
-    grown.both_go();
 }
 
 fn data_elsewhere_holds_neither_back(fleet: &Fleet) {
@@ -199,7 +169,8 @@ fn allow_cascade_deletes_the_objects_of_others(fleet: &Fleet) {
     let grown = GrownApp::place(App::new(fleet, "cascading"), "c", &[]);
     grown.create_foreign_resource();
     grown.roll_back();
-    grown.both_stay();
+    grown.app.says("Namespace c, which holds Database main");
+    assert!(grown.has(&grown.resource()));
     grown.allow_cascade();
     grown.both_go();
 }
@@ -226,7 +197,7 @@ fn allow_cascade_spares_a_placed_resource_with_a_volume(fleet: &Fleet) {
     finalizer(fleet, &grown.resource(), "e", true);
     grown.allow_cascade();
     grown.roll_back();
-    grown.app.says("Database e/main, which holds data");
+    retained(fleet, &grown.resource(), "e");
     eventually("the added workload is gone", || {
         !grown.has("deploy operator")
     });

@@ -14,7 +14,6 @@ use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_gates::Class;
-use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 use windlass_status::digest::Digest;
@@ -281,7 +280,7 @@ impl World {
         self.observed.bindings = bindings.after(&self.observed.bindings, now);
         self.observed
             .bindings
-            .retain(|it| it.metadata.deletion_timestamp.is_none() || is_only_retaining_data(it));
+            .retain(|it| it.metadata.deletion_timestamp.is_none());
         let placement = Arc::make_mut(&mut self.observed.placement);
         placement.status = plan.status;
         if plan.moves.ends_rebalance {

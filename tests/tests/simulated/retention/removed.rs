@@ -1,56 +1,33 @@
-//! A deletion by Argo CD or Flux loses no data (docs/reference/deletion.md#deletions-by-argo-cd-or-flux).
+//! The deletion of a placement loses no data (docs/reference/deletion.md#what-stays).
 
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
     MEMBER, appears, bind, claim, database, database_in, definition, finalizer, is_ready, object,
-    operate, place, placement, retained, running, select, since, write,
+    operate, place, placement, retained, running, select, workload_with_right, write,
 };
-use super::{place_directly, place_with_claim};
-use crate::deletions::app::{GROUP, delete, is_deleted, namespace, owner, uid};
+use super::place_with_claim;
+use crate::deletions::app::{GROUP, delete, namespace, owner, uid};
 use crate::recover::command;
 
 pub(super) fn tests() -> Group {
-    let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-tools", &[MEMBER]) };
+    let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-removed", &[MEMBER]) };
         a_successor_of_any_name_takes_the_claim_back_and_owns_it,
         orphans_lists_and_deletes_what_no_successor_wants,
         a_protected_placement_goes_and_its_app_keeps_running,
         an_app_without_bound_claims_leaves_nothing,
         a_database_stays_with_its_definition_and_its_operator,
-        a_pruned_claim_waits_and_a_persons_claim_beside_it_does_not,
-        a_pruned_namespace_keeps_its_data_in_any_order,
+        a_deleted_namespace_keeps_its_data_in_any_order,
         deletions_while_the_hub_is_down_keep_the_data,
-        a_pruned_namespace_keeps_the_data_of_its_resource_placement,
+        a_deleted_namespace_keeps_the_data_of_its_resource_placement,
     };
     list.build()
 }
 
-/// Commands after which a tool manages the object `{}`: by a field manager alone, or by a mark alone.
-const SIGNS: [&str; 4] = [
-    "annotate {} a=b --field-manager=kustomize-controller",
-    "annotate {} a=b --field-manager=argocd-controller",
-    "annotate {} argocd.argoproj.io/tracking-id=shop",
-    "label {} kustomize.toolkit.fluxcd.io/name=shop",
-];
 
-fn manage(fleet: &Fleet, what: &str) {
-    fleet.kubectl("hub", &SIGNS[0].replace("{}", what));
-}
 
-/// A bare Namespace has no managed fields, and then only an apply records its manager.
-fn manage_namespace(fleet: &Fleet, name: &str) {
-    let object = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": {"a": "b"}}});
-    let apply = "apply --server-side --field-manager=kustomize-controller -f -";
-    fleet
-        .try_kubectl("hub", apply, Some(&object.to_string()))
-        .unwrap();
-}
 
-fn prune(fleet: &Fleet, name: &str) {
-    manage(fleet, &format!("crp {name}"));
-    delete(fleet, name);
-}
 
 /// Creates a placement that takes nothing over by itself.
 fn succeed(fleet: &Fleet, name: &str, app: &str) {
@@ -88,11 +65,10 @@ fn a_successor_of_any_name_takes_the_claim_back_and_owns_it(fleet: &Fleet) {
         ("three", "foreground", "three"),
         ("four", "background", "four-prod"),
     ];
-    for (sign, (app, cascade, successor)) in SIGNS.into_iter().zip(rows) {
+    for (app, cascade, successor) in rows {
         let data = place_with_claim(fleet, app);
-        fleet.kubectl("hub", &sign.replace("{}", &format!("crp {app}")));
         let line = planned(fleet, &format!("{app} --delete"));
-        assert!(line.contains("Argo CD or Flux leaves it"), "{line}");
+        assert!(line.contains("it holds data, so it stays"), "{line}");
         fleet.kubectl(
             "hub",
             &format!("delete crp {app} --cascade={cascade} --timeout=90s"),
@@ -103,6 +79,7 @@ fn a_successor_of_any_name_takes_the_claim_back_and_owns_it(fleet: &Fleet) {
         succeed(fleet, successor, app);
         assert_eq!(uid(fleet, "pvc data", app), data, "{app}");
         assert_eq!(orphans(fleet, app), None, "{app}");
+        fleet.kubectl("hub", &format!("annotate crp {successor} windlass.dev/disposable-data=true"));
         delete(fleet, successor);
         assert_eq!(uid(fleet, &format!("ns {app}"), app), "", "{app}");
     }
@@ -117,17 +94,16 @@ fn orphans_lists_and_deletes_what_no_successor_wants(fleet: &Fleet) {
         .unwrap()
     };
     place_with_claim(fleet, "rest");
-    prune(fleet, "rest");
+    delete(fleet, "rest");
     write(fleet, "rest", &[claim("rest", "other")]);
     select(fleet, "rest", MEMBER);
     let other = bind(fleet, "rest", "other");
     is_ready(fleet, "rest");
     assert_eq!(orphans(fleet, "rest"), Some(1));
-    assert_eq!(since(fleet, "pvc data", "rest"), "");
     delete_orphan();
     assert_eq!(uid(fleet, "pvc data", "rest"), "");
     assert_eq!(uid(fleet, "pvc other", "rest"), other);
-    prune(fleet, "rest");
+    delete(fleet, "rest");
     delete_orphan();
     assert_eq!(uid(fleet, "ns rest", "rest"), "");
     assert_eq!(orphans(fleet, "rest"), None);
@@ -149,7 +125,7 @@ fn a_protected_placement_goes_and_its_app_keeps_running(fleet: &Fleet) {
         is_ready(fleet, app);
         let uids = || ["cm c", "pvc data", "deploy web"].map(|it| uid(fleet, it, app));
         let before = uids();
-        prune(fleet, app);
+        delete(fleet, app);
         assert_eq!(orphans(fleet, app), Some(4), "{app}");
         write(fleet, app, &version("new"));
         succeed(fleet, successor, app);
@@ -171,7 +147,7 @@ fn an_app_without_bound_claims_leaves_nothing(fleet: &Fleet) {
         &[claim("bare", "unbound"), running("bare", "web")],
     );
     appears(fleet, "deploy web", "bare");
-    prune(fleet, "bare");
+    delete(fleet, "bare");
     assert_eq!(uid(fleet, "ns bare", "bare"), "");
     assert_eq!(orphans(fleet, "bare"), None);
 }
@@ -181,83 +157,42 @@ fn a_database_stays_with_its_definition_and_its_operator(fleet: &Fleet) {
         definition("run", &[("v1", true)]),
         database_in("run", "main"),
     );
-    place(
-        fleet,
-        "run",
-        &[
-            kind,
-            running("run", "operator"),
-            database("run", "run", "main"),
-        ],
-    );
+    let app = vec![kind, running("run", "web"), database("run", "run", "main")];
+    place(fleet, "run", &[app, workload_with_right("run", "operator", "run.example.com", "patch")].concat());
     operate(fleet, "run", "run");
     finalizer(fleet, &main, "run", true);
     let uids = || [main.as_str(), "pvc main-1", "deploy operator"].map(|it| uid(fleet, it, "run"));
     let before = uids();
-    prune(fleet, "run");
-    assert_eq!(orphans(fleet, "run"), Some(4));
+    delete(fleet, "run");
+    assert_eq!(uid(fleet, "deploy web", "run"), "");
+    assert_eq!(orphans(fleet, "run"), Some(9));
     succeed(fleet, "run-prod", "run");
     assert_eq!(uids(), before);
 }
 
-fn a_pruned_claim_waits_and_a_persons_claim_beside_it_does_not(fleet: &Fleet) {
-    for (sign, app) in [(SIGNS[0], "managed"), (SIGNS[2], "marked")] {
-        let data = place_directly(fleet, app);
-        fleet.apply("hub", &claim(app, "own").to_string());
-        bind(fleet, app, "own");
-        fleet.kubectl("hub", &sign.replace("{}", &format!("pvc data -n {app}")));
-        is_recorded(fleet, app);
-        fleet.kubectl("hub", &format!("delete pvc data own -n {app}"));
-        is_deleted(fleet, "pvc own", app);
-        retained(fleet, "pvc data", app);
-        fleet.apply("hub", &claim(app, "data").to_string());
-        eventually("it is taken back", || {
-            since(fleet, "pvc data", app).is_empty()
-        });
-        assert_eq!(uid(fleet, "pvc data", app), data, "{app}");
-    }
-}
 
-/// Waits until the hub has seen that a tool has taken over an object of a placement.
-fn is_recorded(fleet: &Fleet, app: &str) {
-    let snapshots = format!("clusterresourcesnapshots -l kubernetes-fleet.io/parent-CRP={app}");
-    eventually("a snapshot has the record", || {
-        fleet
-            .get("hub", &snapshots, "{.items[*].metadata.annotations}")
-            .contains("managed-by-tools")
-    });
-}
 
-/// Places a claim in a Namespace that a tool manages, and returns the claim's UID.
-fn place_in_managed_namespace(fleet: &Fleet, app: &str) -> String {
-    let data = place_with_claim(fleet, app);
-    manage_namespace(fleet, app);
-    is_recorded(fleet, app);
-    data
-}
 
-fn a_pruned_namespace_keeps_its_data_in_any_order(fleet: &Fleet) {
-    let [early, late] = ["early", "late"].map(|app| place_in_managed_namespace(fleet, app));
+fn a_deleted_namespace_keeps_its_data_in_any_order(fleet: &Fleet) {
+    let [early, late] = ["early", "late"].map(|app| place_with_claim(fleet, app));
     fleet.kubectl("hub", "delete ns early");
     retained(fleet, "pvc data", "early");
-    prune(fleet, "early");
-    prune(fleet, "late");
+    delete(fleet, "early");
+    delete(fleet, "late");
     fleet.kubectl("hub", "delete ns late");
     for (app, data) in [("early", early), ("late", late)] {
         assert_eq!(uid(fleet, "pvc data", app), data, "{app}");
-        assert_eq!(since(fleet, "pvc data", app), "", "{app}");
         assert_eq!(orphans(fleet, app), Some(2), "{app}");
     }
 }
 
 fn deletions_while_the_hub_is_down_keep_the_data(fleet: &mut Fleet) {
-    let data = ["part", "all"].map(|app| place_in_managed_namespace(fleet, app));
+    let data = ["part", "all"].map(|app| place_with_claim(fleet, app));
     fleet.kill_hub();
-    manage(fleet, "crp all");
     fleet.kubectl("hub", "delete crp all --cascade=foreground --wait=false");
     fleet.kubectl("hub", "delete ns part all");
     let line = planned(fleet, "part");
-    assert!(line.contains("will be retained"), "{line}");
+    assert!(line.contains("it holds data, so it stays"), "{line}");
     fleet.start_hub();
     retained(fleet, "pvc data", "part");
     eventually("the placement is gone", || {
@@ -266,7 +201,7 @@ fn deletions_while_the_hub_is_down_keep_the_data(fleet: &mut Fleet) {
     assert_eq!(["part", "all"].map(|app| uid(fleet, "pvc data", app)), data);
 }
 
-fn a_pruned_namespace_keeps_the_data_of_its_resource_placement(fleet: &Fleet) {
+fn a_deleted_namespace_keeps_the_data_of_its_resource_placement(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("team"));
     let own = json!({"apiVersion": GROUP, "kind": "ResourcePlacement", "metadata": {"name": "db", "namespace": "team"},
         "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "PersistentVolumeClaim", "name": "data"}],
@@ -278,7 +213,6 @@ fn a_pruned_namespace_keeps_the_data_of_its_resource_placement(fleet: &Fleet) {
     );
     fleet.apply("hub", &all);
     let data = bind(fleet, "team", "data");
-    manage_namespace(fleet, "team");
     fleet.kubectl("hub", "delete ns team --timeout=90s");
     assert_eq!(orphans(fleet, "team/db"), Some(1));
     fleet.apply("hub", &all);
