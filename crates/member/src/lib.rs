@@ -15,6 +15,7 @@
 //! | `properties` | the cluster's resources and custom properties | [`properties`] |
 //! | `watch` | watches, and the state in memory | [`watches`], [`memory`] |
 //! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
+//! | `left_data` | which data the lists of left objects stand for | |
 //! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
 //! | `removal` | deletes, orphans and moves objects | [`release`], [`regroup`], [`wants`], [`contents`] |
 //! | `sync` | one sync of a placement | [`preview`] |

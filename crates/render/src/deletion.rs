@@ -30,7 +30,8 @@
 //! | is needed by an object that is left | leave |
 //! | is a Namespace, CRD or volume whose contents are unknown | inspect, and decide again |
 //! | is a Namespace, CRD or volume with objects that must stay | leave |
-//! | is a Namespace or CRD that contains somebody else's objects | hold; leave if its placement is deleted |
+//! | is a CRD with somebody else's resources, and its data is named for deletion | hold |
+//! | is a Namespace or CRD that contains somebody else's objects | hold; leave if its placement is deleted, or if a version drops it and no placement has those |
 //! | any other | delete |
 //!
 //! A removal that deletes data lists nothing as left: it orphans instead.
@@ -386,8 +387,14 @@ fn contained_objects_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
         Contents::Unknown => Some(Verdict::Inspect),
         Contents::Nothing => None,
         Contents::Staying => Some(staying(facts)),
+        // The resources may stand for the data that is to go, and only their operator can delete that.
+        Contents::Foreign(what) if facts.hub.deletes_data && is_crd(facts.object.id) => {
+            Some(Verdict::Hold(Hold::Contents(what.clone())))
+        }
         // A GitOps tool waits for the deletion, and may bring the successor only afterwards.
         _ if facts.hub.cause == Cause::PlacementDeleted => Some(staying(facts)),
+        // The rest of a version, such as a bad one after its rollback, must not stay for them.
+        Contents::Foreign(_) if facts.hub.cause.is_pruning() => Some(staying(facts)),
         Contents::Foreign(what) => Some(Verdict::Hold(Hold::Contents(what.clone()))),
         Contents::Placed(what) => Some(Verdict::Hold(Hold::Placed(what.clone()))),
     }

@@ -28,19 +28,19 @@ const DECIDING: [&str; 16] = [
     "addons",
     "works",
 ];
-const PLACED: [&str; 8] = [
+const PLACED: [&str; 7] = [
     "namespaces",
     "configmaps",
     "secrets",
     "services",
-    "persistentvolumeclaims",
     "deployments",
     "jobs",
     "customresourcedefinitions",
 ];
-/// The parts of the keys of objects that belong to no app. Each new leader renews the hub's claim on a cluster, which
+/// The parts of the keys of objects that belong to no app, such as lists of left data. Each new leader renews the hub's claim on a cluster, which
 /// is an AppliedWork. An upgrade replaces the CRD of that kind, and the agent.
-const OURS: [&str; 3] = [
+const OURS: [&str; 4] = [
+    "-work.left",
     "appliedworks /windlass-hub",
     "customresourcedefinitions /appliedworks.",
     "fleet-system",
@@ -71,7 +71,10 @@ impl Baseline {
                     it["metadata"]["resourceVersion"].clone()
                 });
             }
-            baseline.add(fleet, member, "appliedworks", identity);
+            // An upgrade releases the claims that were retained.
+            for kind in ["appliedworks", "persistentvolumeclaims"] {
+                baseline.add(fleet, member, kind, identity);
+            }
         }
         baseline
     }

@@ -88,7 +88,20 @@ impl<'a> Storage<'a> {
         this
     }
 
+    /// Only a removal that deletes data waits for them.
     fn create_volumes(self) {
+        let disposable = format!(
+            "annotate addon {} windlass.dev/disposable-data=true",
+            self.app.name
+        );
+        self.app.fleet.kubectl("hub", &disposable);
+        let (placement, path) = (
+            format!("crp addon-{}", self.app.name),
+            "{.metadata.annotations}",
+        );
+        eventually("the placement has the annotation", || {
+            self.app.on("hub", &placement, path).contains("disposable")
+        });
         let volume = "{apiVersion: $NS.example.com/v1, kind: Volume, metadata: {name: data, namespace: $NS}}";
         for member in MEMBERS {
             self.app.fleet.apply(member, &self.app.text(&[volume]));
@@ -220,7 +233,7 @@ fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
     storage.waits_with_advice(0);
     storage.addon.says(
         "Deleting",
-        "annotate it with windlass.dev/allow-cascade=true",
+        "annotate that with windlass.dev/allow-cascade=true",
     );
     assert_eq!(uids(), first);
     storage.on_each_member(
@@ -232,9 +245,7 @@ fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
 fn removal_ends_without_the_hook_once_the_resources_are_deleted(bed: &Bed) {
     let storage = Storage::install(bed, "by-hand", &json!({}));
     storage.delete_until_it_waits();
-    storage
-        .addon
-        .says("Deleting", "delete it if its data is not needed");
+    storage.addon.says("Deleting", "move it, or delete it");
     storage.delete_volumes();
     storage.is_removed();
 }

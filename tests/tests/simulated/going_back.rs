@@ -17,7 +17,7 @@ const PURGE: &str = "{apiVersion: batch/v1, kind: CronJob, metadata: {name: purg
     jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: 'example/purge:2'}]}}}}}}";
 const CLAIM: &str =
     "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: $NS},
-    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, volumeName: disk}}";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
@@ -130,7 +130,7 @@ fn rollback_removes_what_the_bad_version_added_except_data(fleet: &Fleet) {
     until_versions(app, ["1"; 2]);
     until_gone(app, "networkpolicy deny-all");
     until_gone(app, "cronjob purge");
-    app.says("PersistentVolumeClaim shop/data, which holds data, so a rollback does not delete it");
+    app.says("Data stays without its app: PersistentVolumeClaim shop/data");
     until_on(app, "pvc data", "{.metadata.name}", ["data"; 2]);
 }
 
@@ -322,7 +322,7 @@ fn definition_that_a_rollback_leaves_holds_nothing_else_back(fleet: &Fleet) {
     }
     app.run("windlass rollback $NS").unwrap();
     until_gone(app, "cronjob purge");
-    app.says("widgets.example.com, which holds data");
+    until_on(app, "widget theirs", "{.kind}", ["Widget"; 2]);
 }
 
 fn leftovers_of_an_earlier_release_stay_until_the_next_version(fleet: &Fleet) {
@@ -414,6 +414,5 @@ fn rollback_removes_definitions_and_namespaces_only_where_they_are_empty(fleet: 
     fleet.apply(MEMBERS[1], &inside("theirs"));
     app.run("windlass rollback $NS").unwrap();
     until_gone(app, "crd gadgets.example.com");
-    app.says("Namespace annex, which holds data");
     until_on(app, "namespace annex", "{.kind}", ["", "Namespace"]);
 }

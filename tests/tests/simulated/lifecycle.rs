@@ -54,7 +54,7 @@ pub(crate) fn tests() -> Vec<Group> {
         placement_can_be_deleted_after_a_selected_crd_is_gone,
         missing_right_to_mirror_a_status_is_reported,
         member_status_is_mirrored_to_the_hub_object after [missing_right_to_mirror_a_status_is_reported],
-        placement_deletion_waits_for_an_unreachable_member,
+        an_unreachable_member_is_cleaned_when_it_is_back,
         abandon_and_status_mirroring_work_with_an_agent after [member_status_is_mirrored_to_the_hub_object],
     };
     vec![list.build()]
@@ -399,7 +399,7 @@ fn member_status_is_mirrored_to_the_hub_object(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp mirror --timeout=60s");
 }
 
-fn placement_deletion_waits_for_an_unreachable_member(fleet: &Fleet) {
+fn an_unreachable_member_is_cleaned_when_it_is_back(fleet: &Fleet) {
     place(fleet, "down", "");
     fleet.control("stop", "member-2");
     eventually("the cluster is known to be down", || {
@@ -409,16 +409,12 @@ fn placement_deletion_waits_for_an_unreachable_member(fleet: &Fleet) {
             "{.status.conditions[?(@.type==\"Healthy\")].status}",
         ) == "False"
     });
-    fleet.kubectl("hub", "delete crp down --wait=false");
-    eventually(
-        "it says what it waits for, and the other cluster is clean",
-        || {
-            condition(fleet, "down", "Deleting", "message")
-                .contains("member-2 (waiting for cluster member-2 to be reachable")
-                && fleet
-                    .get("member-1", "ns down", "{.status.phase}")
-                    .is_empty()
-        },
+    fleet.kubectl("hub", "delete crp down --timeout=60s");
+    assert_eq!(fleet.get("member-1", "ns down", "{.status.phase}"), "");
+    let bindings = "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=down";
+    assert_eq!(
+        fleet.get("hub", bindings, "{.items[*].spec.targetCluster}"),
+        "member-2"
     );
     fleet.control("start", "member-2");
     within(
@@ -477,6 +473,10 @@ fn abandon_and_status_mirroring_work_with_an_agent(fleet: &Fleet) {
         condition(fleet, "mirror", "StatusReportedBack", "reason") == "InWorks"
             && fleet.get("hub", "works mirror-work -n fleet-member-agent-1", path) == "WorkAPI"
     });
+    fleet.kubectl(
+        "hub",
+        "annotate crp mirror windlass.dev/disposable-data=true",
+    );
     fleet.kubectl("hub", "delete crp mirror --timeout=60s");
     assert_eq!(agents.removed().len(), 1);
 }

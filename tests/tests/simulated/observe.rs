@@ -552,7 +552,12 @@ fn retained_claim_appears_in_metrics_until_it_is_deleted(metrics: &Metrics) {
         "hub",
         &placement.replace("numberOfClusters: 2", "numberOfClusters: 1"),
     );
-    let left = || metrics.value("windlass_placement_retained_objects", &["placement=\"files\""]);
+    let left = || {
+        metrics.value(
+            "windlass_placement_retained_objects",
+            &["placement=\"files\""],
+        )
+    };
     eventually("the claim is counted", || left().is_some());
     fleet.kubectl("hub", "delete crp files --timeout=90s");
     for member in MEMBERS {

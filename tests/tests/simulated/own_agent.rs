@@ -19,7 +19,7 @@ pub(crate) fn tests() -> Vec<Group> {
         costs::expected_bytes_include_works_before_they_are_written,
         costs::held_deletion_causes_no_further_writes,
         pauses::changed_settings_pause_repairs_while_an_override_fails,
-        pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,
+        pauses::protection_reaches_the_agent_and_a_deletion_ends_repairs,
         protocol::agent_with_another_protocol_pauses_its_cluster_until_it_is_replaced,
         protocol::new_policy_leaves_an_app_available_on_a_cluster_with_another_protocol,
         protocol::order_with_another_protocol_changes_nothing,

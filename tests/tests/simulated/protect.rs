@@ -149,15 +149,12 @@ pub(crate) fn tests() -> Vec<Group> {
         deleting_a_protected_placement_leaves_everything_running,
         placement_deleted_without_its_finalizer_leaves_objects_running,
         a_protected_placement_outlives_its_namespace,
-        agent_removes_only_the_work_of_the_unprotected_placement after [
-            protected_namespace_stays_on_members_after_deletion_on_the_hub,
-            deleting_a_protected_placement_leaves_everything_running,
-            placement_deleted_without_its_finalizer_leaves_objects_running,
-        ],
         recreated_placement_changes_nothing_until_recover_accepts_it,
         deleting_the_placement_crd_leaves_objects_running,
         deleting_the_member_cluster_crd_leaves_objects_running,
         agent_removes_nothing_when_placements_or_crds_are_lost after [
+            protected_namespace_stays_on_members_after_deletion_on_the_hub,
+            placement_deleted_without_its_finalizer_leaves_objects_running,
             deleting_a_protected_placement_leaves_everything_running,
             recreated_placement_changes_nothing_until_recover_accepts_it,
             deleting_the_placement_crd_leaves_objects_running,
@@ -181,16 +178,8 @@ fn set_up() -> Fixture {
     Fixture { agents, fleet }
 }
 
-fn agent_removes_only_the_work_of_the_unprotected_placement(Fixture { agents, .. }: &Fixture) {
-    assert_eq!(
-        agents.removed().into_iter().collect::<Vec<_>>(),
-        ["fleet-member-agent-1/held-work"]
-    );
-}
-
 fn agent_removes_nothing_when_placements_or_crds_are_lost(Fixture { agents, .. }: &Fixture) {
-    // Only the Work of the protected placement was removed, after its protection ended.
-    assert_eq!(agents.removed().len(), 1);
+    assert_eq!(agents.removed().len(), 0);
 }
 
 fn protected_namespace_stays_on_members_after_deletion_on_the_hub(fleet: &mut Fleet) {
@@ -278,7 +267,9 @@ fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
     assert_eq!((is_deleted(), object()), (String::new(), before.clone()));
     let policy = "validatingadmissionpolicybinding,validatingadmissionpolicy keeps";
     fleet.kubectl("hub", &format!("delete {policy}"));
-    eventually("the placement is deleted, too", || is_left(fleet, "cm c", "inside"));
+    eventually("the placement is deleted, too", || {
+        is_left(fleet, "cm c", "inside")
+    });
     assert_eq!(object(), before);
     fleet.kubectl("hub", "delete crp inside --timeout=60s");
 }

@@ -169,17 +169,13 @@ fn an_operator_stays_while_others_have_resources_of_its_kind(fleet: &Fleet) {
     );
     let foreign = database_in("backup", "foreign");
     finalizer(fleet, &foreign, "default", true);
-    start_deleting(fleet, "backup");
-    reports(fleet, "backup", "which holds Database default/foreign");
-    fleet.kubectl(MEMBER, &format!("delete {foreign} -n default --wait=false"));
+    delete(fleet, "backup");
     assert_eq!(uids(fleet, &OPERATOR, "backup"), before);
     assert_eq!(
         uid(fleet, unused, "backup"),
         kind,
         "the operator may need it to start"
     );
-    finalizer(fleet, &foreign, "default", false);
-    ends(fleet, "backup");
 }
 
 fn workloads_stay_until_their_own_finalized_objects_are_gone(fleet: &Fleet) {

@@ -3,17 +3,18 @@
 pub(crate) mod app;
 mod kubefleet;
 mod named;
+mod removed;
 mod returned;
 mod rolled_back;
 mod successors;
-mod removed;
 
 use serde_json::json;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use self::app::{
-    MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition, install_operator, is_left,
-    is_ready, object, operate, place, placement, retained, running, select, sends_event, shows_left_data, stateful_set, write,
+    MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition,
+    install_operator, is_left, is_ready, object, operate, place, placement, retained, running,
+    select, sends_event, shows_left_data, stateful_set, write,
 };
 use crate::deletions::app::{
     GROUP, delete, is_deleted, messages, namespace, owner, reports, uid, whole,
@@ -78,9 +79,13 @@ fn a_database_outlives_a_broken_version_and_is_then_left(fleet: &Fleet) {
     write(fleet, "db", &[renamed(), running("db", "web")]);
     retained(fleet, MAIN, "db");
     is_ready(fleet, "db");
-    sends_event(fleet, "DataRetained", "PersistentVolumeClaim db/main-1 on member-1");
+    sends_event(
+        fleet,
+        "DataRetained",
+        "PersistentVolumeClaim db/main-1 on member-1",
+    );
     write(fleet, "db", &[database("shop", "db", "main")]);
-    eventually("it is taken back", || owner(fleet, MAIN, "db") == "db-work" );
+    eventually("it is taken back", || owner(fleet, MAIN, "db") == "db-work");
     is_deleted(fleet, &database_in("shop", "renamed"), "db");
     assert_eq!(
         [uid(fleet, MAIN, "db"), uid(fleet, "pvc main-1", "db")],
@@ -127,16 +132,14 @@ fn pick_n_returns_to_the_cluster_with_the_data(fleet: &Fleet) {
         }
         fleet.apply("hub", &one.to_string());
     };
-    let count = |number: u8| {
-        let patch = json!({"spec": {"policy": {"numberOfClusters": number}}});
-        fleet.kubectl("hub", &format!("patch crp one --type=merge -p {patch}"));
-    };
     write(fleet, "one", &[claim("one", "data"), running("one", "web")]);
     pick(Some(MEMBER));
     let data = bind(fleet, "one", "data");
     is_ready(fleet, "one");
     // Without its data, member-1 would lose the tie against member-2.
-    count(0);
+    let mut none = placement("one", "one", MEMBER);
+    none["spec"]["policy"] = json!({"placementType": "PickN", "numberOfClusters": 0});
+    fleet.apply("hub", &none.to_string());
     shows_left_data(fleet, MEMBER, "one", "PersistentVolumeClaim one/data");
     pick(None);
     appears(fleet, "deploy web", "one");
@@ -151,7 +154,9 @@ fn a_deselected_cluster_loses_the_app_and_keeps_its_data(fleet: &Fleet) {
     select(fleet, "typo", "membr-1");
     is_deleted(fleet, "deploy web", "typo");
     retained(fleet, "ns typo", "typo");
-    eventually("the removal has finished", || messages(fleet, "typo").trim().is_empty());
+    eventually("the removal has finished", || {
+        messages(fleet, "typo").trim().is_empty()
+    });
     select(fleet, "typo", MEMBER);
     appears(fleet, "deploy web", "typo");
     is_ready(fleet, "typo");
@@ -232,15 +237,29 @@ fn the_claims_of_a_stateful_set_stay_with_their_volume_until_it_returns(fleet: &
 }
 
 fn the_status_and_the_log_name_left_data_until_it_is_gone(fleet: &Fleet) {
-    let condition = || fleet.condition("crp cost", "ClusterResourcePlacementDataRetained", "message");
+    let condition = || {
+        fleet.condition(
+            "crp cost",
+            "ClusterResourcePlacementDataRetained",
+            "message",
+        )
+    };
     let named = "PersistentVolumeClaim cost/data on member-1";
     place_with_claim(fleet, "cost");
     write(fleet, "cost", &[running("cost", "web")]);
-    eventually("the placement names the claim", || condition().contains(named));
+    eventually("the placement names the claim", || {
+        condition().contains(named)
+    });
     is_ready(fleet, "cost");
     delete(fleet, "cost");
     eventually("the log names the claim", || {
-        fleet.get("hub", "clusterplacementlog cost", "{.spec.entries[*].message}").contains(named)
+        fleet
+            .get(
+                "hub",
+                "clusterplacementlog cost",
+                "{.spec.entries[*].message}",
+            )
+            .contains(named)
     });
     fleet.kubectl(MEMBER, "delete pvc data -n cost");
     shows_left_data(fleet, MEMBER, "cost", "");

@@ -460,8 +460,17 @@ impl Remover<'_> {
             }
         }
         let ids = Vec::from_iter(entries.iter().map(id_of));
-        step.operators
-            .extend(operator_objects(&groups, &candidates, &ids));
+        let mut needed = operator_objects(&groups, &candidates, &ids);
+        let is_defined =
+            |id: &ManifestId| is_crd(id) && custom_group(id).is_some_and(|it| groups.contains(it));
+        // An app with the definition has the operator, too. If no role tells which workload that is, any may be.
+        if needed.is_empty()
+            && matches!(step.task.intent, RemovalIntent::Removed(_))
+            && ids.iter().any(is_defined)
+        {
+            needed.extend(ids);
+        }
+        step.operators.extend(needed);
         Ok(())
     }
 

@@ -239,7 +239,14 @@ impl StageRemover<'_> {
             Verdict::Hold(hold) => hold_deletion(found, hold, &inside)?,
             // An outdated answer does no harm: a placement that wants the object takes it back.
             Verdict::Leave => ObjectRemovalState::Left {
-                needs_operator: evidence.has_bound_volumes() || inside.needs_controller,
+                needs_operator: match is_crd(id) {
+                    // The placement's own resources have answered for themselves.
+                    true => {
+                        !found.serves_left && evidence.has_bound_volumes()
+                            || inside.needs_controller
+                    }
+                    false => evidence.has_bound_volumes() && has_controller_finalizer(live),
+                },
             },
             _ if !is_current => self.schedule_reassessment(),
             Verdict::HandOver(new_owner) => return Ok(RemovalFollowUp::Transferred(new_owner)),

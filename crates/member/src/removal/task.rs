@@ -120,7 +120,7 @@ pub(super) enum ObjectRemovalState {
     Held(Hold),
     /// The object stays for a successor. It is released when nothing else is left to do.
     Left {
-        /// It has data, so its operator must stay, too.
+        /// It can't be deleted later without its operator, or it defines the resources of others.
         needs_operator: bool,
     },
     /// The object stays until the hub has assessed it.

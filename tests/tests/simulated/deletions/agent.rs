@@ -19,7 +19,7 @@ pub(crate) fn tests() -> Group {
         only_objects_annotated_keep_outlive_their_placement,
         an_object_that_moves_into_an_envelope_stays_in_its_work,
         policy_typo_fixed_before_the_agent_responds_deletes_nothing,
-        namespace_deletion_waits_for_objects_of_another_placement,
+        a_namespace_stays_for_the_objects_of_another_placement,
     };
     list.build()
 }
@@ -76,6 +76,7 @@ fn renamed_placement_hands_its_objects_to_the_new_work(Fixture { agents, fleet }
     eventually("the new Work gets the Namespace", || {
         objects(fleet, "new") == "c data old web"
     });
+    fleet.kubectl("hub", "annotate crp new windlass.dev/disposable-data=true");
     delete(fleet, "new");
     assert!(was_removed(agents, "new"));
 }
@@ -170,7 +171,7 @@ fn policy_typo_fixed_before_the_agent_responds_deletes_nothing(
     assert!(!was_removed(agents, "typo"));
 }
 
-fn namespace_deletion_waits_for_objects_of_another_placement(Fixture { agents, fleet }: &Fixture) {
+fn a_namespace_stays_for_the_objects_of_another_placement(Fixture { agents, fleet }: &Fixture) {
     let inside = format!(
         "---\n{{apiVersion: {GROUP}, kind: ResourcePlacement, metadata: {{name: data, namespace: home}},
           spec: {{resourceSelectors: [{{group: '', version: v1, kind: PersistentVolumeClaim}}], {CLUSTER}}}}}\n"
@@ -187,11 +188,7 @@ fn namespace_deletion_waits_for_objects_of_another_placement(Fixture { agents, f
     eventually("both are placed", || {
         objects(fleet, "home") == "home" && objects(fleet, "data") == "data"
     });
-    fleet.kubectl("hub", "delete crp home --wait=false");
-    reports(fleet, "home", "holds objects of Work home.data-work");
-    assert_eq!(objects(fleet, "home"), "home");
-    fleet.kubectl("hub", "delete rp data -n home --timeout=60s");
-    eventually("the Namespace is deleted next", || {
-        was_removed(agents, "home")
-    });
+    delete(fleet, "home");
+    assert!(!was_removed(agents, "home"));
+    assert_eq!(objects(fleet, "data"), "data");
 }

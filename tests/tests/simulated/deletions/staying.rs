@@ -8,6 +8,7 @@ use super::app::{
     CLUSTER, GROUP, app, applied, claim, config, delete, deployment, is_deleted, namespace, owner,
     place, placed, placement, reports, uid, uids, whole,
 };
+use crate::retention::app::is_left;
 
 pub(super) fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) {
     let set = "---\n{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, namespace: set}, spec: {replicas: 0,
@@ -177,8 +178,7 @@ pub(super) fn pvc_with_an_external_owner_blocks_namespace_deletion(fleet: &Fleet
         "member-1",
         &claim("owned", "theirs").replace("name: theirs", &owners),
     );
-    fleet.kubectl("hub", "delete crp owned --wait=false");
-    reports(fleet, "owned", "holds PersistentVolumeClaim theirs");
+    delete(fleet, "owned");
     assert_eq!(uid(fleet, "ns owned", "owned"), before[0]);
 }
 
@@ -203,10 +203,9 @@ pub(super) fn an_object_on_a_later_page_blocks_namespace_deletion(fleet: &Fleet)
         "member-1",
         &(owned.collect::<String>() + &config("paged", "theirs")),
     );
-    fleet.kubectl("hub", "delete crp paged --wait=false");
-    reports(fleet, "paged", "holds ConfigMap theirs");
+    delete(fleet, "paged");
     assert_eq!(uid(fleet, "ns paged", "paged"), before[0]);
-    allow_cascade(fleet, "paged");
+    assert!(is_left(fleet, "ns paged", "paged"));
 }
 
 pub(super) fn a_kind_that_cannot_be_listed_blocks_namespace_deletion(fleet: &Fleet) {

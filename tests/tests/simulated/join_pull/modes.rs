@@ -1,14 +1,14 @@
 //! `migrate` installs and removes our agent.
 
 use windlass_api::registry::keys::DELIVERY;
-use windlass_tests::{eventually};
+use windlass_tests::eventually;
 
-use crate::retention::app::shows_left_data;
 use super::leaving::agent_objects;
 use super::{
     ACCOUNT, MEMBER, app_state, assert_has, exists, install, is_accepted, roll_out, run,
     save_credentials, set_up,
 };
+use crate::retention::app::shows_left_data;
 
 const GUARD: &str = "validatingadmissionpolicy windlass-appliedworks";
 

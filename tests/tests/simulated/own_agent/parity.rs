@@ -159,17 +159,6 @@ fn differing_cases() -> Vec<Case> {
             ],
             ..case("held", config("held", "old"), "example.com/hold")
         },
-        Case {
-            steps: &[
-                (Side::Members, "create cm foreign -n blocked"),
-                (Side::Hub, "delete crp blocked --wait=false"),
-            ],
-            ..case(
-                "blocked",
-                config("blocked", "c"),
-                "that this placement did not create",
-            )
-        },
     ]
 }
 

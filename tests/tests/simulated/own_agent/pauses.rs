@@ -48,7 +48,7 @@ pub(super) fn changed_settings_pause_repairs_while_an_override_fails(fleet: &Fle
     delete(fleet, "refused");
 }
 
-pub(super) fn protection_reaches_the_agent_and_a_held_deletion_ends_repairs(fleet: &Fleet) {
+pub(super) fn protection_reaches_the_agent_and_a_deletion_ends_repairs(fleet: &Fleet) {
     place(fleet, "guarded");
     roll_out(fleet, "guarded", "1");
     let before = managed(fleet).unwrap();
@@ -62,12 +62,6 @@ pub(super) fn protection_reaches_the_agent_and_a_held_deletion_ends_repairs(flee
             .get("hub", &work, r"{.metadata.annotations.windlass\.dev/order}")
             .contains(r#""protection":"On""#)
     });
-    fleet.kubectl("hub", "delete crp guarded --wait=false");
+    fleet.kubectl("hub", "delete crp guarded --timeout=60s");
     edit_stays(fleet, "guarded", before);
-    fleet.kubectl(
-        "hub",
-        "annotate crp guarded windlass.dev/deletion-protection-",
-    );
-    fleet.kubectl("hub", "wait --for=delete crp/guarded --timeout=60s");
-    assert_eq!(value(fleet, "guarded"), "");
 }

@@ -5,9 +5,9 @@ use windlass_tests::place::{self, NAMESPACE};
 use windlass_tests::upgrades::{App, KUBEFLEET, MEMBERS, PULLED, ROLLING, Shop, apply};
 use windlass_tests::{Fleet, eventually, manifests};
 
-use crate::retention::app::shows_left_data;
 use super::rollouts::ON_MEMBERS;
 use super::{Feature, Release, Story};
+use crate::retention::app::shows_left_data;
 
 const SECRET: &str = "{apiVersion: v1, kind: Secret, metadata: {name: db, namespace: $NS}, data: {password: dGVzdA==}}";
 const PASSWORDS: &str = "dGVzdA== dGVzdA== dGVzdA==";
@@ -241,7 +241,6 @@ fn version_drops_a_claim(fleet: &Fleet) {
     app.is_available();
     write_envelope(fleet, "");
 }
-
 
 fn claims_are_retained(fleet: &Fleet) {
     eventually("the placement reports the claims", || {

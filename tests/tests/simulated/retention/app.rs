@@ -193,16 +193,22 @@ pub(crate) fn finalizer(fleet: &Fleet, what: &str, namespace: &str, is_set: bool
 /// Whether an object is on a list of left objects, and has no placement.
 pub(crate) fn is_left(fleet: &Fleet, what: &str, namespace: &str) -> bool {
     let lists = fleet.kubectl(MEMBER, "get appliedworks -o json");
-    let (lists, uid) = (serde_json::from_str::<Value>(&lists).unwrap(), uid(fleet, what, namespace));
+    let (lists, uid) = (
+        serde_json::from_str::<Value>(&lists).unwrap(),
+        uid(fleet, what, namespace),
+    );
     let names_it = |work: &&Value| !uid.is_empty() && work["status"].to_string().contains(&uid);
     let works = lists["items"].as_array().unwrap().iter().filter(names_it);
-    let is_list = |work: &Value| work["metadata"]["annotations"]["windlass.dev/left-by"].is_string();
+    let is_list =
+        |work: &Value| work["metadata"]["annotations"]["windlass.dev/left-by"].is_string();
     Vec::from_iter(works.map(is_list)) == [true]
 }
 
 /// Waits until an object is left.
 pub(crate) fn retained(fleet: &Fleet, what: &str, namespace: &str) {
-    eventually(&format!("{what} is left"), || is_left(fleet, what, namespace));
+    eventually(&format!("{what} is left"), || {
+        is_left(fleet, what, namespace)
+    });
 }
 
 /// Waits until a cluster's status names exactly this data for a placement.
@@ -221,27 +227,6 @@ pub(crate) fn stateful_set(namespace: &str) -> Value {
     set["spec"]["volumeClaimTemplates"] = json!([template]);
     (set["spec"]["serviceName"], set["spec"]["replicas"]) = (json!("db"), json!(0));
     set
-}
-
-/// A Deployment with a Service, a ConfigMap, and one right on the resources of an API group.
-pub(crate) fn workload_with_right(namespace: &str, name: &str, group: &str, verb: &str) -> Vec<Value> {
-    let rbac = |kind| object("rbac.authorization.k8s.io/v1", kind, namespace, name);
-    let core = |kind| object("v1", kind, namespace, name);
-    let (mut role, mut binding, mut service) = (rbac("Role"), rbac("RoleBinding"), core("Service"));
-    role["rules"] = json!([{"apiGroups": [group], "resources": ["*"], "verbs": [verb]}]);
-    binding["roleRef"] =
-        json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
-    binding["subjects"] = json!([{"kind": "ServiceAccount", "name": name}]);
-    service["spec"] = json!({"selector": {"app": name}, "ports": [{"port": 80}]});
-    let pod = json!({"serviceAccountName": name, "volumes": [{"name": "v", "configMap": {"name": name}}]});
-    vec![
-        deployment(namespace, name, &pod),
-        core("ServiceAccount"),
-        core("ConfigMap"),
-        role,
-        binding,
-        service,
-    ]
 }
 
 pub(crate) fn sends_event(fleet: &Fleet, reason: &str, text: &str) {

@@ -4,7 +4,9 @@ use serde_json::json;
 use windlass_tests::agents::Agents;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
-use super::app::{claim, definition, is_ready, running, select, sends_event, shows_left_data, stateful_set, write};
+use super::app::{
+    claim, definition, is_ready, running, select, sends_event, shows_left_data, stateful_set, write,
+};
 use crate::deletions::agent::{Fixture, objects, set_up_as};
 use crate::deletions::app::delete;
 
@@ -90,9 +92,7 @@ fn a_deselected_cluster_keeps_the_claim_and_its_namespace(Fixture { agents, flee
 fn a_deletion_leaves_the_claim_or_all_that_is_protected(Fixture { fleet, agents }: &Fixture) {
     for (app, protection) in [("pruned", false), ("guarded", true)] {
         place(fleet, app);
-        let marks = format!(
-            "windlass.dev/deletion-protection={protection}"
-        );
+        let marks = format!("windlass.dev/deletion-protection={protection}");
         fleet.kubectl("hub", &format!("annotate crp {app} {marks}"));
         delete(fleet, app);
         sends_event(
@@ -130,9 +130,7 @@ fn a_deletion_leaves_a_custom_resource_and_its_namespace(Fixture { fleet, .. }: 
     sends_event(fleet, "ObjectsLeft", "Namespace custom");
 }
 
-fn a_deletion_leaves_a_definition_whose_resources_it_cannot_see(
-    Fixture { fleet, .. }: &Fixture,
-) {
+fn a_deletion_leaves_a_definition_whose_resources_it_cannot_see(Fixture { fleet, .. }: &Fixture) {
     let kind = definition("unseen", &[("v1", true)]);
     write(fleet, "unseen", &[kind, running("unseen", "operator")]);
     select(fleet, "unseen", "agent-1");
@@ -147,5 +145,10 @@ fn the_claims_of_a_stateful_set_keep_their_namespace(Fixture { fleet, .. }: &Fix
     is_ready(fleet, "set");
     delete(fleet, "set");
     sends_event(fleet, "ObjectsLeft", "Namespace set");
-    shows_left_data(fleet, "agent-1", "set", "PersistentVolumeClaim set/data-db-*");
+    shows_left_data(
+        fleet,
+        "agent-1",
+        "set",
+        "PersistentVolumeClaim set/data-db-*",
+    );
 }

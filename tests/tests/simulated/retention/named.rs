@@ -3,8 +3,8 @@
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, database, install_operator, is_ready, operate, place, placement, retained, running, select,
-    sends_event, shows_left_data, stateful_set, write,
+    MEMBER, bind, claim, database, install_operator, is_ready, operate, place, placement, retained,
+    running, select, sends_event, shows_left_data, stateful_set, write,
 };
 use super::{place_with_claim, place_with_stateful_set};
 use crate::deletions::app::{delete, is_deleted, uid};
@@ -36,7 +36,11 @@ fn delete_with_data(fleet: &Fleet, app: &str) {
 fn disposable_data_goes_with_its_objects(fleet: &Fleet) {
     install_operator(fleet);
     let main = database("shop", "cache", "main");
-    place(fleet, "cache", &[main.clone(), claim("cache", "data"), stateful_set("cache")]);
+    place(
+        fleet,
+        "cache",
+        &[main.clone(), claim("cache", "data"), stateful_set("cache")],
+    );
     operate(fleet, "shop", "cache");
     fleet.apply(MEMBER, &claim("cache", "data-db-0").to_string());
     for name in ["data", "data-db-0"] {
@@ -48,12 +52,20 @@ fn disposable_data_goes_with_its_objects(fleet: &Fleet) {
     is_deleted(fleet, "pvc data-db-0", "cache");
     select(fleet, "cache", "none");
     is_deleted(fleet, "ns cache", "cache");
-    sends_event(fleet, "ClaimDeleted", "PersistentVolumeClaim cache/main-1 on cluster member-1");
+    sends_event(
+        fleet,
+        "ClaimDeleted",
+        "PersistentVolumeClaim cache/main-1 on cluster member-1",
+    );
 }
 
 fn protection_wins_over_disposable_data(fleet: &Fleet) {
     let data = place_with_claim(fleet, "both");
-    annotate(fleet, "both", "windlass.dev/disposable-data=true windlass.dev/deletion-protection=true");
+    annotate(
+        fleet,
+        "both",
+        "windlass.dev/disposable-data=true windlass.dev/deletion-protection=true",
+    );
     write(fleet, "both", &[running("both", "web")]);
     retained(fleet, "pvc data", "both");
     delete_with_data(fleet, "both");
@@ -96,10 +108,17 @@ fn a_named_removal_spares_the_data_of_others(fleet: &Fleet) {
 
 fn a_kept_claim_keeps_its_volume_and_the_removal_finishes(fleet: &Fleet) {
     let data = place_with_stateful_set(fleet, "kept");
-    fleet.kubectl(MEMBER, "annotate pvc data-db-0 -n kept windlass.dev/keep=true");
+    fleet.kubectl(
+        MEMBER,
+        "annotate pvc data-db-0 -n kept windlass.dev/keep=true",
+    );
     delete_with_data(fleet, "kept");
     assert_eq!(uid(fleet, "pvc data-db-0", "kept"), data);
-    let volume = fleet.get(MEMBER, "pv kept-data-db-0", "{.metadata.deletionTimestamp}{.kind}");
+    let volume = fleet.get(
+        MEMBER,
+        "pv kept-data-db-0",
+        "{.metadata.deletionTimestamp}{.kind}",
+    );
     assert_eq!(volume, "PersistentVolume");
 }
 
@@ -107,7 +126,10 @@ fn orphans_delete_lists_and_deletes_the_claims_of_a_stateful_set(fleet: &Fleet) 
     place_with_stateful_set(fleet, "rest");
     delete(fleet, "rest");
     let printed = command(fleet, "orphans delete rest --cluster member-1 --yes").unwrap();
-    assert!(printed.contains("delete   PersistentVolumeClaim rest/data-db-0"), "{printed}");
+    assert!(
+        printed.contains("delete   PersistentVolumeClaim rest/data-db-0"),
+        "{printed}"
+    );
     eventually("the Namespace and the volume are gone", || {
         ["ns rest", "pv rest-data-db-0"].map(|it| uid(fleet, it, "rest")) == ["", ""]
     });

@@ -5,7 +5,7 @@ use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
     MEMBER, appears, bind, claim, database, database_in, definition, finalizer, is_ready, object,
-    operate, place, placement, retained, running, select, workload_with_right, write,
+    operate, place, placement, retained, running, select, write,
 };
 use super::place_with_claim;
 use crate::deletions::app::{GROUP, delete, namespace, owner, uid};
@@ -18,16 +18,13 @@ pub(super) fn tests() -> Group {
         a_protected_placement_goes_and_its_app_keeps_running,
         an_app_without_bound_claims_leaves_nothing,
         a_database_stays_with_its_definition_and_its_operator,
+        a_database_without_a_finalizer_keeps_its_definition_and_no_workload,
         a_deleted_namespace_keeps_its_data_in_any_order,
         deletions_while_the_hub_is_down_keep_the_data,
         a_deleted_namespace_keeps_the_data_of_its_resource_placement,
     };
     list.build()
 }
-
-
-
-
 
 /// Creates a placement that takes nothing over by itself.
 fn succeed(fleet: &Fleet, name: &str, app: &str) {
@@ -79,7 +76,10 @@ fn a_successor_of_any_name_takes_the_claim_back_and_owns_it(fleet: &Fleet) {
         succeed(fleet, successor, app);
         assert_eq!(uid(fleet, "pvc data", app), data, "{app}");
         assert_eq!(orphans(fleet, app), None, "{app}");
-        fleet.kubectl("hub", &format!("annotate crp {successor} windlass.dev/disposable-data=true"));
+        fleet.kubectl(
+            "hub",
+            &format!("annotate crp {successor} windlass.dev/disposable-data=true"),
+        );
         delete(fleet, successor);
         assert_eq!(uid(fleet, &format!("ns {app}"), app), "", "{app}");
     }
@@ -157,21 +157,24 @@ fn a_database_stays_with_its_definition_and_its_operator(fleet: &Fleet) {
         definition("run", &[("v1", true)]),
         database_in("run", "main"),
     );
-    let app = vec![kind, running("run", "web"), database("run", "run", "main")];
-    place(fleet, "run", &[app, workload_with_right("run", "operator", "run.example.com", "patch")].concat());
+    place(
+        fleet,
+        "run",
+        &[
+            kind,
+            running("run", "operator"),
+            database("run", "run", "main"),
+        ],
+    );
     operate(fleet, "run", "run");
     finalizer(fleet, &main, "run", true);
     let uids = || [main.as_str(), "pvc main-1", "deploy operator"].map(|it| uid(fleet, it, "run"));
     let before = uids();
     delete(fleet, "run");
-    assert_eq!(uid(fleet, "deploy web", "run"), "");
-    assert_eq!(orphans(fleet, "run"), Some(9));
+    assert_eq!(orphans(fleet, "run"), Some(4));
     succeed(fleet, "run-prod", "run");
     assert_eq!(uids(), before);
 }
-
-
-
 
 fn a_deleted_namespace_keeps_its_data_in_any_order(fleet: &Fleet) {
     let [early, late] = ["early", "late"].map(|app| place_with_claim(fleet, app));
@@ -220,4 +223,22 @@ fn a_deleted_namespace_keeps_the_data_of_its_resource_placement(fleet: &Fleet) {
         owner(fleet, "pvc data", "team") == "team.db-work"
     });
     assert_eq!(uid(fleet, "pvc data", "team"), data);
+}
+
+fn a_database_without_a_finalizer_keeps_its_definition_and_no_workload(fleet: &Fleet) {
+    let kind = definition("plain", &[("v1", true)]);
+    place(
+        fleet,
+        "plain",
+        &[
+            kind,
+            running("plain", "web"),
+            database("plain", "plain", "main"),
+        ],
+    );
+    let data = operate(fleet, "plain", "plain");
+    delete(fleet, "plain");
+    assert_eq!(uid(fleet, "pvc main-1", "plain"), data);
+    assert_eq!(uid(fleet, "deploy web", "plain"), "");
+    retained(fleet, "crd databases.plain.example.com", "plain");
 }

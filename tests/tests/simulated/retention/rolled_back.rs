@@ -5,8 +5,8 @@ use windlass_tests::place::App;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, database, database_in, definition, finalizer,
-    install_operator, object, operate, running, retained, workload_with_right,
+    MEMBER, bind, claim, database, database_in, definition, deployment, finalizer,
+    install_operator, object, operate, retained, running,
 };
 use crate::deletions::app::uid;
 
@@ -118,6 +118,26 @@ fn both_go_after_the_operator_has_finalized_its_resource(fleet: &Fleet) {
     grown.both_go();
 }
 
+/// A Deployment with a Service, a ConfigMap, and one right on the resources of an API group.
+fn workload_with_right(namespace: &str, name: &str, group: &str, verb: &str) -> Vec<Value> {
+    let rbac = |kind| object("rbac.authorization.k8s.io/v1", kind, namespace, name);
+    let core = |kind| object("v1", kind, namespace, name);
+    let (mut role, mut binding, mut service) = (rbac("Role"), rbac("RoleBinding"), core("Service"));
+    role["rules"] = json!([{"apiGroups": [group], "resources": ["*"], "verbs": [verb]}]);
+    binding["roleRef"] =
+        json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+    binding["subjects"] = json!([{"kind": "ServiceAccount", "name": name}]);
+    service["spec"] = json!({"selector": {"app": name}, "ports": [{"port": 80}]});
+    let pod = json!({"serviceAccountName": name, "volumes": [{"name": "v", "configMap": {"name": name}}]});
+    vec![
+        deployment(namespace, name, &pod),
+        core("ServiceAccount"),
+        core("ConfigMap"),
+        role,
+        binding,
+        service,
+    ]
+}
 
 fn only_the_operator_stays_with_a_left_resource(fleet: &Fleet) {
     let mut backups = definition("g", &[("v1", true)]);
@@ -168,10 +188,8 @@ fn data_elsewhere_holds_neither_back(fleet: &Fleet) {
 fn allow_cascade_deletes_the_objects_of_others(fleet: &Fleet) {
     let grown = GrownApp::place(App::new(fleet, "cascading"), "c", &[]);
     grown.create_foreign_resource();
-    grown.roll_back();
-    grown.app.says("Namespace c, which holds Database main");
-    assert!(grown.has(&grown.resource()));
     grown.allow_cascade();
+    grown.roll_back();
     grown.both_go();
 }
 
