@@ -226,12 +226,8 @@ fn a_mistake_is_answered_with_what_to_type_instead(fleet: &Fleet) {
             "use: windlass status cluster/member-1",
         ),
         ("rollback web --to 3f2a9c1", 2, "windlass history APP"),
-        ("remove web", 2, "kubectl delete crp NAME"),
-        (
-            "-n team delete app",
-            2,
-            "kubectl delete rp NAME -n NAMESPACE",
-        ),
+        ("rm web", 2, "windlass remove APP"),
+        ("-n team delete app", 2, "windlass remove APP"),
         ("staus web", 2, "'status'"),
     ] {
         expect(fleet, command, code, &[part]);

@@ -1,18 +1,19 @@
-//! `windlass drain` says what it deletes, and doesn't wait for what can never leave.
+//! `windlass drain` deletes only the data that a person names, and doesn't wait for what can never leave.
 
-use windlass_tests::place::{App, config_map, crd, deployment, has_all, workload};
+use windlass_tests::place::{App, config_map, crd, deployment, has_all};
 use windlass_tests::{Fleet, Group, fleets, scenarios};
+
+use crate::remove::{claim, is_reported, stateful_set};
 
 const QUOTA: &str = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: quota, namespace: $NS},
     spec: {hard: {pods: '20'}}}";
-const CLAIM_SPEC: &str =
-    "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
         a_dry_run_names_the_data_that_goes_and_writes_nothing,
         a_dry_run_names_what_another_tool_would_uninstall,
-        a_drain_asks_only_on_a_terminal,
+        a_drain_asks_only_before_it_deletes_data,
+        a_waiting_eviction_of_another_drain_does_not_decide_about_data,
         a_namespace_stays_with_the_team_that_uses_it,
         an_operator_stays_with_the_resources_of_a_fixed_placement,
         a_budget_that_can_never_allow_an_eviction_ends_the_drain,
@@ -22,21 +23,6 @@ pub(crate) fn tests() -> Vec<Group> {
 
 fn one_cluster(suite: &str) -> Fleet {
     fleets::in_virtual_time::joined(suite, &["member-1"])
-}
-
-fn claim(name: &str, annotations: &str) -> String {
-    format!(
-        "{{apiVersion: v1, kind: PersistentVolumeClaim,
-          metadata: {{name: {name}, namespace: $NS, annotations: {{{annotations}}}}}, {CLAIM_SPEC}}}"
-    )
-}
-
-fn stateful_set(when_deleted: &str) -> String {
-    let spec = format!(
-        "serviceName: pg, persistentVolumeClaimRetentionPolicy: {{whenDeleted: {when_deleted}}},
-         volumeClaimTemplates: [{{metadata: {{name: wal}}, {CLAIM_SPEC}}}],"
-    );
-    workload("StatefulSet", "pg", &spec, "")
 }
 
 fn drain(fleet: &Fleet, flags: &str) -> Result<String, String> {
@@ -49,47 +35,76 @@ fn exists(fleet: &Fleet, what: &str) -> bool {
 
 fn a_dry_run_names_the_data_that_goes_and_writes_nothing() {
     let fleet = one_cluster("drain-preview");
-    let kept = claim("data", "windlass.dev/keep: 'true'");
-    App::new(&fleet, "db").place(&[&claim("data", "")], "");
-    App::new(&fleet, "kept").place(&[&kept, &claim("cache", "")], "");
-    App::new(&fleet, "set").place(&[&stateful_set("Delete")], "");
-    App::new(&fleet, "lasting").place(&[&stateful_set("Retain")], "");
-    let selected = App::new(&fleet, "selected");
-    selected.select(&[&claim("data", "")]);
-    selected.wait();
+    let kept = claim("data").replace(
+        "namespace: $NS",
+        "namespace: $NS, annotations: {windlass.dev/keep: 'true'}",
+    );
+    let [db, kept_app, set, cache, safe] =
+        ["db", "kept", "set", "cache", "safe"].map(|it| App::new(&fleet, it));
+    kept_app.place(&[&kept], "");
+    set.place(&[&stateful_set("Retain")], "");
+    fleet.apply("member-1", &set.text(&[&claim("wal-pg-0")]));
+    is_reported(set, "wal-pg-0", 1);
+    for app in [db, cache, safe] {
+        app.place(&[&claim("data")], "");
+        is_reported(app, "data", 1);
+    }
+    fleet.kubectl(
+        "hub",
+        "annotate crp cache windlass.dev/disposable-data=true",
+    );
+    fleet.kubectl(
+        "hub",
+        "annotate crp safe windlass.dev/deletion-protection=true",
+    );
     drop(fleet.settled(|line| !line.contains("memberclusters")));
     let before = fleet.served_writes("hub");
+    let rows = |apps: &[&str]| {
+        let name = |app| if app == "set" { "wal-pg-0" } else { "data" };
+        String::from_iter(
+            apps.iter()
+                .map(|app| format!("  {app}: PersistentVolumeClaim {app}/{}\n", name(*app))),
+        )
+    };
+    let lists = |deleted, left| {
+        format!(
+            "for good:\n{}Data that stays on member-1:\n{}",
+            rows(deleted),
+            rows(left)
+        )
+    };
     let text = drain(&fleet, "--dry-run").unwrap();
+    has_all(
+        &text,
+        &[
+            &lists(&["cache"], &["db", "kept", "safe", "set"]),
+            "nothing was changed",
+        ],
+    );
+    let named = lists(&["cache", "db", "set"], &["kept", "safe"]);
+    has_all(
+        &drain(&fleet, "--dry-run --delete-data").unwrap(),
+        &[&named],
+    );
     assert_eq!(fleet.served_writes("hub"), before);
-    for (object, is_deleted) in [
-        ("db: PersistentVolumeClaim db/data", true),
-        ("db: Namespace db", true),
-        ("PersistentVolumeClaim kept/cache", true),
-        ("PersistentVolumeClaim kept/data", false),
-        ("Namespace kept", false),
-        ("StatefulSet set/pg, with its claims wal-pg-*", true),
-        ("StatefulSet lasting/pg", false),
-        ("Namespace lasting", false),
-        ("PersistentVolumeClaim selected/data", true),
-    ] {
-        assert_eq!(text.contains(object), is_deleted, "{object}: {text}");
-    }
-    has_all(
-        &text,
-        &["windlass pause cluster/member-1", "nothing was changed"],
-    );
 
-    let text = drain(&fleet, "").unwrap();
-    assert!(
-        text.find("PersistentVolumeClaim db/data") < text.find("is cordoned"),
-        "{text}"
-    );
+    let text = drain(&fleet, "--delete-data --yes").unwrap();
     has_all(
         &text,
-        &["PersistentVolumeClaim db/data", "5 placements evicted"],
+        &[&named, "Data of kept, safe stays", "5 placements evicted"],
     );
-    let left = ["pvc data -n db", "pvc cache -n kept", "pvc data -n kept"];
-    assert_eq!(left.map(|it| exists(&fleet, it)), [false, false, true]);
+    assert!(text.find(&named) < text.find("is cordoned"), "{text}");
+    let left = [
+        "data -n db",
+        "wal-pg-0 -n set",
+        "data -n cache",
+        "data -n kept",
+        "data -n safe",
+    ];
+    assert_eq!(
+        left.map(|it| exists(&fleet, &format!("pvc {it}"))),
+        [false, false, false, true, true]
+    );
 }
 
 fn a_dry_run_names_what_another_tool_would_uninstall() {
@@ -101,34 +116,67 @@ fn a_dry_run_names_what_another_tool_would_uninstall() {
     let release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: pg, namespace: $NS}}";
     App::new(&fleet, "db").place(&[release], "");
     has_all(
-        &drain(&fleet, "--dry-run").unwrap(),
-        &["HelmRelease db/pg, with all that it has applied"],
+        &drain(&fleet, "--dry-run --delete-data").unwrap(),
+        &["for good:\n  db: HelmRelease db/pg"],
     );
 }
 
-fn a_drain_asks_only_on_a_terminal() {
+fn a_drain_asks_only_before_it_deletes_data() {
     let fleet = one_cluster("drain-question");
     let app = App::new(&fleet, "db");
-    app.place(&[&claim("data", "")], "");
-    for (answer, flags, is_asked, is_drained) in [
-        ("no", "", true, false),
-        ("", "", true, false),
-        ("no", "2>/dev/null", true, false),
-        ("yes", "", true, true),
-        ("no", "--prune", false, true),
+    app.place(&[&claim("data")], "");
+    let is_cordoned = || {
+        !fleet
+            .get("hub", "cluster member-1", "{.spec.taints}")
+            .is_empty()
+    };
+    has_all(
+        &drain(&fleet, "--delete-data").unwrap_err(),
+        &["nothing was changed", "--yes"],
+    );
+    assert!(!is_cordoned());
+    for (answer, flags, is_drained, has_data) in [
+        ("no", "--delete-data", false, true),
+        ("", "--delete-data --prune", false, true),
+        ("no", "--delete-data 2>/dev/null", false, true),
+        ("no", "", true, true),
+        ("no", "--prune", true, true),
+        ("yes", "--delete-data", true, false),
     ] {
         let command =
             format!("echo {answer} | script -qec 'windlass drain member-1 {flags}' /dev/null");
         let result = app.run(&command);
         assert_eq!(result.is_ok(), is_drained, "{result:?}");
         let text = result.unwrap_or_else(|text| text);
-        assert_eq!(text.contains("Continue?"), is_asked, "{text}");
-        assert_eq!(exists(&fleet, "pvc data -n db"), !is_drained);
-        let taints = fleet.get("hub", "cluster member-1", "{.spec.taints}");
-        assert_eq!(taints.is_empty(), !is_drained);
+        assert_eq!(
+            text.contains("Continue?"),
+            flags.contains("--delete-data"),
+            "{text}"
+        );
+        assert_eq!(
+            (exists(&fleet, "pvc data -n db"), is_cordoned()),
+            (has_data, is_drained)
+        );
         app.run("windlass uncordon member-1").unwrap();
         app.wait();
     }
+}
+
+fn a_waiting_eviction_of_another_drain_does_not_decide_about_data() {
+    let fleet = one_cluster("drain-again");
+    App::new(&fleet, "db").place(&[&claim("data")], "");
+    let budget = "{apiVersion: placement.kubernetes-fleet.io/v1beta1,
+        kind: ClusterResourcePlacementDisruptionBudget, metadata: {name: db}, spec: {maxUnavailable: 1}}";
+    fleet.apply("hub", budget);
+    has_all(
+        &drain(&fleet, "--delete-data --yes").unwrap_err(),
+        &["once you correct the budget"],
+    );
+    let parts = [
+        "with --delete-data still waits",
+        "kubectl delete crpe drain-eviction-db-member-1-",
+    ];
+    has_all(&drain(&fleet, "").unwrap_err(), &parts);
 }
 
 fn a_namespace_stays_with_the_team_that_uses_it() {
@@ -143,15 +191,7 @@ fn a_namespace_stays_with_the_team_that_uses_it() {
     }
     let stays = "search: its Namespace search stays as long as search/app has objects in it";
     let text = drain(&fleet, "--dry-run").unwrap();
-    has_all(
-        &text,
-        &[
-            stays,
-            "mixed: Namespace mixed stays",
-            "web: Namespace web",
-            "then fail",
-        ],
-    );
+    has_all(&text, &[stays, "mixed: Namespace mixed stays", "then fail"]);
 
     let error = drain(&fleet, "").unwrap_err();
     has_all(&error, &[stays, "--ignore-namespaced", "web: gone"]);

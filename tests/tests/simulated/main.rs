@@ -61,6 +61,7 @@ mod rebalance;
 mod recover;
 mod releases;
 mod removal_order;
+mod remove;
 mod replicas;
 mod restore;
 mod retention;
@@ -141,6 +142,7 @@ fn main() -> std::process::ExitCode {
         releases::tests(),
         replicas::tests(),
         removal_order::tests(),
+        remove::tests(),
         restore::tests(),
         retention::tests(),
         retention_views::tests(),

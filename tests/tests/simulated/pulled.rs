@@ -46,6 +46,7 @@ pub(crate) fn tests() -> Vec<Group> {
             ],
         ),
         pulled(crate::removal_order::tests(), &[]),
+        pulled(crate::remove::tests(), &[]),
         pulled(crate::restore::tests(), &["rebuilt"]),
         pulled(crate::retention::tests(), &["kubefleet"]),
         pulled(crate::retention_views::tests(), &[]),

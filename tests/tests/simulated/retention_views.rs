@@ -3,7 +3,6 @@
 
 use std::path::Path;
 
-use jiff::Timestamp;
 use serde_json::Value;
 use windlass_tests::dashboard::Dashboard;
 use windlass_tests::manifests::class;
@@ -22,13 +21,12 @@ const CRD: &str = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDef
 pub(crate) fn tests() -> Vec<Group> {
     let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("retention-views", &MEMBERS));
         plan_knows_that_a_database_holds_its_claim,
-        plan_does_not_retain_what_a_person_has_deleted,
-        a_run_ends_while_a_deselected_cluster_retains,
+        a_run_ends_although_a_deselected_cluster_keeps_data,
         a_rebalance_of_an_operators_claim_needs_consent,
         an_operators_claim_stops_a_failover_and_a_return,
     };
     let dashboard = scenarios! { || set_up(fleets::joined("retention-views", &MEMBERS));
-        a_retained_object_is_shown_and_nothing_waits_for_it,
+        left_data_is_shown_and_nothing_waits_for_it,
     };
     vec![timers.build(), dashboard.build()]
 }
@@ -99,16 +97,6 @@ fn json(fleet: &Fleet, command: &str) -> Value {
     serde_json::from_str(&cli(fleet, &format!("{command} -o json"))).unwrap()
 }
 
-/// The entry for the database among the deletions of a plan.
-fn planned(fleet: &Fleet, command: &str) -> Value {
-    let plan = json(fleet, command);
-    let mut all = plan["deletions"].as_array().unwrap().iter();
-    let found = all.find(|it| it["kind"] == "Database");
-    found
-        .unwrap_or_else(|| panic!("no database in {plan:#}"))
-        .clone()
-}
-
 fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     let envelope = format!(
         "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
@@ -118,22 +106,20 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     place(fleet, "shop", "", FIRST, &envelope);
     let command = "plan shop --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
     let wide = &format!("{command} -o wide");
-    assert_has(&cli(fleet, wide), &["This would delete no claim"]);
+    assert_has(&cli(fleet, wide), &["This would delete no data"]);
 
     create_claim(fleet, "member-1", "shop");
-    let text = cli(fleet, wide);
+    for command in [wide, "plan shop --delete -o wide"] {
+        let text = cli(fleet, command);
+        assert_has(&text, &["keep Database shop/main holds data member-1"]);
+        assert!(!text.contains("can't restore"), "{text}");
+    }
+    fleet.kubectl("hub", "annotate crp shop windlass.dev/disposable-data=true");
     let parts = [
-        "retain Database shop/main holds data member-1",
-        "windlass.dev/keep=true",
-        "windlass.dev/delete-retained",
+        "delete Database shop/main holds data",
+        "delete PersistentVolumeClaim shop/main-1 holds data",
+        "can't restore",
     ];
-    assert_has(&text, &parts);
-    assert!(!text.contains("delete no claim"), "{text}");
-    let entry = planned(fleet, command);
-    let until: Timestamp = entry["retainedUntil"].as_str().unwrap().parse().unwrap();
-    let left = until.duration_since(windlass_tests::time::now());
-    assert!(left.as_mins().abs_diff(24 * 60) <= 5, "{left:#}");
-    let parts = ["delete Database shop/main holds data", "can't restore"];
     assert_has(&cli(fleet, "plan shop --delete -o wide"), &parts);
 }
 
@@ -164,107 +150,72 @@ fn run(fleet: &Fleet, app: &str, number: u8) {
     });
 }
 
-fn plan_does_not_retain_what_a_person_has_deleted(fleet: &Fleet) {
-    place_by_run(fleet, "old");
-    create_claim(fleet, "member-1", "old");
-    create_claim(fleet, "member-2", "old");
-    let command = "plan old --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
-    assert_eq!(planned(fleet, command)["action"], "retain");
-    fleet.kubectl("hub", "delete databases.example.com main -n old");
-    assert_has(
-        &cli(fleet, "plan old -o wide"),
-        &["delete Database old/main holds data member-1, member-2"],
-    );
-}
-
-fn wait_for_retention(fleet: &Fleet, app: &str) {
-    eventually("member-2 only retains", || {
-        records(fleet, app, "member-2").contains(r#""remains":"Retained""#)
-            && condition(fleet, app, "DataRetained", "status") == "True"
+fn wait_for_left_data(fleet: &Fleet, app: &str, status: &str) {
+    eventually(&format!("DataRetained is {status:?}"), || {
+        condition(fleet, app, "DataRetained", "status") == status
     });
 }
 
-fn wait_for_no_retention(fleet: &Fleet, app: &str) {
-    eventually("nothing is retained", || {
-        condition(fleet, app, "DataRetained", "status").is_empty()
-            && !fleet
-                .http("/metrics")
-                .unwrap()
-                .contains(&format!("Database {app}/main"))
-    });
-}
-
-fn a_retained_object_is_shown_and_nothing_waits_for_it(fleet: &Fleet) {
+fn left_data_is_shown_and_nothing_waits_for_it(fleet: &Fleet) {
     place(fleet, "bank", "", BOTH, &database("bank"));
     create_claim(fleet, "member-2", "bank");
     let before = uid(fleet, "member-2", "bank");
     set_clusters(fleet, "bank", &["member-1"]);
-    wait_for_retention(fleet, "bank");
+    wait_for_left_data(fleet, "bank", "True");
     cli(fleet, "wait bank --timeout 60s");
 
-    let status = json(fleet, "status bank");
-    let mut rows = status["retained"].as_array().unwrap().iter();
-    let row = rows.find(|it| it["kind"] == "Database").unwrap();
-    let until = row["until"].as_str().unwrap();
-    let text = cli(fleet, "status bank");
-    let line = format!("Database bank/main member-2 {until}");
-    let advice = ["windlass.dev/keep=true", "windlass.dev/delete-retained="];
-    assert_has(&text, &["WARNING: ", &line, advice[0], advice[1]]);
-    assert!(!text.contains("being removed"), "{text}");
-    assert_has(&cli(fleet, "status"), &["Database bank/main on member-2"]);
-
-    let seconds = until.parse::<Timestamp>().unwrap().as_second();
-    let labels = r#"cluster="member-2",object="Database bank/main",placement="bank""#;
-    let metric = "windlass_retained_deadline_timestamp_seconds";
-    wait_for_series(fleet, &format!("{metric}{{{labels}}} {seconds}"));
+    let (claim, advice) = (
+        "PersistentVolumeClaim bank/main-1",
+        "orphans delete bank --cluster member-2",
+    );
+    assert_eq!(
+        json(fleet, "status bank")["leftData"][0]["objects"][0],
+        claim
+    );
+    for command in ["status bank", "status bank --unhealthy", "status"] {
+        let text = cli(fleet, command);
+        assert_has(&text, &[&format!("bank member-2 {claim}"), advice]);
+        assert!(!text.contains("being removed"), "{text}");
+    }
+    wait_for_series(
+        fleet,
+        r#"windlass_placement_retained_objects{cluster="member-2",placement="bank"} 1"#,
+    );
 
     let dashboard = Dashboard::start(&fleet.kubeconfig("hub"), &["--port=0"], Path::new("true"));
-    eventually(
-        "the page has the object, its cluster and its deadline",
-        || {
-            let (_, page) = dashboard.http.get("/placements/bank", &[]);
-            let parts = ["Database bank/main</th>", "member-2", until];
-            let has_row = |row: &str| parts.iter().all(|part| row.contains(part));
-            page.split("<tr").any(has_row)
-                && page.contains(advice[1])
-                && !page.contains("To be removed")
-        },
-    );
-
-    let kept = planned(fleet, "plan bank");
-    assert_eq!(
-        (kept["action"].as_str(), kept["retainedUntil"].as_str()),
-        (Some("retain"), Some(until))
-    );
-    assert_eq!(planned(fleet, "plan bank --delete")["action"], "delete");
-    let back = planned(
-        fleet,
-        "plan bank --set spec.policy.clusterNames=[member-1,member-2]",
-    );
-    assert_eq!(back["action"], "takeBack");
+    for (path, parts) in [
+        ("/placements/bank", [claim, advice]),
+        ("/clusters/member-2", [claim, advice]),
+        ("/", ["data left by bank", "member-2"]),
+    ] {
+        eventually(&format!("{path} shows the left data"), || {
+            let (_, page) = dashboard.http.get(path, &[]);
+            parts.iter().all(|it| page.contains(it))
+        });
+    }
 
     let drained = cli(fleet, "drain member-2 --ignore-fixed --timeout 60s");
-    assert_has(&drained, &["Database bank/main on member-2"]);
+    assert_has(&drained, &["Data of bank stays on member-2", advice]);
     cli(fleet, "uncordon member-2");
 
     set_clusters(fleet, "bank", &MEMBERS);
-    wait_for_no_retention(fleet, "bank");
+    wait_for_left_data(fleet, "bank", "");
     cli(fleet, "wait bank --timeout 60s");
     assert_eq!(uid(fleet, "member-2", "bank"), before);
 }
 
-fn a_run_ends_while_a_deselected_cluster_retains(fleet: &Fleet) {
+fn a_run_ends_although_a_deselected_cluster_keeps_data(fleet: &Fleet) {
     place_by_run(fleet, "staged");
     create_claim(fleet, "member-2", "staged");
     let before = uid(fleet, "member-2", "staged");
     set_clusters(fleet, "staged", &["member-1"]);
     run(fleet, "staged", 2);
-    wait_for_retention(fleet, "staged");
+    wait_for_left_data(fleet, "staged", "True");
     cli(fleet, "wait staged --timeout 60s");
 
     set_clusters(fleet, "staged", &MEMBERS);
     run(fleet, "staged", 3);
-    wait_for_no_retention(fleet, "staged");
+    wait_for_left_data(fleet, "staged", "");
     assert_eq!(uid(fleet, "member-2", "staged"), before);
 }
 

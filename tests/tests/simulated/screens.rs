@@ -78,6 +78,7 @@ fn an_app_fits_on_one_screen_from_its_first_preview_to_its_deletion(fleet: &Flee
     let wide = app.run("windlass status $NS -o wide").unwrap();
     has_all(&wide, &["\nmember-17 ", "REASON"]);
 
+    fleet.kubectl("hub", "annotate crp shop windlass.dev/disposable-data=true");
     app.write(&[NAMESPACE, &web.replace("app:1", "app:2")]);
     let data = "PersistentVolumeClaim shop/data   holds data";
     for (command, part) in [

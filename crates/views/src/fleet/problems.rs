@@ -135,8 +135,8 @@ fn of_overview(overview: &Overview<'_>) -> Option<UnhealthyApp> {
 fn trouble(overview: &Overview<'_>) -> Option<String> {
     let placement = overview.placement;
     if placement.metadata.deletion_timestamp.is_some() {
-        let holds = [reasons::WAITING_FOR_CLUSTERS, reasons::DELETION_PROTECTED];
-        let held = of_placement(placement).filter(|it| holds.contains(&&*it.reason))?;
+        let held =
+            of_placement(placement).filter(|it| it.reason == reasons::WAITING_FOR_CLUSTERS)?;
         return Some(held.message.clone());
     }
     placement.status.as_ref()?;

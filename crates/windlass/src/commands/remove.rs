@@ -53,7 +53,7 @@ pub(crate) struct RemoveArgs {
 }
 
 /// The objects that stand for an app on the hub. At least one exists.
-struct Target {
+struct AppToRemove {
     /// What messages call the app.
     name: String,
     key: ObjectKey,
@@ -65,7 +65,7 @@ struct Target {
 pub(crate) async fn run(args: RemoveArgs) -> Result<(), Failure> {
     let name = AppName::parse(&args.placement, &args.at.namespace, &args.at.connection)?;
     let hub = args.at.connection.writer("windlass-remove").await?;
-    let target = Target::read(&hub, &name, &args.placement).await?;
+    let target = AppToRemove::read(&hub, &name, &args.placement).await?;
     let request = DataRequest::of_flag(args.delete_data);
     if let Some(why) = target.why_data_stays().filter(|_| args.delete_data) {
         return Err(format!("{UNCHANGED}: --delete-data can't work, because {why}").into());
@@ -90,7 +90,7 @@ pub(crate) async fn run(args: RemoveArgs) -> Result<(), Failure> {
     waited
 }
 
-impl Target {
+impl AppToRemove {
     async fn read(hub: &Writer, name: &AppName, word: &str) -> Result<Self, Failure> {
         let client = hub.client();
         let app = name.resolve(client).await?;

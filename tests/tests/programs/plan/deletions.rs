@@ -53,7 +53,7 @@ data: {{v: '{value}'}}
     )
 }
 
-/// Places a Namespace with the PVC `data` and the ConfigMap `c` on both members.
+/// Places a Namespace with the disposable PVC `data` and the ConfigMap `c` on both members.
 fn place(fleet: &Fleet, app: &str, more: &str) {
     let objects = format!(
         "
@@ -70,6 +70,10 @@ spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}
     );
     fleet.apply("hub", &objects);
     fleet.apply("hub", &placement(app, app, "NamespaceWithResources", BOTH));
+    fleet.kubectl(
+        "hub",
+        &format!("annotate crp {app} windlass.dev/disposable-data=true"),
+    );
     eventually("it is applied", || {
         condition(fleet, app, "Applied", "status") == "True"
     });
@@ -151,7 +155,7 @@ spec:
 fn a_rename_deletes_nothing_once_the_new_placement_exists(fleet: &mut Fleet) {
     place(fleet, "old", "");
     let results = |action: &str, heir: &str| {
-        [("old", " data"), ("data", " data"), ("c", "")].map(|(name, data)| {
+        [("data", " data"), ("c", ""), ("old", "")].map(|(name, data)| {
             format!("{action} {name} member-1 member-2 placementDeleted{heir}{data}")
         })
     };
@@ -198,8 +202,8 @@ fn claim_is_kept_as_planned_although_no_run_has_delivered_the_annotation(fleet: 
     });
     let expected = [
         "delete c member-1 member-2 placementDeleted",
-        "keep staged member-1 member-2 placementDeleted data",
         "keep data member-1 member-2 placementDeleted data",
+        "keep staged member-1 member-2 placementDeleted",
     ];
     assert_eq!(deletions(fleet, &["staged", "--delete"]), expected);
 
@@ -259,9 +263,9 @@ spec:
     assert_eq!(
         deletions(fleet, &["app"]),
         [
-            "hold data member-2 override data",
             "hold c member-1 member-2 replaced",
             "hold kept member-1 member-2 removed",
+            "hold data member-2 override",
         ]
     );
     fleet.start_hub();

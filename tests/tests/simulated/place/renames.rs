@@ -175,7 +175,7 @@ pub(super) fn preview_ignores_tracking_marks_and_names_what_the_same_tool_would_
         let text = app.run("windlass plan -f $NS.yaml --prune").unwrap();
         let missing =
             format!("no longer have Addon {name}-chart, ClusterResourcePlacement {name}.");
-        has_all(&text, &["change ConfigMap", &missing, "bound claims stay"]);
+        has_all(&text, &["change ConfigMap", &missing]);
         for hidden in [
             "change Deployment",
             "change Namespace",

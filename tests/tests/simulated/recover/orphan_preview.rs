@@ -82,11 +82,12 @@ fn orphan_preview_warns_about_owned_claims_and_matches_the_removal(fleet: &mut F
     #[rustfmt::skip]
     let rows = [
         (&*main, "delete   Database db/main: it holds data"),
+        ("pvc main-1", "delete   PersistentVolumeClaim db/main-1: it holds data"),
         (&*empty, "delete   Database db/empty\n"),
         ("pvc plain", "delete   PersistentVolumeClaim db/plain: it holds data"),
         ("pvc kept", "release  PersistentVolumeClaim db/kept: an annotation keeps it"),
         ("cm shared", "release  ConfigMap db/shared: it has another owner"),
-        ("ns db", "release  Namespace db: it contains a kept object"),
+        ("ns db", "release  Namespace db: other objects may need it"),
     ];
     assert_preview(fleet, "db", &rows.map(|(_, line)| line));
     command(
@@ -159,10 +160,6 @@ fn orphan_preview_judges_namespaces_and_crds_by_what_is_left_in_them(fleet: &mut
         (
             config("box", "theirs"),
             "wait     Namespace box, which holds ConfigMap theirs",
-        ),
-        (
-            claim("box", "data-web-0"),
-            "release  Namespace box: it contains a kept object or the claims of a StatefulSet",
         ),
     ] {
         fleet.apply(MEMBER, &added.to_string());

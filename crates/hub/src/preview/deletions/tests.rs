@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
-use windlass_api::registry::keys::{ALLOW_CASCADE, KEEP};
+use windlass_api::registry::keys::KEEP;
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, labels};
 use windlass_plan::content::Content;
@@ -54,7 +54,7 @@ fn manifests(objects: &[Value], uid: &str) -> Vec<Arc<Manifest>> {
         .collect()
 }
 
-/// A placement that has delivered objects to the clusters a (prod) and b (dev).
+/// A placement with disposable data that has delivered objects to the clusters a (prod) and b (dev).
 struct Scene {
     live: HubState,
     earlier: DropDetectionInputs,
@@ -72,6 +72,7 @@ impl Scene {
             earlier: DropDetectionInputs::default(),
             others: Vec::new(),
         };
+        scene.annotate(keys::DISPOSABLE_DATA, "true");
         scene.select(objects, "first");
         let latest = scene.live.picture.groups.newest().unwrap();
         let content = scene.content(&latest);
@@ -209,17 +210,12 @@ fn delete_override_is_listed_until_it_is_rolled_out() {
 fn namespace_is_kept_if_it_contains_kept_objects() {
     let mut kept = claim();
     kept["metadata"]["annotations"] = json!({KEEP: "true"});
-    let database = |when_deleted: &str| {
-        let spec = json!({"volumeClaimTemplates": [{}],
-            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": when_deleted}});
-        with(object("StatefulSet", "db"), "spec", spec)
-    };
-    let (gone, stays) = ("delete web b deselected DATA", "keep web b deselected");
     for (inner, expected) in [
-        (config(), [gone, "delete c b deselected"]),
-        (kept, [stays, "keep data b deselected"]),
-        (database("Retain"), ["delete db b deselected", stays]),
-        (database("Delete"), [gone, "delete db b deselected DATA"]),
+        (
+            config(),
+            ["delete c b deselected", "delete web b deselected"],
+        ),
+        (kept, ["keep data b deselected", "keep web b deselected"]),
     ] {
         let mut scene = Scene::of(&[namespace(), inner]);
         scene.deselect_b();
@@ -245,7 +241,7 @@ fn keep_annotation_counts_before_it_is_rolled_out() {
         scene.deselect_b();
         assert_eq!(
             scene.lines(),
-            ["keep web b deselected", "keep data b deselected"]
+            ["keep data b deselected", "keep web b deselected"]
         );
     }
 }
@@ -268,7 +264,8 @@ fn protection_level_decides_which_deletions_are_held() {
     let mut scene = Scene::of(&[claim()]);
     scene.deselect_b();
     scene.annotate(keys::DELETION_PROTECTION, "true");
-    assert_eq!(scene.lines(), ["delete data b deselected DATA"]);
+    report_on_b(&mut scene, &[claim()], &[claim()]);
+    assert_eq!(scene.lines(), ["keep data b deselected"]);
     scene.annotate(keys::DELETION_PROTECTION, "all");
     assert_eq!(scene.lines(), ["hold data b deselected"]);
 }
@@ -279,7 +276,7 @@ fn a_deleted_placement_deletes_its_objects_unless_it_abandons_them() {
     scene.placement().metadata.deletion_timestamp = Some(Time(NOW));
     assert_eq!(scene.lines(), ["delete data a,b placementDeleted DATA"]);
     scene.annotate(keys::DELETION_PROTECTION, "true");
-    assert_eq!(scene.lines(), ["hold data a,b placementDeleted"]);
+    assert_eq!(scene.lines(), ["keep data a,b placementDeleted"]);
     scene.annotate(keys::DELETE_STRATEGY, labels::ABANDON);
     assert_eq!(scene.lines(), NOTHING);
 }
@@ -420,33 +417,27 @@ fn only_placements_that_may_select_an_object_are_read() {
 }
 
 /// Gives cluster b a record about its data.
-fn record_on_b(scene: &mut Scene, record: &Value) {
+fn report_on_b(scene: &mut Scene, holders: &[Value], claims: &[Value]) {
+    let id = |object: &Value| Manifest::of_snapshot(object.clone()).id;
+    let holders = Vec::from_iter(
+        holders
+            .iter()
+            .map(|it| json!({"id": id(it), "volumes": "Bound"})),
+    );
+    let record = json!({"holders": holders, "claims": Vec::from_iter(claims.iter().map(id))});
     let annotations = scene.binding_b().annotations_mut();
     annotations.insert(keys::DATA.to_owned(), record.to_string());
 }
 
-fn holder(volumes: &str, seconds: u64) -> Value {
-    let id = Manifest::of_snapshot(config()).id;
-    json!({"holders": [{"id": id, "volumes": volumes}], "retentionSeconds": seconds})
-}
-
-fn retaining() -> Value {
-    let (id, until) = (
-        Manifest::of_snapshot(config()).id,
-        NOW + jiff::SignedDuration::from_hours(1),
-    );
-    json!({"retained": [{"id": id, "since": NOW, "until": until}], "remains": "Retained"})
-}
-
 #[test]
-fn an_object_holds_data_where_its_cluster_says_so_and_is_retained_only_with_a_bound_claim() {
-    for (record, on_b) in [
-        (holder("Bound", 60), "retain c b removed"),
-        (holder("Bound", 0), "delete c b removed DATA"),
-        (holder("Unbound", 60), "delete c b removed DATA"),
+fn an_object_stays_where_its_cluster_reports_data_unless_that_is_disposable() {
+    for (disposable, on_b) in [
+        ("false", "keep c b removed"),
+        ("true", "delete c b removed DATA"),
     ] {
         let mut scene = Scene::of(&[namespace(), config()]);
-        record_on_b(&mut scene, &record);
+        scene.annotate(keys::DISPOSABLE_DATA, disposable);
+        report_on_b(&mut scene, &[config()], &[]);
         scene.select(&[namespace()], "first");
         let expected = BTreeSet::from([on_b, "delete c a removed"].map(str::to_owned));
         assert_eq!(BTreeSet::from_iter(scene.lines()), expected);
@@ -454,107 +445,62 @@ fn an_object_holds_data_where_its_cluster_says_so_and_is_retained_only_with_a_bo
 }
 
 #[test]
-fn the_cause_of_a_removal_decides_whether_data_waits() {
-    for (annotation, expected) in [
-        ("other", "retain c b deselected"),
-        (keys::EVICTED, "delete c b evicted DATA"),
-        (keys::MOVES_TO, "keep c b deselected"),
+fn the_claims_of_a_stateful_set_are_listed_with_it() {
+    let spec = json!({"volumeClaimTemplates": [{"metadata": {"name": "wal"}}]});
+    let set = with(object("StatefulSet", "db"), "spec", spec);
+    for (mode, name, disposable, has_heir, expected) in [
+        (
+            "push",
+            "wal-db-0",
+            "false",
+            false,
+            "keep wal-db-0 b removed",
+        ),
+        (
+            "push",
+            "wal-db-0",
+            "true",
+            false,
+            "delete wal-db-0 b removed DATA",
+        ),
+        (
+            "push",
+            "wal-db-0",
+            "true",
+            true,
+            "hand over wal-db-0 b removed",
+        ),
+        ("push", "wal-other-0", "true", false, ""),
+        (
+            "pull",
+            "wal-db-*",
+            "false",
+            false,
+            "keep wal-db-* b removed",
+        ),
     ] {
-        let mut scene = Scene::of(&[config()]);
-        record_on_b(&mut scene, &holder("Bound", 60));
-        scene.deselect_b();
-        let annotations = scene.binding_b().annotations_mut();
-        annotations.insert(annotation.to_owned(), "a".to_owned());
-        assert_eq!(scene.lines(), [expected]);
-    }
-}
-
-#[test]
-fn a_cluster_that_only_retains_loses_nothing_else_and_the_change_decides_about_the_rest() {
-    let scene = || {
-        let mut scene = Scene::of(&[config(), claim()]);
-        record_on_b(&mut scene, &retaining());
-        scene.binding_b().spec.state = BindingState::Unscheduled;
-        scene.binding_b().metadata.deletion_timestamp = Some(Time(NOW));
-        scene.live.picture.now = NOW;
-        scene
-    };
-    assert_eq!(scene().lines(), ["take back c b selectedAgain"]);
-    let mut left = scene();
-    left.deselect_b();
-    assert_eq!(left.lines(), ["retain c b deselected"]);
-    left.annotate(keys::DELETE_RETAINED, &NOW.to_string());
-    assert_eq!(left.lines(), ["delete c b deselected DATA"]);
-    left.add_other("b", &[config()]);
-    assert_eq!(left.lines(), ["hand over c b deselected"]);
-}
-
-#[test]
-fn a_deletion_on_the_hub_skips_the_retention_only_if_the_object_was_selected_directly() {
-    let envelope = |kind: &str, namespace: Option<&str>, inner: Value| {
-        json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": kind,
-            "metadata": {"name": "e", "namespace": namespace}, "data": {"a": inner}})
-    };
-    let wrapped_config = envelope("ResourceEnvelope", Some("web"), config());
-    let wrapped_namespace = envelope("ClusterResourceEnvelope", None, namespace());
-    for (before, after, expected) in [
-        (vec![namespace(), config()], namespace(), vec!["c", "web"]),
-        (vec![namespace(), wrapped_config], namespace(), vec!["web"]),
-        (vec![claim(), config()], claim(), vec!["c"]),
-        (vec![namespace(), config()], wrapped_namespace, vec!["c"]),
-    ] {
-        let mut scene = Scene::of(&before);
-        record_on_b(&mut scene, &holder("Bound", 60));
-        scene.select(&[after], "first");
-        let (losses, _) = find_dropped_objects(&scene.live, &scene.earlier);
-        let dropped = losses.iter().flat_map(|loss| &loss.dropped);
-        let origins = dropped.flat_map(|it| &it.origins).map(|id| &*id.name);
-        assert_eq!(Vec::from_iter(origins), expected, "{before:?}");
-    }
-}
-
-#[test]
-fn the_claims_of_a_stateful_set_keep_its_namespace_as_the_delivery_does() {
-    let (gone, stays) = ("delete web b deselected DATA", "keep web b deselected");
-    for (mode, version, policy, cascade, expected) in [
-        ("push", "apps/v1", "Retain", "true", gone),
-        ("pull", "apps/v1", "Retain", "true", stays),
-        ("pull", "apps/v1", "Delete", "false", gone),
-        ("push", "example.com/v1", "Retain", "false", stays),
-        ("push", "example.com/v1", "Delete", "false", gone),
-        ("pull", "example.com/v1", "Delete", "false", stays),
-    ] {
-        let (mut home, mut set) = (namespace(), object("StatefulSet", "db"));
-        home["metadata"]["annotations"] = json!({ALLOW_CASCADE: cascade});
-        set["apiVersion"] = json!(version);
-        set["spec"] = json!({"volumeClaimTemplates": [{}],
-            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": policy}});
-        let mut scene = Scene::of(&[home, set]);
+        let mut scene = Scene::of(&[namespace(), set.clone()]);
+        scene.annotate(keys::DISPOSABLE_DATA, disposable);
         scene.deliver_to_b(mode);
-        scene.deselect_b();
-        let found = scene.lines().into_iter().find(|it| it.contains(" web "));
-        assert_eq!(found.unwrap(), expected, "{mode} {version} {policy}");
+        report_on_b(&mut scene, &[], &[object("PersistentVolumeClaim", name)]);
+        if has_heir {
+            scene.add_other("b", std::slice::from_ref(&set));
+        }
+        scene.select(&[namespace()], "first");
+        let found = scene.lines().into_iter().find(|it| it.contains(" wal-"));
+        assert_eq!(found.unwrap_or_default(), expected);
     }
 }
 
 #[test]
-fn with_kubefleets_agent_a_declared_claim_and_its_namespace_wait_only_if_the_hub_retains() {
-    let holders = json!([{"id": Manifest::of_snapshot(claim()).id, "volumes": "Bound"}]);
-    let record = |seconds: u64| json!({"holders": holders, "retentionSeconds": seconds});
-    let retained = ["retain web b deselected", "retain data b deselected"];
-    let deleted = [
-        "delete web b deselected DATA",
-        "delete data b deselected DATA",
-    ];
-    for (record, expected) in [
-        (record(60), retained),
-        (record(0), deleted),
-        (json!({}), deleted),
-    ] {
-        let mut scene = Scene::of(&[namespace(), claim()]);
-        scene.deliver_to_b("pull");
-        record_on_b(&mut scene, &record);
-        scene.deselect_b();
-        assert_eq!(scene.lines(), expected, "{record}");
-    }
+fn with_kubefleets_agent_a_declared_claim_keeps_its_namespace() {
+    let mut scene = Scene::of(&[namespace(), claim()]);
+    scene.annotate(keys::DISPOSABLE_DATA, "false");
+    scene.deliver_to_b("pull");
+    report_on_b(&mut scene, &[claim()], &[claim()]);
+    scene.deselect_b();
+    assert_eq!(
+        scene.lines(),
+        ["keep web b deselected", "keep data b deselected"]
+    );
 }

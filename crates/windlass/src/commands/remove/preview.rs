@@ -27,7 +27,7 @@ use windlass_views::groups::group;
 use windlass_views::left_data::{self, Cleanup, LeftOnCluster};
 use windlass_views::table::line;
 
-use super::Target;
+use super::AppToRemove;
 
 #[derive(Default)]
 pub(super) struct RemovalPreview {
@@ -42,7 +42,7 @@ type ObjectsByCluster = BTreeMap<String, BTreeSet<String>>;
 impl RemovalPreview {
     pub(super) async fn read(
         hub: &Client,
-        target: &Target,
+        target: &AppToRemove,
         request: DataRequest,
     ) -> Result<Self, Failure> {
         let (name, key) = (&target.name, &target.key);
@@ -75,7 +75,7 @@ impl RemovalPreview {
 
     async fn of_placement(
         hub: &Client,
-        target: &Target,
+        target: &AppToRemove,
         placement: &Placement,
         request: DataRequest,
     ) -> Result<Self, Failure> {
@@ -136,7 +136,7 @@ impl RemovalPreview {
 /// As `plan --delete`, with the annotation that the deletion will have.
 async fn plan_deletion(
     hub: &Client,
-    target: &Target,
+    target: &AppToRemove,
     request: DataRequest,
 ) -> Result<View, Failure> {
     let key = &target.key;
@@ -200,7 +200,7 @@ fn deleted_text(deleted: &ObjectsByCluster, bindings: &[Binding]) -> String {
     text
 }
 
-fn left_text(target: &Target, left: ObjectsByCluster, clusters: &[MemberCluster]) -> String {
+fn left_text(target: &AppToRemove, left: ObjectsByCluster, clusters: &[MemberCluster]) -> String {
     let rows = left.into_iter().filter_map(|(name, objects)| {
         let cluster = clusters.iter().find(|it| it.name_any() == name);
         let cleanup = cluster.map_or(Cleanup::ThroughApp, Cleanup::on);

@@ -15,7 +15,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::planner::waiting::waiting;
 use windlass_views::table::line;
 
-use super::Target;
+use super::AppToRemove;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -28,7 +28,7 @@ struct Remains {
 
 pub(super) async fn until_gone(
     hub: &Client,
-    target: &Target,
+    target: &AppToRemove,
     timeout: Duration,
 ) -> Result<(), Failure> {
     let (mut reported, mut bindings) = (String::new(), Vec::new());
@@ -71,7 +71,7 @@ pub(super) async fn until_gone(
 
 impl Remains {
     /// A GitOps tool may create the app again at once, so a name proves nothing.
-    async fn read(hub: &Client, target: &Target) -> Result<Self, ApiError> {
+    async fn read(hub: &Client, target: &AppToRemove) -> Result<Self, ApiError> {
         let (mut has_app, mut bindings) = (false, Vec::new());
         if let Some(addon) = &target.addon {
             let live = objects::get(&Api::<Addon>::all(hub.clone()), &addon.name_any()).await?;
@@ -87,7 +87,7 @@ impl Remains {
         Ok(Self { has_app, bindings })
     }
 
-    fn describe(&self, target: &Target) -> String {
+    fn describe(&self, target: &AppToRemove) -> String {
         match target
             .placement
             .as_ref()
