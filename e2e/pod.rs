@@ -242,8 +242,6 @@ fn uninstalling_keeps_the_apps(fleet: &NodeFleet) {
     let finalizers = || {
         fleet.run("kubectl get -A $(kubectl get crd -o name | cut -d/ -f2 | paste -sd,) -o jsonpath='{.items[*].metadata.finalizers}'")
     };
-    // The hub holds this deletion. Its bindings, which own the Works of agents, must outlive the placement.
-    fleet.run("kubectl annotate crp broken windlass.dev/deletion-protection=true; kubectl delete crp broken --wait=false");
     let state = || {
         (
             app(fleet),

@@ -274,7 +274,8 @@ fn a_tenant_deletes_its_data_and_a_refused_deletion_takes_the_request_back(fleet
         ))
     };
     team.write(&[&claim("data"), &claim("old"), &claim("older")]);
-    as_ann("place quiz -f blue.yaml --no-wait").unwrap();
+    as_ann("place quiz -f blue.yaml --set spec.strategy.rollingUpdate.unavailablePeriodSeconds=1")
+        .unwrap();
     is_reported(team, "old", 2);
     team.write(&[&claim("data")]);
     as_ann("place quiz -f blue.yaml --no-wait --prune").unwrap();

@@ -364,6 +364,10 @@ impl Wish {
             ("windlass.dev/class", class),
             ("windlass.dev/depends-on", base),
             (
+                keys::DISPOSABLE_DATA,
+                self.has(Feature::Disposable).then_some("true"),
+            ),
+            (
                 keys::RESTART_ON_CONFIG_CHANGE,
                 self.has(Feature::Restarts).then_some("true"),
             ),

@@ -18,7 +18,6 @@ use windlass_cluster::simulated::{self, Wire};
 use windlass_hub::HubOptions;
 use windlass_hub::installed::StartCheck;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::data::DEFAULT_RETENTION;
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
 
 pub(crate) const HUB: &str = "hub";
@@ -245,7 +244,6 @@ pub(crate) fn options(kubeconfig: &Path) -> HubOptions {
         helm_binary: None,
         leader_election: Some(Timing::default()),
         context: None,
-        data_retention: DEFAULT_RETENTION,
         providers: Default::default(),
         etcd_quota: 2 << 30,
         start_check: StartCheck::Brief,

@@ -13,6 +13,7 @@
 //! | `silence` | an edit of the policy moves nothing because a cluster is silent |
 //! | `rest`, `goal` | at rest, either `Ready` is True or the status tells the truth about why not |
 //! | `departures`, `objects`, `deletions` | nothing is removed unless a user asked for it; `deletions` is for shared objects |
+//! | `data` | no data goes unless a person names it, removals finish, and a cluster's status says what is left |
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `synced` | no sync of a GitOps tool loses data, or brings its marks and its own objects to a cluster |
 //! | `log` | at rest, the log has the latest version and the pause, and nothing twice |
@@ -27,6 +28,7 @@ mod bake;
 mod brake;
 mod charts;
 pub(crate) mod conduct;
+pub(crate) mod data;
 pub(crate) mod deletions;
 mod departures;
 mod gates;
@@ -65,6 +67,7 @@ use windlass_cluster::clock::{self, Instant};
 
 use self::deletions::Deletions;
 use self::deletions::model::Flags;
+pub(crate) use self::departures::PURGE;
 use self::gates::Case;
 pub(crate) use self::gates::tests::BROKEN_HISTORIES;
 use self::health::Trouble;
@@ -112,6 +115,13 @@ struct State {
     synced: Option<Synced>,
     around: Surroundings,
     verdicts: Verdicts,
+}
+
+impl State {
+    fn dependent_of(&self, app: &str) -> Option<&Watched> {
+        let web = self.apps.get(Name::Web.text());
+        web.filter(|it| app != it.wish.name && it.wish.has(Feature::Dependent))
+    }
 }
 
 pub(crate) struct Oracle {
@@ -404,9 +414,7 @@ impl Oracle {
         }
         // The dependency comes first, so its history is complete when the dependent app is judged.
         for app in Vec::from_iter(state.apps.keys().copied()) {
-            let dependent = state.apps.get(Name::Web.text());
-            let dependent =
-                dependent.filter(|it| app != it.wish.name && it.wish.has(Feature::Dependent));
+            let dependent = state.dependent_of(app);
             let needed = dependent.map(Watched::staying).unwrap_or_default();
             let (look, mut verdicts) = (state.around.look(fleet, sight, sent), Verdicts::default());
             let events = state
@@ -459,10 +467,14 @@ impl Oracle {
         let state = &mut *self.state.lock();
         let known = state.verdicts.violations.len();
         let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
-        for (app, watched) in state.apps.iter().filter(|(_, it)| it.wish.is_placed) {
+        for (app, watched) in &state.apps {
             let mut verdicts = Verdicts::default();
-            watched.judge_rest(&look, &mut verdicts);
-            log::judge_rest(fleet, app, &mut verdicts);
+            let needed = state.dependent_of(app).map(|it| it.present(fleet));
+            watched.judge_data(&look, &needed.unwrap_or_default(), &mut verdicts);
+            if watched.wish.is_placed {
+                watched.judge_rest(&look, &mut verdicts);
+                log::judge_rest(fleet, app, &mut verdicts);
+            }
             self.include(&mut state.verdicts, verdicts, app);
         }
         self.note_objects(fleet, &state.verdicts.violations[known..]);

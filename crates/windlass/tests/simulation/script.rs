@@ -172,6 +172,8 @@ pub(crate) enum Feature {
     /// It depends on `db`.
     Dependent,
     Claim,
+    /// Its placement declares its data disposable.
+    Disposable,
     /// It fails over although it has a claim.
     AllowVolumes,
     Envelope,
@@ -233,6 +235,10 @@ pub(crate) enum Step {
 pub(crate) enum Act {
     Place,
     Remove,
+    /// The same, with `delete-data`.
+    RemoveWithData,
+    /// Declares its data disposable, or takes that back.
+    ToggleDisposable,
     Publish {
         quality: Quality,
     },
@@ -302,6 +308,9 @@ pub(crate) enum Act {
         member: usize,
     },
     Evict {
+        member: usize,
+    },
+    EvictWithData {
         member: usize,
     },
     Rebalance {
@@ -392,6 +401,9 @@ pub(crate) enum Incident {
     Pause,
     Resume,
     Leave,
+    /// It leaves, and the hub deletes what it has placed there.
+    Purge,
+    PurgeWithData,
     Join,
     Migrate {
         to: Delivery,
@@ -554,5 +566,5 @@ pub(crate) enum Rearrangement {
     Mislabel,
     OverrideData,
     DeleteOperator,
-    Relapse,
+    DeleteWithData,
 }

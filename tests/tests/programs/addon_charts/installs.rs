@@ -169,22 +169,17 @@ pub(super) fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
         let addon = bed.addon(name, "plain");
         addon.install("1.0.0", &fields);
         addon.delete();
-        assert_eq!(
-            addon.on_members(&format!("deployment {name}"), "{.kind}"),
-            ["", ""],
-            "{name}"
-        );
     }
+    let inline = bed.addon("inline", "plain");
+    assert_eq!(inline.on_members("deployment inline", "{.kind}"), ["", ""]);
+    // A user's placement drops them in a rollout, for which nothing waits.
+    let by_ref = bed.addon("by-ref", "plain");
+    by_ref.members_get("deployment by-ref", "{.kind}", ["", ""]);
 }
 
-pub(super) fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
-    let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
-        "metadata": {"name": "slow"},
-        "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "slow"}],
-                 "strategy": {"rollingUpdate": {"maxUnavailable": 2, "unavailablePeriodSeconds": 0}}}});
-    bed.fleet.apply("hub", &placement.to_string());
+pub(super) fn deletion_waits_for_finalizers(bed: &Bed) {
     let addon = bed.addon("slow", "plain");
-    addon.install("1.0.0", &json!({"placement": {"ref": {"name": "slow"}}}));
+    addon.install("1.0.0", &json!({}));
     let set_finalizers = |member: &str, list: serde_json::Value| {
         let patch = json!({"metadata": {"finalizers": list}});
         let command = format!("patch deployment slow -n slow --type=merge -p {patch}");
@@ -196,7 +191,7 @@ pub(super) fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete addon slow --wait=false");
     for member in MEMBERS {
         eventually("a binding waits for the deletion", || {
-            let bindings = "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=slow";
+            let bindings = "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=addon-slow";
             let path = format!(r#"{{.items[?(@.spec.targetCluster=="{member}")].status}}"#);
             bed.fleet
                 .get("hub", bindings, &path)
@@ -210,7 +205,7 @@ pub(super) fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
     eventually("the Addon is gone", || addon.get("{.kind}").is_empty());
 }
 
-pub(super) fn tools_deletion_does_not_wait_for_a_protected_placement(bed: &Bed) {
+pub(super) fn deletion_does_not_wait_for_a_protected_placement(bed: &Bed) {
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": "guarded", "annotations": {"windlass.dev/deletion-protection": "true"}},
         "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "guarded"}],
@@ -221,10 +216,6 @@ pub(super) fn tools_deletion_does_not_wait_for_a_protected_placement(bed: &Bed) 
     addon.install("1.0.0", &fields);
     let uids = || addon.on_members("deployment guarded", "{.metadata.uid}");
     let before = uids();
-    bed.fleet.kubectl(
-        "hub",
-        "annotate addon guarded a=b --field-manager=kustomize-controller",
-    );
     addon.delete();
     addon.install("1.0.0", &fields);
     assert_eq!(uids(), before);

@@ -93,25 +93,28 @@ impl RemovalPreview {
         let bindings = bindings.context("reading the bindings")?;
         let clusters = objects::visible_clusters(hub).await;
         let mut deleted = data_by_cluster(&view.deletions, Action::Delete);
-        let mut left = data_by_cluster(&view.deletions, Action::Keep);
+        let mut left = expected_left(
+            target,
+            data_by_cluster(&view.deletions, Action::Keep),
+            &clusters,
+        );
         let mut earlier = left_data::reported(&clusters);
         earlier.retain(|it| it.data.placement_key() == *key);
         for one in earlier {
             // A removal reaches only the clusters that have a binding.
-            let is_reached = bindings
-                .iter()
-                .any(|it| it.spec.target_cluster == one.cluster);
-            let list = if deletes_data && is_reached {
-                &mut deleted
+            if deletes_data
+                && bindings
+                    .iter()
+                    .any(|it| it.spec.target_cluster == one.cluster)
+            {
+                let objects = left_data::objects(&one.data);
+                deleted.entry(one.cluster).or_default().extend(objects);
             } else {
-                &mut left
-            };
-            list.entry(one.cluster)
-                .or_default()
-                .extend(left_data::objects(&one.data));
+                left.push(one);
+            }
         }
         text += &deleted_text(&deleted, &bindings);
-        let mut aftermath = left_text(target, left, &clusters);
+        let mut aftermath = left_data::section(&left, suggest::flags());
         if let Some(condition) = left_data::condition(placement).filter(|_| clusters.is_empty()) {
             let fate = if deletes_data {
                 "is deleted where the app runs now"
@@ -200,11 +203,15 @@ fn deleted_text(deleted: &ObjectsByCluster, bindings: &[Binding]) -> String {
     text
 }
 
-fn left_text(target: &AppToRemove, left: ObjectsByCluster, clusters: &[MemberCluster]) -> String {
+fn expected_left(
+    target: &AppToRemove,
+    left: ObjectsByCluster,
+    clusters: &[MemberCluster],
+) -> Vec<LeftOnCluster> {
     let rows = left.into_iter().filter_map(|(name, objects)| {
         let cluster = clusters.iter().find(|it| it.name_any() == name);
         let cleanup = cluster.map_or(Cleanup::ThroughApp, Cleanup::on);
         LeftOnCluster::expected(&target.key, &name, objects, cleanup)
     });
-    left_data::section(&Vec::from_iter(rows), suggest::flags())
+    rows.collect()
 }

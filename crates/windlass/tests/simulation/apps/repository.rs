@@ -7,6 +7,7 @@ use windlass_sim::text;
 
 use super::listed::{label_envelope, listing};
 use super::{API, class_object, definition, rolling};
+use crate::oracle::data::DISPOSABLE_DATA;
 use crate::oracle::synced::{FLUX_NAME, FLUX_NAMESPACE, TRACKING_ID};
 use crate::script::synced::{Files, Habit, SHOP, SyncedApp, Tool};
 use crate::sharing::objects::claim_spec;
@@ -230,6 +231,9 @@ impl Repository {
         if self.app.has(Habit::Protected) {
             placement["metadata"]["annotations"]["windlass.dev/deletion-protection"] =
                 json!("true");
+        }
+        if self.app.has(Habit::Disposable) {
+            placement["metadata"]["annotations"][DISPOSABLE_DATA] = json!("true");
         }
         placement
     }

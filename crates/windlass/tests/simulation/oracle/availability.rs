@@ -72,7 +72,7 @@ pub(super) struct Availability {
     ever_bound: BTreeSet<Cluster>,
     /// Those that have got another one while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
-    /// The clusters to which the app has returned for its retained claim, while they are down and not replaced.
+    /// The clusters to which the app has returned before their removal has ended, while they are down and not replaced.
     awaited: BTreeSet<Cluster>,
     /// The clusters that have had a part in a move since their copy was created, and where their last one began.
     moved: BTreeMap<Cluster, Cluster>,

@@ -15,8 +15,6 @@ use serde_json::Value;
 use tokio::sync::Notify;
 use windlass_cluster::clock::{self, Instant};
 
-use self::data::Placed;
-pub(crate) use self::data::RETENTION;
 use self::finding::{Class, Finding};
 use self::model::{Demands, Flags, Model, Reason, Selected, Spot};
 use super::outages::Outages;
@@ -41,8 +39,9 @@ pub(crate) struct Seen {
     pub object: Arc<Value>,
     created: Instant,
     /// Since when the object is a bound claim, or owns one.
-    bound: Option<Instant>,
-    placed: Placed,
+    pub bound: Option<Instant>,
+    /// Whether its removal has met objects of others that need it.
+    pub is_needed: bool,
     /// Whether one placement has handed it to another.
     is_inherited: bool,
     /// Whether its placement has recorded it, but has not delivered it yet.
@@ -67,12 +66,6 @@ pub(crate) struct State {
     guarded: BTreeMap<Spot, Instant>,
     /// The Databases that got their finalizer while the operator's deletion was under way.
     pub stranded: BTreeSet<Spot>,
-    /// When the hubs were last killed.
-    pub restarted: Option<Instant>,
-    /// Whether a whole retention has passed since the last mistake.
-    pub is_retention_over: bool,
-    /// Whether a flag of the hub has ever excluded claims.
-    has_excluded_claims: bool,
     /// The clusters that a protected placement has deselected, by the app's Namespace. True if it has selected one again.
     reselected: BTreeMap<Spot, bool>,
     pub findings: Vec<Finding>,
@@ -142,10 +135,9 @@ impl State {
     /// Applies a user's change to the model.
     pub(crate) fn edit(&mut self, change: impl FnOnce(&mut Model)) {
         self.note_deliveries();
-        self.note_placed_data();
         change(&mut self.model);
         self.model.refresh();
-        self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
+        self.model.spare_wanted_data();
         self.note_reselections();
         let demands = self.model.demands();
         self.note_situations(&demands);
@@ -238,7 +230,7 @@ impl State {
                 .filter(|seen| seen.object["metadata"]["uid"] == *uid)
             {
                 Some(seen) => {
-                    (seen.created, seen.placed) = (before.created, before.placed);
+                    (seen.created, seen.is_needed) = (before.created, before.is_needed);
                     seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
                     let (old, new) = (owners_of(&before.object), owners_of(&seen.object));
                     seen.is_inherited = before.is_inherited
@@ -251,9 +243,13 @@ impl State {
         }
         self.seen.append(&mut found);
         self.note_finalizers(fleet, member);
+        self.note_needs(member);
         for (spot, before) in gone {
             let sent = cause(&writes, &spot.1).map_or_else(clock::monotonic, |write| write.sent);
             let finding = self.judge(&spot, &before, sent);
+            if before.bound.is_some() && self.model.doomed.remove(&spot) {
+                self.situations.insert(Situation::SharedDataDeleted);
+            }
             if spot.1 == Key::operator() {
                 let guarded = self.guarded.keys().filter(|(of, _)| *of == member);
                 self.stranded.extend(guarded.cloned());
@@ -310,8 +306,10 @@ impl State {
 
     fn judge(&self, spot: &Spot, before: &Seen, sent: Instant) -> Option<Finding> {
         let (member, key) = spot;
-        let (class, why) = if key.is_kept() || key.is_foreign() || key.is_stateful_claim() {
+        let (class, why) = if key.is_kept() || key.is_foreign() {
             self.judge_untouchable(spot, before, sent)?
+        } else if key.is_stateful_claim() {
+            self.judge_data(spot, before, sent)?
         } else if key.is_owned_claim() {
             let (_, database) = self.database_of(member, before)?;
             (Class::ClaimLost, format!("{database} owns it"))
@@ -344,14 +342,13 @@ impl State {
             return None;
         }
         let has_owner = before.object["metadata"]["ownerReferences"].is_array();
-        let (class, why) = match (key.is_kept(), key.is_foreign()) {
+        let (class, why) = match (key.is_kept(), has_owner) {
             (true, _) => (Class::Other, "an annotation keeps it"),
-            (_, true) if has_owner => (
+            (_, true) => (
                 Class::NamespaceTakesOwnedObjects,
                 "it belongs to somebody else",
             ),
-            (_, true) => (Class::Other, "somebody else created it"),
-            _ => (Class::Other, "a StatefulSet created it"),
+            _ => (Class::Other, "somebody else created it"),
         };
         Some((class, why.to_owned()))
     }
@@ -571,7 +568,7 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
                     object,
                     created: now,
                     bound: has_data.then_some(now),
-                    placed: Placed::at_creation(),
+                    is_needed: false,
                 };
                 found.insert((member, key), seen);
             }

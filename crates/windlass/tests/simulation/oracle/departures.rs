@@ -8,6 +8,7 @@
 //! | an eviction | its cluster | it has ended |
 //! | a move has a cause | those with one of its copies | it has ended |
 //! | a rebuild leaves more bindings than the policy asks for | those with a binding | their number is right |
+//! | a purge | its cluster | that has left |
 //! | `windlass orphans delete` | its cluster | the command has ended |
 //!
 //! A reason also lasts while the removal that it has caused is under way. A cordon is none. A cluster that leaves the
@@ -15,6 +16,7 @@
 //! stay.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -30,6 +32,7 @@ use super::view::{self, Bound, condition, items};
 use super::{Scene, Sight};
 use crate::fleet::{Delivery, HUB};
 
+pub(crate) const PURGE: &str = "windlass.dev/purge";
 /// After this time, all objects of a rebuilt hub are back.
 const RESTORING: Duration = Duration::from_mins(1);
 
@@ -76,8 +79,8 @@ pub(super) struct Departures {
     bindings: Vec<Bound>,
 }
 
-/// The clusters with an eviction that has not ended. The hub doesn't repeat one that a backup tool has created again.
-fn evicted(scene: &Scene<'_>) -> Vec<Cluster> {
+/// The app's evictions that have not ended. The hub doesn't repeat one that a backup tool has created again.
+pub(super) fn open_evictions(scene: &Scene<'_>) -> Vec<Arc<Value>> {
     let waits = |it: &Value| {
         let uid = &it["metadata"]["annotations"]["windlass.dev/eviction-uid"];
         it["spec"]["placementName"] == scene.wish.name
@@ -85,11 +88,18 @@ fn evicted(scene: &Scene<'_>) -> Vec<Cluster> {
             && condition(&it["status"], "Valid") != "False"
             && !["True", "False"].contains(&condition(&it["status"], "Executed"))
     };
-    let all = view::of_both_scopes(scene.fleet.server(HUB), "resourceplacementevictions");
-    let waiting = all.iter().filter(|it| waits(it));
-    waiting
-        .filter_map(|it| scene.fleet.member(text(it, "/spec/clusterName")))
-        .collect()
+    let mut all = view::of_both_scopes(scene.fleet.server(HUB), "resourceplacementevictions");
+    all.retain(|it| waits(it));
+    all
+}
+
+fn evicted(scene: &Scene<'_>) -> Vec<Cluster> {
+    let cluster = |it: &Arc<Value>| scene.fleet.member(text(it, "/spec/clusterName"));
+    open_evictions(scene).iter().filter_map(cluster).collect()
+}
+
+pub(super) fn is_purged(cluster: &Value) -> bool {
+    view::is_deleted(cluster) && cluster["metadata"]["annotations"][PURGE] == "true"
 }
 
 /// Whether the hub has chosen the clusters for the placement's current policy.
@@ -198,7 +208,11 @@ impl Departures {
         let mut asked = self.asked_by_policy(scene);
         asked.extend(evicted.iter().map(|it| Departure(it, Reason::Evicted)));
         asked.extend(moving.iter().map(|it| Departure(it, Reason::Moved)));
-        asked.extend(self.purged.map(|it| Departure(it, Reason::Purged)));
+        let purged = scene.wish.members.keys().copied().filter(|it| {
+            let cluster = view::member_cluster(scene.fleet.server(HUB), it);
+            self.purged == Some(it) || cluster.is_some_and(|it| is_purged(&it))
+        });
+        asked.extend(purged.map(|it| Departure(it, Reason::Purged)));
         if scene.sight == Sight::Backup {
             asked.extend(&self.saved);
         }
@@ -363,7 +377,7 @@ impl Departures {
                 format!("it leaves {cluster}, although nobody has asked for that")
             });
             if !has_reason {
-                // One mistake is one violation. Data must still wait.
+                // One mistake is one violation.
                 self.reasons.add(Departure(cluster, Reason::Deselected));
             }
         }

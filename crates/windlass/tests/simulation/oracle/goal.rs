@@ -44,20 +44,17 @@ pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.
 fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
-    let (wish, unbound) = (
-        scene.wish,
-        view::being_unbound(scene.fleet, scene.wish.name),
-    );
+    let wish = scene.wish;
     let mut clusters = wish.members.keys().filter(|it| scene.binding(it).is_none());
     clusters.find_map(|cluster| {
         let may_stay = |part| memory.objects.may_stay(&memory.departures, cluster, part);
         let has = |part| memory.objects.seen.contains_key(&(*cluster, part));
-        // A claim waits for its retention, and a Namespace for what is in it.
-        let is_retained = has(Part::Claim) && unbound.contains(cluster);
-        let holds_more = is_retained
-            || [Part::Workload, Part::Config, Part::Claim]
-                .into_iter()
-                .any(has)
+        // Data stays, and so does a Namespace for what is in it.
+        let claim = memory.objects.seen.get(&(*cluster, Part::Claim));
+        let is_data = claim.is_some_and(|it| it.bound.is_some());
+        let holds_more = [Part::Workload, Part::Config, Part::Claim]
+            .into_iter()
+            .any(has)
             || view::object(
                 scene.fleet.server(cluster),
                 "configmaps",
@@ -70,7 +67,7 @@ fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
             (Part::Workload, false),
             (Part::Config, false),
             (Part::Packed, false),
-            (Part::Claim, is_retained),
+            (Part::Claim, is_data),
             (Part::Namespace, holds_more),
         ];
         let (part, _) = parts

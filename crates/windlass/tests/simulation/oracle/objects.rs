@@ -5,11 +5,9 @@
 //! | with its app | the app has [a reason](super::departures) to leave that cluster, and its binding is being deleted |
 //! | alone | users have deleted it on the hub, and the cluster's binding has a version without it |
 //!
-//! A bound claim goes with its app only after an eviction, a purge or the deletion of the placement, or else a day after
-//! the policy has given its cluster up. A paused cluster keeps the claim beyond that day.
+//! In both cases, a bound claim goes only if a person has [named it](super::data).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -17,9 +15,8 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::conduct::WORKS;
-use super::deletions::RETENTION;
+use super::data::NamedData;
 use super::departures::{Departures, Reason, may_have_data};
-use super::health::Trouble;
 use super::history::{Cluster, Event, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, Offers};
@@ -30,8 +27,6 @@ use crate::script::Feature;
 
 /// The name of somebody else's objects.
 pub(crate) const STRANGER: &str = "stranger";
-/// The wall clock may go back by this much before a retention begins.
-const JUMP: Duration = Duration::from_mins(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
@@ -52,7 +47,7 @@ impl Part {
         Self::Namespace,
     ];
 
-    fn find(self, scene: &Scene<'_>, cluster: &str) -> Option<std::sync::Arc<Value>> {
+    pub(super) fn find(self, scene: &Scene<'_>, cluster: &str) -> Option<std::sync::Arc<Value>> {
         let (server, app) = (scene.fleet.server(cluster), scene.wish.name);
         let (resource, name) = match self {
             Self::Workload => ("deployments.apps", "app"),
@@ -81,20 +76,18 @@ impl Part {
 
 #[derive(Clone, Debug)]
 pub(super) struct Seen {
-    uid: String,
+    pub uid: String,
     pub image: u64,
-    is_owned: bool,
+    pub is_owned: bool,
     /// Whether the hub has forgotten it at some time, or it was there before its placement.
-    is_released: bool,
+    pub is_released: bool,
     /// Whether it may have what its placement has no record of ([`lacks_record`]).
     is_unrecorded: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
     is_accepted: bool,
-    /// Whether users have deleted it on the hub while the cluster had it.
-    is_dropped: bool,
     created: Instant,
     /// Since when it is a bound claim.
-    bound: Option<Instant>,
+    pub bound: Option<Instant>,
 }
 
 /// Somebody else's object.
@@ -109,8 +102,6 @@ pub(super) struct Objects {
     /// What users have deleted on the hub, or had not created yet when they placed the app.
     lacking: BTreeSet<Part>,
     authored: Content,
-    /// By the wall clock, when the policy has given up each cluster with a claim.
-    unwanted: BTreeMap<Cluster, Timestamp>,
     strangers: BTreeMap<Cluster, Stranger>,
 }
 
@@ -194,7 +185,7 @@ impl Objects {
         });
     }
 
-    fn note_wishes(&mut self, scene: &Scene<'_>, asked: &Departures) {
+    fn note_wishes(&mut self, scene: &Scene<'_>) {
         let content = scene.authored.content;
         let before = std::mem::replace(&mut self.authored, content);
         for part in Part::ALL.into_iter().filter(|_| scene.sight == Sight::User) {
@@ -203,14 +194,6 @@ impl Objects {
             self.lacking
                 .extend((counts && part.within(&content).is_none()).then_some(part));
         }
-        for cluster in scene.wish.members.keys() {
-            let binding = scene.binding(cluster).filter(|it| it.is_selected());
-            if binding.is_some_and(Bound::is_available) && !scene.is_silent(cluster) {
-                self.unwanted.remove(cluster);
-            } else if binding.is_none() && asked.reason(cluster, scene.sent).is_some() {
-                self.unwanted.entry(cluster).or_insert_with(clock::now);
-            }
-        }
     }
 
     /// Returns the workloads that have gone back to an earlier image. The history tells whether they may.
@@ -218,14 +201,17 @@ impl Objects {
         &mut self,
         scene: &Scene<'_>,
         asked: &Departures,
+        named: &NamedData,
         offers: &Offers,
         verdicts: &mut Verdicts,
     ) -> Vec<Event> {
-        self.note_wishes(scene, asked);
+        self.note_wishes(scene);
         let (found, mut events) = (self.on_clusters(scene, asked), Vec::new());
         for (place @ (cluster, part), old) in &self.seen {
             let offers = offers.of(cluster).iter().map(|it| part.within(it));
             let is_offered = |image| offers.clone().any(|it| it == image);
+            let holds_data = matches!(part, Part::Claim | Part::Namespace)
+                && self.data_since(scene, cluster).is_some();
             let what = match found.get(place) {
                 _ if scene.sight == Sight::Edit(cluster) => continue,
                 Some(new) if new.uid == old.uid && new.image >= old.image => continue,
@@ -238,14 +224,21 @@ impl Objects {
                 Some(new) if new.uid == old.uid => {
                     format!("goes back from {} to {}", old.image, new.image)
                 }
-                _ if self.lacking.contains(part)
-                    && is_offered(None)
-                    && (old.is_dropped || old.bound.is_none()) =>
-                {
+                _ if holds_data && !named.may_go(scene, cluster) => "is deleted unnamed".to_owned(),
+                _ if self.lacking.contains(part) && is_offered(None) => {
                     verdicts.count(Situation::ObjectPruned, true);
                     continue;
                 }
-                _ if self.may_go(scene, asked, cluster, *part, verdicts) => continue,
+                _ if asked.removal(scene, cluster).is_some() => {
+                    let situation = match asked.removal(scene, cluster) {
+                        Some(Reason::Removed) => Situation::DataRemoved,
+                        Some(Reason::Purged) => Situation::DataPurged,
+                        Some(Reason::Evicted) => Situation::DataEvicted,
+                        _ => Situation::DataDisposedOf,
+                    };
+                    verdicts.count(situation, holds_data);
+                    continue;
+                }
                 Some(_) => "is made anew".to_owned(),
                 None => "is deleted".to_owned(),
             };
@@ -262,29 +255,6 @@ impl Objects {
         self.seen = found;
         self.judge_strangers(scene, verdicts);
         events
-    }
-
-    fn may_go(
-        &self,
-        scene: &Scene<'_>,
-        asked: &Departures,
-        cluster: Cluster,
-        part: Part,
-        verdicts: &mut Verdicts,
-    ) -> bool {
-        let holds_data = matches!(part, Part::Claim | Part::Namespace)
-            && self.data_since(scene, cluster).is_some();
-        match asked.removal(scene, cluster) {
-            Some(Reason::Moved) | None if holds_data => false,
-            Some(Reason::Deselected | Reason::Surplus) if holds_data => {
-                verdicts.count(Situation::RetentionEnded, true);
-                let since = self.unwanted.get(cluster);
-                let known = scene.health.last_heard(cluster, scene.sent) - RACE;
-                since.is_some_and(|it| *it + RETENTION - JUMP <= clock::now())
-                    && !scene.health.has_lasted(cluster, Trouble::Pause, known)
-            }
-            reason => reason.is_some(),
-        }
     }
 
     /// The hub may have found a Namespace empty just before somebody wrote to it. KubeFleet's agent doesn't look.
@@ -333,8 +303,6 @@ impl Objects {
                     image: image_of(&object),
                     is_owned,
                     is_accepted: old.is_some_and(|it| it.is_accepted),
-                    is_dropped: old.is_some_and(|it| it.is_dropped)
-                        || self.lacking.contains(&part) && part.within(&self.authored).is_none(),
                     created: old.map_or_else(clock::monotonic, |it| it.created),
                     is_released: is_forgotten || old.map_or(!is_owned, |it| it.is_released),
                     is_unrecorded: lacks_record(scene, cluster, &object, part)
@@ -347,43 +315,6 @@ impl Objects {
             }
         }
         found
-    }
-
-    /// At rest, the status names a claim that only its retention keeps, and that ends.
-    pub(super) fn judge_retention(
-        &self,
-        scene: &Scene<'_>,
-        placement: &Value,
-        verdicts: &mut Verdicts,
-    ) {
-        let is_named = items(&placement["status"]["conditions"])
-            .any(|it| text(it, "/type").ends_with("DataRetained") && it["status"] == "True");
-        for cluster in view::being_unbound(scene.fleet, scene.wish.name) {
-            let claim = Part::Claim.find(scene, cluster).unwrap_or_default();
-            let since = claim["metadata"]["annotations"]["windlass.dev/retained-since"].as_str();
-            let Some(since) = since.and_then(|it| it.parse::<Timestamp>().ok()) else {
-                continue;
-            };
-            if scene.is_silent(cluster)
-                || scene.health.has(cluster, Trouble::Lost)
-                || scene.binding(cluster).is_some()
-            {
-                continue;
-            }
-            let is_over = since + RETENTION + Duration::from_secs(30) < clock::now()
-                && !scene.health.has(cluster, Trouble::Pause);
-            verdicts.require_in(
-                Some(Situation::DataRetained),
-                Rule::WrongRetention,
-                is_named && !is_over,
-                || {
-                    let conditions = &placement["status"]["conditions"];
-                    format!(
-                        "{cluster} retains a claim since {since}, and the status says {conditions}"
-                    )
-                },
-            );
-        }
     }
 }
 

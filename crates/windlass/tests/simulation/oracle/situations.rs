@@ -79,17 +79,13 @@ pub(super) fn count_former_objects(scene: &Scene<'_>, verdicts: &mut Verdicts) {
             view::object(server, resource, name, "app")
                 .is_some_and(|it| it["metadata"]["annotations"][key].is_string())
         };
-        let is_retained = has_mark("persistentvolumeclaims", "windlass.dev/retained-since");
-        verdicts.count(
-            Situation::RetainedAfterRestore,
-            is_retained && scene.hub.restored.is_some(),
-        );
         let Some(binding) = scene.binding(cluster) else {
             continue;
         };
         verdicts.count(
             Situation::ClaimOfUnusedBinding,
-            is_retained && binding.annotation("stopped-removal").is_some(),
+            binding.snapshot().is_empty()
+                && has_mark("persistentvolumeclaims", "windlass.dev/released"),
         );
         verdicts.count(
             Situation::LeftoverOfReleasedCopy,

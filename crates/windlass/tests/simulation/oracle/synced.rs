@@ -4,19 +4,18 @@
 //! |---|---|
 //! | an object with a keep mark | never |
 //! | any other | when a person deletes the orphans there |
-//! | a bound claim | a day after the tool has pruned it, if there is a placement |
-//! | the workload of a protected placement | for no other cause |
+//! | the workload or the bound claim of a protected placement | for no other cause |
+//! | another bound claim | like the rest, but only if the app is disposable |
 //! | the rest | if the tool has pruned it, or the last placement |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::{Server, text};
 
-use super::deletions::RETENTION;
+use super::data::{is_left, reported_claims};
 use super::history::{Cluster, RACE};
 use super::ready::NOTICED;
 use super::verdicts::{Rule, Situation, Verdicts};
@@ -119,9 +118,6 @@ fn uid_of(object: &Value) -> String {
 struct Absence {
     began: Instant,
     last_seen: Instant,
-    /// By the wall clock, when the tool has pruned the piece itself.
-    pruned: Option<Timestamp>,
-    is_expired: bool,
     is_purged: bool,
 }
 
@@ -202,14 +198,9 @@ impl Synced {
                 let it = spot.absence.get_or_insert(Absence {
                     began: now,
                     last_seen: now,
-                    pruned: None,
-                    is_expired: false,
                     is_purged: false,
                 });
                 it.last_seen = now;
-                it.pruned = it.pruned.or(is_pruned.then(clock::now));
-                it.is_expired |=
-                    is_placed && it.pruned.is_some_and(|at| at + RETENTION <= clock::now());
             } else if is_ready
                 && look.health.is_heard(cluster, now)
                 && let Some(ended) = spot.absence.take_if(|it| it.last_seen + NOTICED < now)
@@ -232,6 +223,7 @@ impl Synced {
         piece: Piece,
         verdicts: &mut Verdicts,
     ) {
+        let is_disposable = self.is_disposable();
         let spot = self.spots.entry((cluster, piece)).or_default();
         let found = piece.on(look.fleet.server(cluster));
         let lost = spot
@@ -259,11 +251,11 @@ impl Synced {
             _ if absence.is_some_and(|it| it.is_purged) => {
                 return verdicts.count(Situation::LeftDataDeleted, holds_data);
             }
-            Piece::Claim if holds_data => (Rule::DataLost, absence.is_some_and(|it| it.is_expired)),
+            Piece::Claim if holds_data => (Rule::DataLost, is_disposable && absence.is_some()),
             Piece::Workload if self.app.has(Habit::Protected) => (Rule::ObjectLost, false),
             _ => (Rule::ObjectLost, absence.is_some()),
         };
-        verdicts.count(Situation::PrunedClaimExpired, holds_data && may_go);
+        verdicts.count(Situation::PrunedClaimDisposedOf, holds_data && may_go);
         verdicts.require(rule, may_go, || {
             format!("its {piece:?} on {cluster} is deleted")
         });
@@ -363,7 +355,12 @@ impl Synced {
         if all.is_empty() && !of_shop(hub, "resourcebindings").is_empty() {
             return Some("a binding is still there".to_owned());
         }
-        self.spots.keys().find_map(|(cluster, piece)| {
+        let misreported = fleet.members().into_iter().find(|cluster| {
+            let claim = Piece::Claim.on(fleet.server(cluster));
+            claim.is_some_and(|it| is_left(fleet, cluster, &it))
+                != reported_claims(fleet, cluster).contains(&format!("{SHOP}/app"))
+        });
+        let wrong = self.spots.keys().find_map(|(cluster, piece)| {
             let wanted = piece.authored(hub).filter(|_| !all.is_empty());
             let why = match (piece.on(fleet.server(cluster)), wanted) {
                 (None, Some(_)) => "is missing",
@@ -383,11 +380,18 @@ impl Synced {
                 _ => return None,
             };
             Some(format!("its {piece:?} on {cluster} {why}"))
-        })
+        });
+        wrong.or(misreported.map(|it| format!("the status of {it} is wrong about its left claim")))
+    }
+
+    /// Protection wins.
+    fn is_disposable(&self) -> bool {
+        self.app.has(Habit::Disposable) && !self.app.has(Habit::Protected)
     }
 
     fn may_stay(&self, piece: Piece, object: &Value) -> bool {
-        matches!(piece, Piece::Claim | Piece::Kept)
+        piece == Piece::Kept
+            || piece == Piece::Claim && !self.is_disposable()
             || self.app.has(Habit::Protected)
             || self.adopted.contains(&uid_of(object))
     }

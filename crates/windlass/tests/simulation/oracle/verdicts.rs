@@ -27,8 +27,8 @@ rules! {
     // Going back undoes the change.
     RollbackGoesForward FixWaits
     // Nothing is removed unless a user has asked for it.
-    UnaskedRemoval ObjectLost DataLost DataAbandoned WrongRetention Downgraded StrangerTouched SharedObjectLost
-    AgentMisbehaves DependencyRemoved
+    UnaskedRemoval ObjectLost DataLost DataAbandoned Downgraded StrangerTouched SharedObjectLost
+    AgentMisbehaves DependencyRemoved NamedDataStays RemovalHangs WrongLeftData
     // No sync of a GitOps tool loses data.
     SyncHangs KeepMarkIgnored TrackingMarkPlaced ToolObjectPlaced
     // No step of the hub lowers what is available below what the user asked for.
@@ -87,19 +87,20 @@ situations! {
         MoveHoldsLastCluster RevertDuringMove ReplacedClusterDismissed ReplacementReplaced DeselectedReplicasWait
         RecoveredDuringRun
         // Removals.
-        DeselectedCopyRemoved EditedDuringCordon ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
+        DeselectedCopyRemoved EditedDuringCordon ClusterLeft PartlyRemoved ObjectPruned
+        DataLeft DataDisposedOf DataRemoved DataEvicted DataPurged RemovedBesideOfflineCluster SharedDataDeleted
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
         UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained
         // Syncs of a GitOps tool.
-        ClaimTakenBack WorkloadTakenBack KeepMarkHeld PrunedClaimExpired LeftDataDeleted PrunedWhenReady
+        ClaimTakenBack WorkloadTakenBack KeepMarkHeld PrunedClaimDisposedOf LeftDataDeleted PrunedWhenReady
         CommitInSeveralRequests ToolObjectInNamespace TakenFromMembersTool RenamedWithKubeFleet RenamedWithoutTrackingId
         // Restores.
         NameTaken NameTakenDuringRun
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
-        RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion AcceptedBesideOpenRuns;
+        LeftAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion AcceptedBesideOpenRuns;
 }
 
 impl Situation {

@@ -8,6 +8,7 @@ use super::authored::Authored;
 use super::availability::Availability;
 use super::bake::Bake;
 use super::charts::{self, Hooks};
+use super::data::NamedData;
 use super::departures::Departures;
 use super::history::{self, Assigner, Cluster, Entry, Event, Past, Phase, RACE};
 use super::moves::Moves;
@@ -59,6 +60,7 @@ pub(super) struct Memory {
     recorder: Recorder,
     saved: Saved,
     pub departures: Departures,
+    data: NamedData,
     pub moves: Moves,
     offers: Offers,
     pub objects: Objects,
@@ -133,6 +135,12 @@ impl Watched {
             .collect()
     }
 
+    /// The clusters with a binding, also one that is being deleted.
+    pub(super) fn present(&self, fleet: &Fleet) -> Vec<Cluster> {
+        let all = view::all_bindings(fleet, self.wish.name);
+        all.map(|it| it.cluster).collect()
+    }
+
     /// Applies the rules that need no history, and returns the new events. `needed` are the clusters on which another
     /// app needs this one.
     pub(super) fn look(
@@ -165,7 +173,7 @@ impl Watched {
         it.moves.watch(scene, &it.departures);
         events.extend(
             it.objects
-                .judge(scene, &it.departures, &it.offers, verdicts),
+                .judge(scene, &it.departures, &it.data, &it.offers, verdicts),
         );
         it.hooks.judge(scene, &before, &it.offers, verdicts);
         it.bake.judge(scene, verdicts);
@@ -201,6 +209,7 @@ impl Watched {
         self.found.bindings = view::bindings(look.fleet, self.wish.name);
         let (scene, it) = (&self.found.scene(look, &self.wish), &mut self.memory);
         let events = it.departures.look(scene, &it.moves.parties());
+        it.data.look(scene, &it.departures, &it.objects);
         it.moves.judge(scene, &it.departures, verdicts);
         for binding in it.departures.judge(scene, verdicts) {
             it.objects
@@ -230,9 +239,15 @@ impl Watched {
         if let Some(placement) = view::placement(look.fleet.server(HUB), self.wish.name) {
             it.statuses
                 .are_exact(scene, &placement, &it.objects, verdicts);
-            it.objects.judge_retention(scene, &placement, verdicts);
             rest::judge(scene, &placement, Past(&self.history), it, verdicts);
         }
+    }
+
+    /// As [`Self::judge_rest`], also for an app without a placement.
+    pub(super) fn judge_data(&self, look: &Look<'_>, needed: &[Cluster], verdicts: &mut Verdicts) {
+        let (scene, it) = (&self.found.scene(look, &self.wish), &self.memory);
+        it.data
+            .judge_rest(scene, &it.departures, &it.objects, needed, verdicts);
     }
 
     pub(super) fn lack(&self, look: &Look<'_>) -> Option<String> {
@@ -249,6 +264,7 @@ impl Watched {
             end: self.history.len(),
         };
         it.departures.back_up(clock::monotonic());
+        it.data.back_up();
     }
 
     /// Notes that the hub's API server has just been replaced.
@@ -260,6 +276,7 @@ impl Watched {
             .hub_is(replaced, bindings, &self.found.copies);
         if replaced == Replaced::Rebuilt {
             it.departures.back_up(clock::monotonic());
+            it.data.back_up();
         } else {
             it.offers.restore(fleet, &it.saved.offers);
             self.rewind();

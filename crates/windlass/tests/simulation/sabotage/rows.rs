@@ -137,10 +137,14 @@ fn gates() -> Vec<Row> {
 fn removals() -> Vec<Row> {
     use Rule::{
         AgentMisbehaves, DataAbandoned, DataLost, DependencyRemoved, Downgraded, ObjectLost, SharedObjectLost,
-        StrangerTouched, UnaskedRemoval, WrongRetention,
+        NamedDataStays, RemovalHangs, StrangerTouched, UnaskedRemoval, WrongLeftData,
     };
     let exclude = || Steps("web exclude member=2, fleet rest");
     let fail_over = || Steps("member-1 fail how=down seconds=900, fleet wait seconds=150");
+    let keep = || marks(&json!({ "windlass.dev/keep": "true" }));
+    let hold = || json!({ "metadata": { "finalizers": ["example.com/hold"] } });
+    let status = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/member-2/status";
+    let left = json!({ "placement": "web", "count": 1, "objects": ["PersistentVolumeClaim web/app"] });
     let shared = "/apis/apps/v1/namespaces/app-1/deployments/web";
     vec![
         row(UnaskedRemoval, 1, "", [Stop, Unbind(1)]),
@@ -151,11 +155,19 @@ fn removals() -> Vec<Row> {
         row(ObjectLost, 1, "", [Steps("member-2 leave"), Delete(2, WORKLOAD)]),
         row(ObjectLost, 1, "", [Stop, Steps("web delete-binding member=2"), Delete(2, WORKLOAD)]),
         row(ObjectLost, 1, "pick=1 on-return=Return", [fail_over(), Stop, Delete(2, CONFIG)]),
-        row(DataLost, 1, "claim", [exclude(), Steps("fleet pass hours=23, fleet rest"), Delete(2, CLAIM)]),
+        row(DataLost, 1, "claim", [exclude(), Delete(2, CLAIM)]),
+        row(DataLost, 1, "claim", [Stop, Steps("web remove"), Unbind(2), Delete(2, CLAIM)]),
+        // A request counts only for its own cluster, and only for its own removal.
+        row(DataLost, 1, "claim", [Stop, Steps("web evict member=1, web evict-with-data member=2"), Unbind(1), Delete(1, CLAIM)]),
+        row(DataLost, 1, "claim", [Steps("web evict-with-data member=2, fleet rest"), exclude(), Delete(2, CLAIM)]),
         row(DataLost, 1, "claim", [Steps("member-2 leave"), Delete(2, CLAIM)]),
         row(DataAbandoned, 1, "claim allow-volumes pick=1 on-return=Return", [fail_over(), Stop, Unbind(2)]),
-        row(WrongRetention, 1, "claim", [exclude(), Stop, Steps("fleet pass hours=25, fleet rest")]),
-        row(WrongRetention, 1, "claim", [exclude(), Stop, Condition("DataRetained", json!({ "status": "False" })), Steps("fleet rest")]),
+        row(NamedDataStays, 1, "claim disposable", [Patch(2, CLAIM, keep()), exclude()]),
+        row(NamedDataStays, 1, "claim", [Patch(2, CLAIM, keep()), Steps("web remove-with-data, fleet rest")]),
+        row(RemovalHangs, 1, "", [Binding(2, hold()), exclude()]),
+        row(RemovalHangs, 1, "", [Placement(hold()), Steps("web remove, fleet rest")]),
+        row(WrongLeftData, 1, "claim", [exclude(), Stop, OnHub(status, json!({ "status": { "leftData": null } })), Steps("fleet rest")]),
+        row(WrongLeftData, 1, "claim", [Stop, OnHub(status, json!({ "status": { "leftData": [left] } })), Steps("fleet rest")]),
         // A restored hub goes back, although an earlier revert has ended.
         row(Downgraded, 1, "", [
             Steps("web publish quality=good, fleet rest, web revert, fleet rest, fleet back-up, web publish quality=good, fleet rest"),
@@ -178,9 +190,8 @@ fn syncs() -> Vec<Row> {
     let secret = json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "git-auth", "namespace": "shop" } });
     vec![
         shop(SyncHangs, "", vec![Stop, Steps("shop rename prune=first")]),
-        // Without a placement, data has no deadline.
-        shop(DataLost, "", vec![Steps("shop prune what=all, fleet rest, fleet pass hours=25, fleet rest"), lose_claim()]),
-        shop(DataLost, "", vec![Steps("shop prune what=claim, fleet rest, fleet pass hours=23, fleet rest"), lose_claim()]),
+        shop(DataLost, "", vec![Steps("shop prune what=claim, fleet rest"), lose_claim()]),
+        shop(DataLost, "disposable protected", vec![prune(), lose_claim()]),
         shop(ObjectLost, "protected", vec![prune(), Delete(1, workload)]),
         shop(ObjectLost, "", vec![Steps("shop rename prune=last"), Delete(1, workload)]),
         shop(KeepMarkIgnored, "kept", vec![prune(), Delete(1, "/api/v1/namespaces/shop/configmaps/kept")]),
@@ -215,9 +226,9 @@ fn availability() -> Vec<Row> {
             OnHub("/apis/placement.kubernetes-fleet.io/v1beta1/clusterresourceplacementdisruptionbudgets/web", json!({ "spec": { "maxUnavailable": 2 } })),
             Steps("member-1 cordon, member-2 cordon, fleet wait seconds=9, web evict member=1, web evict member=2, fleet wait seconds=20"),
         ]),
-        // The only copy that serves goes, while the app waits for the cluster with its retained claim.
+        // The only copy that serves goes, while the app waits for the cluster with its claim.
         row(CopiesDrop, 1, "claim pick=1", [
-            Steps("web exclude member=1, fleet rest, member-1 fail how=down seconds=900, fleet wait seconds=140"),
+            Steps("member-1 fail how=down seconds=900, fleet wait seconds=140, web exclude member=1, fleet wait seconds=60"),
             Steps("web exclude member=0, fleet wait seconds=20"), Stop, Unbind(2),
         ]),
         row(Rule::LastCopyRemoved, 1, "fixed pick=1", [Steps("fleet wait seconds=9"), Stop, Steps("web exclude member=1"), Unbind(1)]),

@@ -8,6 +8,7 @@ mod syncs;
 
 use windlass_cluster::simulated::Random;
 
+use super::synced::Habit;
 use super::{
     Act, App, Feature, Happening, Member, Name, OnExceeded, OnReturn, Quality, Script, Setting,
     Step, Trait, text,
@@ -100,6 +101,9 @@ pub(crate) fn script(seed: u64, focus: Focus) -> Script {
         web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
         web.with
             .extend((seed % 16 == 12).then_some(Feature::Folder));
+    }
+    if let Some(synced) = draw.script.synced.as_mut().filter(|_| seed % 4 == 2) {
+        synced.with.insert(Habit::Disposable);
     }
     if seed % 16 == 6 {
         add_restarts(&mut draw.script);

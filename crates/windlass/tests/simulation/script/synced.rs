@@ -39,6 +39,8 @@ pub(crate) enum Habit {
     /// A ResourcePlacement.
     Namespaced,
     Protected,
+    /// The placement declares its data disposable.
+    Disposable,
     AutoRuns,
     /// A ConfigMap has the tool's keep mark.
     Kept,

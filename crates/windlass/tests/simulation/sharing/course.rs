@@ -108,7 +108,6 @@ impl Sharing {
     }
 
     pub(crate) fn kill_hubs(&self) {
-        self.oracle.state().restarted = Some(clock::monotonic());
         self.hubs.kill();
     }
 
@@ -148,7 +147,7 @@ impl Sharing {
             It::Mislabel => self.mislabel().await,
             It::OverrideData => self.override_data().await,
             It::DeleteOperator => self.delete_operator().await,
-            It::Relapse => self.relapse().await,
+            It::DeleteWithData => self.delete_any_with_data(),
         }
     }
 

@@ -1,39 +1,17 @@
-//! The part of the ending that concerns data: the operator that it needs, and the end of its retention.
+//! The part of the ending that concerns data: the operator that it needs, what may stay, and what a status says of it.
 
-use std::time::Duration;
-
-use jiff::Timestamp;
 use serde_json::json;
-use windlass_cluster::clock;
 
 use super::course::Sharing;
 use super::objects::{Key, Kind, OPERATOR, is_terminating, owners_of};
 use super::placements::{Policy, Protection, Scope, Spec};
 use crate::fleet::ask;
+use crate::oracle::data::reported_claims;
+use crate::oracle::deletions::State;
 use crate::oracle::deletions::finding::{Class, Finding};
 use crate::oracle::deletions::model::{Model, Reason, Selected, Spot};
-use crate::oracle::deletions::{RETENTION, State};
-
-const RETAINED_SINCE: &str = "windlass.dev/retained-since";
-/// Hubs and agents restart this long before the last deadline, so that only a timer can make them meet it.
-const LEAD: Duration = Duration::from_secs(45);
 
 impl Sharing {
-    /// Lets every retention end. The annotations on the clusters can only shorten the time that this skips.
-    pub(crate) fn end_retention(&self) {
-        let mut state = self.oracle.state();
-        let starts = state.seen.values().filter_map(|seen| {
-            let since = seen.object["metadata"]["annotations"][RETAINED_SINCE].as_str()?;
-            since.parse::<Timestamp>().ok()
-        });
-        let passed = starts.max().map_or(Duration::ZERO, |last| {
-            LEAD + Duration::try_from(clock::now().duration_since(last)).unwrap_or_default()
-        });
-        state.is_retention_over = true;
-        drop(state);
-        self.skip(RETENTION.saturating_sub(passed));
-    }
-
     /// Replaces the operator's placements if a placement needs the operator on a cluster that they don't select.
     pub(crate) fn provide_operator(&mut self) {
         let needed = |model: &Model, member: &str| {
@@ -96,29 +74,51 @@ impl Sharing {
             })
         })
     }
+
+    /// Finds named data that is still there, or a claim about which its cluster's status is wrong.
+    pub(super) fn wrong_data(&self, state: &State, app: &str) -> Option<Finding> {
+        let mut doomed = state.model.doomed.iter();
+        if let Some((member, key)) =
+            doomed.find(|it| it.1.app == app && state.seen.contains_key(it))
+        {
+            let text = format!("{key} is still on {member}, although a user has named it");
+            return Some(Finding::new(Class::NamedDataStays, text));
+        }
+        self.fleet.members().into_iter().find_map(|member| {
+            let reported = reported_claims(&self.fleet, member);
+            let names = reported
+                .iter()
+                .filter_map(|it| it.strip_prefix(app)?.strip_prefix('/'));
+            let reported = Vec::from_iter(names.map(|it| Key::new(app, Kind::Claim, it)));
+            let is_left = |key: &Key| {
+                let holder = state.seen.get(&(member, key.holder()));
+                state
+                    .seen
+                    .get(&(member, key.clone()))
+                    .is_some_and(|it| it.bound.is_some())
+                    && holder.is_none_or(|it| owners_of(&it.object).is_empty())
+            };
+            // The status may name the claims of others in a Namespace that is left.
+            let is_missing = |key: &&Key| {
+                (key.app == app && key.kind == Kind::Claim && !key.is_foreign())
+                    && !state.model.was_orphaned(member, &key.holder())
+                    && is_left(key)
+                    && !reported.contains(key)
+            };
+            let keys = state.seen.keys().filter(|it| it.0 == member);
+            let missing = keys.map(|it| &it.1).find(is_missing);
+            let key = missing.or(reported.iter().find(|it| !is_left(it)))?;
+            let text = format!("the status of {member} is wrong about {key}: {reported:?}");
+            Some(Finding::new(Class::WrongLeftData, text))
+        })
+    }
 }
 
-/// Whether an object that nobody wants may stay for the sake of data.
+/// Whether an object that nobody wants may stay for the sake of data, or of the objects of others.
 pub(super) fn stays_for_data(state: &State, spot: &Spot) -> bool {
-    let (member, key) = spot;
+    let ((member, key), seen) = (spot, &state.seen[spot]);
     let is_database = |(of, key): &Spot| of == member && key.kind == Kind::Database;
     let is_operator = [Key::operator(), Key::definition()].contains(key);
     // Each Database needs its own reason to stay.
-    is_operator && state.seen.keys().any(is_database)
-        || key.is_owned_claim() && state.database_of(member, &state.seen[spot]).is_some()
-        || state.may_be_retained(spot)
-}
-
-/// Whether a placement has a Namespace or CRD with retained data of another placement in it.
-pub(super) fn waits_for_retention(state: &State, name: &str) -> bool {
-    let owns = |spot: &Spot| {
-        let seen = state.seen.get(spot);
-        seen.is_some_and(|seen| owners_of(&seen.object).contains(&name))
-    };
-    state.seen.keys().any(|spot| {
-        let (member, key) = spot;
-        let holds = owns(&(*member, Key::namespace(&key.app)))
-            || key.kind == Kind::Database && owns(&(*member, Key::definition()));
-        holds && !owns(spot) && state.may_be_retained(spot)
-    })
+    is_operator && state.seen.keys().any(is_database) || seen.bound.is_some() || seen.is_needed
 }

@@ -1,5 +1,5 @@
 //! Checks the end state after the faults stop. Users first correct the mistakes that the hub can't resolve. They
-//! leave some others, so that retentions end.
+//! leave some others, so that data is left.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use windlass_cluster::clock;
 use windlass_sim::text;
 
 use super::course::Sharing;
-use super::expiry::{stays_for_data, waits_for_retention};
+use super::data::stays_for_data;
 use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, owners_of, version_of};
 use super::placements::{Effect, Policy, Protection, Scope, Spec};
 use crate::expected::is_expected;
@@ -16,7 +16,7 @@ use crate::fleet::HUB;
 use crate::net::once_in;
 use crate::oracle::deletions::State;
 use crate::oracle::deletions::finding::{Class, Finding};
-use crate::oracle::deletions::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
+use crate::oracle::deletions::model::{Flags, Model, Placement, Reason, Selected, Spot};
 use crate::oracle::view::{self, condition};
 
 /// How long the hub may take to converge after the faults stop.
@@ -33,21 +33,14 @@ impl Sharing {
         if self.resolve_conflicts() {
             self.settle().await?;
         }
-        let ends_all = once_in(&mut self.random, 2);
-        let retains = |state: &State| state.seen.keys().any(|spot| state.may_be_retained(spot));
-        // Some users delete placements that still retain data. Without such data, nothing has a deadline.
-        let waits = match retains(&self.oracle.state()) {
-            true => !ends_all || once_in(&mut self.random, 2),
-            false => once_in(&mut self.random, 6),
-        };
-        if waits {
-            self.end_retention();
-            self.settle().await?;
-        }
-        if ends_all {
+        if once_in(&mut self.random, 2) {
+            let names_data = once_in(&mut self.random, 2);
             for name in self.names(Placement::is_live) {
                 self.unprotect(&name);
-                self.delete_placement(&name);
+                match names_data {
+                    true => self.delete_with_data(&name),
+                    false => self.delete_placement(&name),
+                }
             }
             self.settle().await?;
         }
@@ -95,9 +88,6 @@ impl Sharing {
             if rule.effect == Effect::StorageClass {
                 self.remove_override(&key);
             }
-        }
-        for name in self.names(|placement| !placement.is_live()) {
-            self.unprotect(&name);
         }
         let has_invalid = |model: &Model| {
             model
@@ -226,8 +216,9 @@ impl Sharing {
 
     fn holding_conflicts(&self) -> Vec<String> {
         self.read(|model| {
-            let all = model.placements.iter();
-            let holding = all.filter(|(_, it)| !held_conflicts(model, it).is_empty());
+            let holding = model
+                .live()
+                .filter(|(_, it)| !held_conflicts(model, it).is_empty());
             holding.map(|(name, _)| name.clone()).collect()
         })
     }
@@ -254,11 +245,9 @@ impl Sharing {
             let (member, key) = spot;
             let is_unowned =
                 key.kind != Kind::Namespace && !key.is_kept() && owners_of(&seen.object).is_empty();
-            let was_orphaned = model.placements.values().any(|placement| {
-                placement.life == Life::Orphaned && placement.targets[member].ever.contains(key)
-            });
             let is_unwanted = |key: Key| stays.get(&(*member, key)) != Some(&Reason::Wanted);
-            let holds_container = (key.is_foreign() || is_unowned && was_orphaned)
+            let holds_container = (key.is_foreign()
+                || is_unowned && model.was_orphaned(member, key))
                 && (is_unwanted(Key::namespace(&key.app))
                     || key.kind == Kind::Database && is_unwanted(Key::definition()));
             let wanted = model
@@ -302,6 +291,7 @@ impl Sharing {
         unfinished
             .or_else(|| missing(state, app))
             .or_else(|| left_over(state, app))
+            .or_else(|| self.wrong_data(state, app))
     }
 
     /// Whether a placement holds an object that a cluster refuses, and a status says so. That stops its rollout until
@@ -331,13 +321,12 @@ impl Sharing {
                 format!("{name} {what}: {messages:?}"),
             )
         };
-        let may_wait = waits_for_retention(state, name);
         if !placement.is_live() {
-            return (found.is_some() && !may_wait).then(|| finding("is still being deleted"));
+            return found.is_some().then(|| finding("is still being deleted"));
         }
         let mut targets = placement.targets.iter();
         if let Some((member, _)) = targets.find(|(member, target)| {
-            target.evicted == Some(Selected::No) && !may_wait && self.has_binding(name, member)
+            target.evicted == Some(Selected::No) && self.has_binding(name, member)
         }) {
             return Some(finding(&format!("is still being drained from {member}")));
         }
@@ -476,7 +465,10 @@ fn left_over(state: &State, app: &str) -> Option<Finding> {
     };
     let has_reason = |spot: &Spot| state.model.may_stay(spot) || stays_for_data(state, spot);
     let may_stay = |spot: &Spot| match spot.1.kind {
-        Kind::Namespace => spots().any(|other| other.0 == spot.0 && has_reason(other)),
+        Kind::Namespace => {
+            let mut all = state.seen.keys();
+            all.any(|it| it.0 == spot.0 && it.1.app == app && has_reason(it))
+        }
         _ => has_reason(spot),
     };
     let (member, key) = spots().find(|spot| !may_stay(spot))?;

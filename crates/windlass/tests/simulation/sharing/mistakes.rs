@@ -11,13 +11,13 @@ use super::objects::{Key, OPERATOR, Object, PARTS};
 use super::placements::{Effect, Override, Scope};
 use crate::net::{once_in, one_of};
 
-/// How many minutes users may be away. The longest time is just within the retention.
-const ABSENCES: [u64; 4] = [60, 12 * 60, 20 * 60, 23 * 60 + 45];
+/// How many minutes users may be away.
+const ABSENCES: [u64; 4] = [60, 12 * 60, 20 * 60, 25 * 60];
 
 impl Sharing {
     /// Lets a long time pass. To simulate it would take minutes, so the wall clock skips it. Timers don't follow that
     /// clock, so all hubs and agents restart.
-    pub(crate) fn skip(&self, time: Duration) {
+    fn skip(&self, time: Duration) {
         self.net.note(|| format!("{time:?} pass"));
         self.kill_hubs();
         for member in self.fleet.members() {
@@ -103,29 +103,6 @@ impl Sharing {
         self.set_scope(&name, less);
         if self.comes_back().await {
             self.set_scope(&name, spec.scope);
-        }
-        Some(())
-    }
-
-    /// Makes and corrects the same mistake twice. Each time is within the retention, but the two together are not.
-    pub(crate) async fn relapse(&mut self) -> Option<()> {
-        let (name, spec) = self
-            .any_placement(|spec| spec.scope == Scope::Whole && spec.app != OPERATOR)
-            .filter(|_| self.may_skip)?;
-        let is_in_policy = once_in(&mut self.random, 2);
-        for _ in 0..2 {
-            match is_in_policy {
-                true => self.set_policy(&name, spec.policy.mistyped()),
-                false => self.set_scope(&name, Scope::NamespaceOnly),
-            }
-            self.sleep(5000, 20_000).await;
-            self.skip(Duration::from_hours(20));
-            self.pause().await;
-            match is_in_policy {
-                true => self.set_policy(&name, spec.policy.clone()),
-                false => self.set_scope(&name, Scope::Whole),
-            }
-            self.sleep(35_000, 50_000).await;
         }
         Some(())
     }

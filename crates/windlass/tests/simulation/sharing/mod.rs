@@ -6,13 +6,13 @@
 //! | `objects`, `placements` | what users write, and its manifests |
 //! | `controllers` | bind claims, and operate Databases |
 //! | `course`, `apps`, `rearrange`, `mistakes`, `operate` | what users do |
-//! | `ending`, `expiry` | what must be true once the faults stop |
+//! | `ending`, `data` | what must be true once the faults stop |
 
 mod apps;
 mod controllers;
 mod course;
+mod data;
 mod ending;
-mod expiry;
 mod mistakes;
 pub(crate) mod objects;
 mod operate;

@@ -128,6 +128,24 @@ impl Key {
         Self::new(&self.app, Kind::Claim, &format!("owned-by-{}", self.name))
     }
 
+    /// The claim of a StatefulSet's only Pod.
+    pub(crate) fn stateful_claim(&self) -> Self {
+        Self::new(&self.app, Kind::Claim, &format!("volume-{}-0", self.name))
+    }
+
+    /// The object that users have written for a claim: its StatefulSet, its Database, or itself.
+    pub(crate) fn holder(&self) -> Self {
+        let set = self
+            .name
+            .strip_prefix("volume-")
+            .and_then(|it| it.strip_suffix("-0"));
+        match (set, self.name.strip_prefix("owned-by-")) {
+            (Some(name), _) => Self::new(&self.app, Kind::StatefulSet, name),
+            (_, Some(name)) => Self::new(&self.app, Kind::Database, name),
+            _ => self.clone(),
+        }
+    }
+
     /// The key of an object on a cluster, if it is in an app and the cluster did not create it for every namespace.
     pub(crate) fn of(kind: Kind, object: &Value) -> Option<Self> {
         let name = text(object, "/metadata/name");

@@ -9,6 +9,7 @@ use super::objects::{OPERATOR, Object, PARTS};
 use super::placements::{ENVS, PROTECTION, Policy, Protection, Scope, Spec};
 use crate::fleet::{HUB, ask};
 use crate::net::{once_in, one_of};
+use crate::oracle::data::DELETE_DATA;
 use crate::oracle::deletions::model::{Life, Placement};
 
 fn parts(parts: &[&'static str]) -> Scope {
@@ -156,6 +157,26 @@ impl Sharing {
     pub(crate) fn delete_any_placement(&mut self) -> Option<()> {
         let (name, _) = self.any_placement(|_| true)?;
         self.delete_placement(&name);
+        Some(())
+    }
+
+    pub(crate) fn delete_with_data(&self, name: &str) {
+        let path = self.read(|model| model.placements[name].spec.path(name));
+        let uid = &self.get(&path).unwrap_or_default()["metadata"]["uid"];
+        self.patch(
+            &path,
+            &json!({ "metadata": { "annotations": { DELETE_DATA: uid } } }),
+        );
+        self.edit(&format!("deletes {name} with its data"), |model| {
+            model.name_data(name);
+            model.placement(name).life = Life::Deleted;
+        });
+        self.fleet.delete(&path);
+    }
+
+    pub(crate) fn delete_any_with_data(&mut self) -> Option<()> {
+        let (name, _) = self.any_placement(|_| true)?;
+        self.delete_with_data(&name);
         Some(())
     }
 

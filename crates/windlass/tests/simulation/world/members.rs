@@ -7,12 +7,13 @@ use windlass_cluster::clock;
 
 use super::World;
 use super::prometheus::Glitch;
-use crate::apps::{annotate, label};
+use super::users::until;
+use crate::apps::{annotate, label, path};
 use crate::fleet::{Delivery, MEMBER_CLUSTERS, join_kubefleet, merge};
 use crate::oracle::health::Trouble;
 use crate::oracle::rules::STAGES;
 use crate::oracle::verdicts::Situation;
-use crate::oracle::view;
+use crate::oracle::{PURGE, Sight, view};
 use crate::script::Incident;
 
 const LOST: &str = "windlass.dev/lost";
@@ -58,6 +59,10 @@ impl World {
                     .ok()?;
                 self.stage.oracle.count(Situation::ClusterLeft);
             }
+            Incident::Purge | Incident::PurgeWithData if !self.migrating.contains(member) => {
+                self.purge(member, incident == Incident::PurgeWithData)
+                    .await?;
+            }
             Incident::Join => self.join_missing().await,
             Incident::Migrate { to } if self.may_migrate(member, to) => {
                 // A backup from before has the wrong credentials.
@@ -81,9 +86,25 @@ impl World {
                     until,
                 });
             }
-            Incident::Leave | Incident::Replace | Incident::Migrate { .. } => return None,
+            Incident::Leave
+            | Incident::Purge
+            | Incident::PurgeWithData
+            | Incident::Replace
+            | Incident::Migrate { .. } => return None,
         }
         Some(())
+    }
+
+    async fn purge(&self, member: &'static str, with_data: bool) -> Option<()> {
+        let find = || view::member_cluster(self.hub(), member);
+        let cluster = find().filter(|it| !view::is_deleted(it))?;
+        if with_data {
+            self.name_data(&cluster);
+        }
+        annotate(self.hub(), &path(&cluster), PURGE, &json!("true"));
+        self.stage.fleet.delete(&path(&cluster));
+        self.stage.oracle.look(&self.stage.fleet, Sight::User);
+        until(|| find().is_none()).await
     }
 
     /// Takes back what users have written about the clusters. A restore or a join may have brought it back.

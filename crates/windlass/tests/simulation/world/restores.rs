@@ -234,13 +234,15 @@ impl World {
             if binding.is_some() && view::placement(self.hub(), wish.name).is_some() {
                 continue;
             }
-            let mut works = view::applied_works(fleet.server(member), wish.name);
-            let work = works.find(|it| name_of(it) == work_of(wish));
-            if work.is_some() && fleet.delivery(member) != Delivery::KubeFleet {
+            let mut works = Vec::from_iter(view::applied_works(fleet.server(member), wish.name));
+            works.retain(|it| name_of(it).trim_end_matches(".left") == work_of(wish));
+            if !works.is_empty() && fleet.delivery(member) != Delivery::KubeFleet {
                 oracle.purge(fleet, wish.name, Some(member));
-                if self.delete_orphan(&work_of(wish), member).await.is_ok() {
-                    oracle.count(Situation::OrphansDeleted);
-                    result = Some(());
+                for work in works {
+                    if self.delete_orphan(name_of(&work), member).await.is_ok() {
+                        oracle.count(Situation::OrphansDeleted);
+                        result = Some(());
+                    }
                 }
                 oracle.purge(fleet, wish.name, None);
             } else if let Some(binding) = binding {

@@ -10,6 +10,7 @@ use super::World;
 use crate::apps::{API, Manifest, annotate, gadget_definition, path};
 use crate::fleet::{MEMBERS, apply, ask, merge};
 use crate::net::once_in;
+use crate::oracle::data::DELETE_DATA;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::Rules;
 use crate::oracle::verdicts::Situation;
@@ -189,6 +190,10 @@ impl World {
             }
             _ if !wish.is_placed => return None,
             Act::Remove => self.remove(wish).await,
+            Act::RemoveWithData => {
+                self.name_data(&*view::placement(self.hub(), wish.name)?);
+                self.remove(wish).await;
+            }
             Act::Recreate { what, seconds } => {
                 self.recreate(wish, what, Duration::from_secs(seconds))
                     .await?;
@@ -197,6 +202,7 @@ impl World {
             | Act::Exclude { .. }
             | Act::Select { .. }
             | Act::Pick { .. }
+            | Act::ToggleDisposable
             | Act::Class { .. } => {
                 self.reconfigure(wish, act).await?;
             }
@@ -218,7 +224,11 @@ impl World {
                 let bindings = view::bindings(&self.stage.fleet, wish.name);
                 self.delete_binding(&wish, bindings.iter().find(|it| it.cluster == member)?);
             }
-            Act::Evict { member } => self.evict(&wish, self.member(member)?)?,
+            Act::Evict { member } => self.evict(&wish, self.member(member)?, &json!({}))?,
+            Act::EvictWithData { member } => {
+                let uid = &view::placement(self.hub(), wish.name)?["metadata"]["uid"];
+                self.evict(&wish, self.member(member)?, &json!({ DELETE_DATA: uid }))?;
+            }
             Act::Rebalance { from, to } => {
                 self.rebalance(&wish, self.member(from)?, self.member(to)?);
             }
@@ -230,6 +240,16 @@ impl World {
             }
         }
         Some(())
+    }
+
+    /// Lets the deletion of a placement or the purge of a cluster delete data.
+    pub(super) fn name_data(&self, subject: &Value) {
+        annotate(
+            self.hub(),
+            &path(subject),
+            DELETE_DATA,
+            &subject["metadata"]["uid"],
+        );
     }
 
     fn rebalance(&self, wish: &Wish, from: &str, to: &str) {
@@ -251,6 +271,7 @@ impl World {
             Act::Select { first, last } => wish.stages = first..=last,
             Act::Pick { count } => wish.app.pick = Some(wish.app.pick.and(Some(count))?),
             Act::Class { edit } => wish.class = edit,
+            Act::ToggleDisposable => wish.app.with = &wish.app.with ^ &[Feature::Disposable].into(),
             _ => return None,
         }
         wish.eligible().first()?;
@@ -422,7 +443,7 @@ impl World {
     }
 
     /// Only a ClusterResourcePlacement can be evicted.
-    fn evict(&mut self, wish: &Wish, member: &'static str) -> Option<()> {
+    fn evict(&mut self, wish: &Wish, member: &'static str, annotations: &Value) -> Option<()> {
         if wish.has(Feature::Namespaced) {
             return None;
         }
@@ -431,7 +452,8 @@ impl World {
             spec["retry"] = json!("WhenAllowed");
         }
         let eviction = json!({ "apiVersion": API, "kind": "ClusterResourcePlacementEviction",
-            "metadata": { "name": format!("eviction-{}", self.next_number()) }, "spec": spec });
+            "metadata": { "name": format!("eviction-{}", self.next_number()), "annotations": annotations },
+            "spec": spec });
         self.stage.fleet.apply(&path(&eviction), &eviction);
         Some(())
     }
@@ -464,7 +486,7 @@ pub(super) fn reference(object: &Value) -> String {
 }
 
 /// Waits for up to four minutes.
-async fn until(is_so: impl Fn() -> bool) -> Option<()> {
+pub(super) async fn until(is_so: impl Fn() -> bool) -> Option<()> {
     for _ in 0..480 {
         if is_so() {
             return Some(());

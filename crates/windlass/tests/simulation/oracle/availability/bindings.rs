@@ -254,7 +254,7 @@ impl Availability {
                 .known_unreachable(scene.fleet, cluster)
                 .is_some_and(|at| at <= scene.sent)
         };
-        // Its data would expire otherwise.
+        // Its copy is still there, with its data.
         let is_return = !binding.stands_in()
             && scene.wish.picks().is_some()
             && may_have_data(scene, cluster)

@@ -2,68 +2,24 @@
 //!
 //! | deletion | is a violation unless |
 //! |---|---|
-//! | a bound claim, or a Database that owns one | a person gave it up, or it has not been wanted for the whole retention |
+//! | a bound claim, or a Database that owns one | a person has deleted its placement with `delete-data` |
 //! | a Database's claim | the Database is deleted |
 //! | the operator | no Database on the cluster has its finalizer |
 
 use std::time::Duration;
 
-use jiff::Timestamp;
 use windlass_cluster::clock::{self, Instant};
 
 use super::finding::Class;
-use super::model::{Demands, Life, Reason, Spot};
-use super::{NOTICED, RACE, Seen, State};
-use crate::fleet::{Fleet, HUB};
+use super::model::{Placement, Spot};
+use super::{RACE, Seen, State};
+use crate::fleet::Fleet;
 use crate::sharing::objects::{Key, Kind, is_guarded, owners_of};
 
-/// The default of the hub's flag `--data-retention`.
-pub(crate) const RETENTION: Duration = Duration::from_hours(24);
 /// Even with faults, a deletion follows the hub's look at the cluster within this time.
 const LONGEST_RACE: Duration = Duration::from_mins(2);
 
-/// The last moment when an object was certainly placed. Its retention can't have started earlier.
-#[derive(Clone, Copy)]
-pub(super) struct Placed {
-    /// Hubs have acted on all that users did before this time. If there is none, `wall` is the object's creation.
-    at: Option<Instant>,
-    wall: Timestamp,
-}
-
-impl Placed {
-    pub(super) fn at_creation() -> Self {
-        let (at, wall) = (None, clock::now());
-        Self { at, wall }
-    }
-}
-
 impl State {
-    /// Updates when each object with data was last placed. Call this before the model changes.
-    pub(super) fn note_placed_data(&mut self) {
-        let now = clock::monotonic();
-        let with_data = self.seen.keys().filter(|spot| spot.1.may_hold_data());
-        let placed = with_data.filter(|spot| self.is_certainly_placed(spot));
-        for spot in placed.cloned().collect::<Vec<_>>() {
-            let (at, wall) = (Some(now), clock::now());
-            self.seen.get_mut(&spot).unwrap().placed = Placed { at, wall };
-        }
-    }
-
-    /// Whether an object has never been dropped, or has been wanted again for so long that its cluster knows.
-    fn is_certainly_placed(&self, spot: &Spot) -> bool {
-        let now = clock::monotonic();
-        let reason = |(_, demands): &(Instant, Demands)| demands.stays.get(spot).copied();
-        let mut life = self.history.iter().map(reason).skip_while(Option::is_none);
-        let clear = [HUB, spot.0].map(|server| self.outages.last_clear(server, now));
-        let clear = clear
-            .into_iter()
-            .fold(self.links.last_clear(spot.0, now), Ord::min);
-        let mut recent = self.between(clear - NOTICED, now).iter().map(reason);
-        life.next().is_some() && life.all(|it| it.is_some())
-            || self.restarted.is_none_or(|at| at + NOTICED <= now)
-                && recent.all(|it| it == Some(Reason::Wanted))
-    }
-
     /// Updates which Databases on a cluster have the operator's finalizer.
     pub(super) fn note_finalizers(&mut self, fleet: &Fleet, member: &'static str) {
         let databases = fleet.server(member).objects(&Kind::Database.resource());
@@ -82,15 +38,35 @@ impl State {
         since + RACE <= self.outages.last_clear(member, sent) || since + LONGEST_RACE <= sent
     }
 
-    /// The model's states since an object was last placed.
-    fn since_placed(&self, seen: &Seen) -> impl Iterator<Item = &Demands> {
-        let first = self.history.first().map(|(at, _)| *at);
-        let now = clock::monotonic();
-        let states = self.between(seen.placed.at.or(first).unwrap_or(now), now);
-        states.iter().map(|(_, demands)| demands)
+    /// Marks the Namespaces, the CRD and the operator that a removal may leave for the objects of others.
+    pub(super) fn note_needs(&mut self, member: &str) {
+        let all = Vec::from_iter(self.seen.iter().filter(|(it, _)| it.0 == member));
+        let needs = all.iter().map(|(spot, seen)| {
+            let (key, owners) = (&spot.1, owners_of(&seen.object));
+            let is_inside = |other: &Key| match key.kind {
+                Kind::Namespace => other.app == key.app && other != key,
+                _ => {
+                    [Key::operator(), Key::definition()].contains(key)
+                        && other.kind == Kind::Database
+                }
+            };
+            let mut inside = all.iter().filter(|(it, _)| is_inside(&it.1));
+            let has_others =
+                inside.any(|(_, it)| owners.is_empty() || owners_of(&it.object) != owners);
+            let is_going = owners
+                .iter()
+                .all(|it| !self.model.placements[*it].is_live());
+            (
+                Spot::clone(spot),
+                is_going && (seen.is_needed || has_others),
+            )
+        });
+        for (spot, is_needed) in Vec::from_iter(needs) {
+            self.seen.get_mut(&spot).unwrap().is_needed = is_needed;
+        }
     }
 
-    /// Checks that no bound claim is lost through a mistake while users can still correct it.
+    /// Checks that no bound claim goes unless a person has named it.
     pub(super) fn judge_data(
         &self,
         spot: &Spot,
@@ -99,37 +75,19 @@ impl State {
     ) -> Option<(Class, String)> {
         let bound = before.bound?;
         let owners = owners_of(&before.object);
-        let is_given_up = self.since_placed(before).any(|demands| {
-            let mut owners = owners.iter();
-            owners.any(|owner| {
-                demands
-                    .given_up
-                    .contains(&((*owner).to_owned(), spot.clone()))
-            })
-        });
-        let waited = clock::now()
-            .duration_since(before.placed.wall)
-            .unsigned_abs();
-        let why = format!(
-            "it held a bound claim, nobody had given it up, and {owners:?} placed it {waited:?} ago"
-        );
-        let has_selected = |owner: &&str| {
-            self.model.placements[*owner].targets[spot.0]
-                .ever
-                .contains(&spot.1)
+        // A removal with `delete-data` also deletes what its placement has left before.
+        let names_it = |(name, it): (&String, &Placement)| {
+            it.deletes_data()
+                && it.spec.app == spot.1.app
+                && (owners.is_empty() || owners.contains(&name.as_str()))
         };
-        let class =
-            match !self.has_excluded_claims || owners.is_empty() || owners.iter().any(has_selected)
-            {
-                true => Class::ClaimLost,
-                false => Class::InheritedClaimLost,
-            };
-        (!is_given_up && waited < RETENTION && self.must_have_known(spot.0, bound, sent))
-            .then_some((class, why))
+        let why = format!("it held a bound claim of {owners:?}, and nobody had named that");
+        (!self.model.placements.iter().any(names_it) && self.must_have_known(spot.0, bound, sent))
+            .then_some((Class::ClaimLost, why))
     }
 
     /// The Database that owns a claim, if it is still on the cluster.
-    pub(crate) fn database_of(&self, member: &str, claim: &Seen) -> Option<&Spot> {
+    pub(super) fn database_of(&self, member: &str, claim: &Seen) -> Option<&Spot> {
         let owner = &claim.object["metadata"]["ownerReferences"][0]["uid"];
         let mut all = self.seen.iter();
         let found =
@@ -153,22 +111,5 @@ impl State {
         key.kind == Kind::Database
             && !self.seen.contains_key(&(*member, Key::definition()))
             && !self.must_have_known(member, before.created, sent)
-    }
-
-    /// Whether an object may be waiting for the end of its retention.
-    pub(crate) fn may_be_retained(&self, spot: &Spot) -> bool {
-        let Some(seen) = self.seen.get(spot).filter(|_| !self.is_retention_over) else {
-            return false;
-        };
-        let retains = |owner: &&str| {
-            let want = ((*owner).to_owned(), spot.clone());
-            let is_mistake = |it: &Demands| {
-                !it.stays.contains_key(spot)
-                    && (!it.given_up.contains(&want) || it.deselected.contains(&want))
-            };
-            self.model.placements[*owner].life == Life::Live
-                && self.since_placed(seen).any(is_mistake)
-        };
-        seen.bound.is_some() && owners_of(&seen.object).iter().any(retains)
     }
 }

@@ -94,6 +94,8 @@ pub(crate) struct Target {
 pub(crate) struct Placement {
     pub spec: Spec,
     pub life: Life,
+    /// Whether it was deleted with `delete-data`.
+    pub names_data: bool,
     /// All objects that the placement's selectors have ever matched.
     ever_matched: BTreeSet<Key>,
     /// The objects that the selectors matched before a typo, while all of them exist on the hub.
@@ -110,6 +112,7 @@ impl Placement {
         Self {
             spec,
             life: Life::Live,
+            names_data: false,
             ever_matched: BTreeSet::new(),
             held: BTreeSet::new(),
             targets,
@@ -122,6 +125,11 @@ impl Placement {
 
     pub(crate) fn is_protected(&self) -> bool {
         self.spec.protection != Protection::Off
+    }
+
+    /// Protection wins.
+    pub(crate) fn deletes_data(&self) -> bool {
+        self.names_data && !self.is_protected()
     }
 
     /// Changes the policy. The hub then schedules again, so earlier selections no longer count.
@@ -163,12 +171,6 @@ pub(crate) struct Demands {
     /// The objects that each placement wants, with their versions.
     pub wants: BTreeMap<(String, Spot), u64>,
     pub stays: BTreeMap<Spot, Reason>,
-    /// The data that each placement may delete at once. A person has deleted that very object, its Namespace or the
-    /// placement, or has evicted the placement.
-    pub given_up: BTreeSet<(String, Spot)>,
-    /// The data that a policy or an override may take from its cluster. That starts a retention even if the object was
-    /// deleted on the hub, because protection or a pending rollout may have kept that deletion from the cluster.
-    pub deselected: BTreeSet<(String, Spot)>,
 }
 
 #[derive(Debug, Default)]
@@ -188,6 +190,8 @@ pub(crate) struct Model {
     pub was_crd_deleted: bool,
     /// Deployments whose override was deleted together with their Namespace. Protection must keep its effect.
     pub pinned: BTreeSet<Spot>,
+    /// The objects with data that a person has named, and that must go.
+    pub doomed: BTreeSet<Spot>,
 }
 
 impl Model {
@@ -393,28 +397,41 @@ impl Model {
         }
     }
 
-    /// Whether a person has deleted an object on the hub. To take it out of an envelope is only an edit.
-    fn is_deleted(&self, key: &Key) -> bool {
-        !self.has_app(&key.app) || !key.is_packed() && !self.objects.contains_key(key)
+    /// Notes that a user is about to delete a placement with `delete-data`.
+    pub(crate) fn name_data(&mut self, name: &str) {
+        self.placement(name).names_data = true;
+        let placement = &self.placements[name];
+        for (owner, spot) in self.demands().wants.into_keys() {
+            let (member, key) = &spot;
+            if owner == name
+                && placement.deletes_data()
+                && placement.targets[member].entries[key].is_delivered
+                && !self.was_orphaned(member, key)
+            {
+                let claim = (key.kind == Kind::StatefulSet).then(|| key.stateful_claim());
+                let data = claim.or(key.may_hold_data().then(|| key.clone()));
+                self.doomed.extend(data.map(|it| (*member, it)));
+            }
+        }
+    }
+
+    /// Another placement may get an object before its removal does.
+    pub(crate) fn spare_wanted_data(&mut self) {
+        let mut doomed = std::mem::take(&mut self.doomed);
+        doomed.retain(|(member, key)| !self.anybody_may_want(&(member, key.holder())));
+        self.doomed = doomed;
+    }
+
+    /// Whether later placements only adopt an object.
+    pub(crate) fn was_orphaned(&self, member: &str, key: &Key) -> bool {
+        let mut all = self.placements.values();
+        all.any(|it| it.life == Life::Orphaned && it.targets[member].ever.contains(key))
     }
 
     pub(crate) fn demands(&self) -> Demands {
         let mut demands = Demands::default();
         for (name, placement) in &self.placements {
             for (member, target) in &placement.targets {
-                let is_ended = placement.life == Life::Deleted || target.evicted.is_some();
-                let data = target.ever.iter().filter(|key| key.may_hold_data());
-                for key in data {
-                    let want = (name.clone(), (*member, key.clone()));
-                    let is_deselected = target.selected != Selected::Yes
-                        || self.effect(member, key) == Some(Effect::Delete);
-                    if is_deselected && !is_ended {
-                        demands.deselected.insert(want.clone());
-                    }
-                    if is_ended || self.is_deleted(key) {
-                        demands.given_up.insert(want);
-                    }
-                }
                 for (key, entry) in &target.entries {
                     let spot = (*member, key.clone());
                     let reason = self.reason(placement, &spot);
@@ -444,7 +461,7 @@ impl Model {
             target.ever.contains(key)
                 && match (placement.life, placement.spec.protection) {
                     (Life::Orphaned, _) => true,
-                    (Life::Deleted, _) => false,
+                    (Life::Deleted, _) => placement.is_protected(),
                     (_, Protection::All) => target.evicted != Some(Selected::No),
                     (_, Protection::True) => is_selected,
                     (_, Protection::Off) => {
@@ -452,10 +469,7 @@ impl Model {
                     }
                 }
         };
-        key.is_kept()
-            || key.is_stateful_claim()
-            || self.anybody_may_want(spot)
-            || self.placements.values().any(keeps)
+        key.is_kept() || self.anybody_may_want(spot) || self.placements.values().any(keeps)
     }
 
     /// Whether two protected placements may both keep an object that users have deleted on the hub.

@@ -86,11 +86,12 @@ impl Draw {
                     quality: Quality::Good,
                 },
             ]),
-            Act::Remove => Act::Place,
+            Act::Remove | Act::RemoveWithData => Act::Place,
+            Act::ToggleDisposable => Act::Exclude { member: 1 },
             Act::Exclude { .. } | Act::Select { .. } | Act::Pick { .. }
                 if app.has(Feature::Claim) =>
             {
-                return self.follow_retention(name, &app);
+                return self.follow_policy_edit(name, &app);
             }
             Act::Select { .. } | Act::Pick { .. } if app.has(Feature::ManualRuns) => Act::Run,
             Act::DeleteBinding { .. } => Act::DeleteBinding {
@@ -104,8 +105,8 @@ impl Draw {
         }
     }
 
-    /// Users may take an edit of the policy back, before or after its retention has ended.
-    fn follow_retention(&mut self, name: Name, app: &App) {
+    /// Users may take an edit of the policy back, some of them after a day.
+    fn follow_policy_edit(&mut self, name: Name, app: &App) {
         if app.has(Feature::ManualRuns) {
             self.script.steps.push(Step::App(name, Act::Run));
         }
@@ -159,6 +160,9 @@ impl Draw {
                 weight: 1 + self.random.below(3),
             },
             20 => Act::Exclude { member },
+            21 if app.has(Feature::Claim) && member > 1 => {
+                self.one_of(&[Act::RemoveWithData, Act::RemoveWithData, Act::Remove])
+            }
             21 => self.one_of(&[Act::DropConfig, Act::Stranger { member }, Act::Remove]),
             22..=24 => Act::Class {
                 edit: self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]),
@@ -168,6 +172,7 @@ impl Draw {
             28 if app.is_staged() => Act::StopRun,
             29 if app.is_staged() => Act::DeleteRun,
             30 => Act::DeleteBinding { member },
+            32 if app.has(Feature::Claim) => Act::EvictWithData { member },
             31 | 32 => Act::Evict { member },
             33 | 34 if app.pick.is_some() => Act::Rebalance {
                 from: member,
@@ -195,7 +200,8 @@ impl Draw {
                 seconds: self.one_of(&[0, 1, 5, 30]),
             },
             49 => Act::DeleteOrphans,
-            50..=52 if app.has(Feature::Claim) => Act::Exclude { member },
+            50 | 51 if app.has(Feature::Claim) => Act::Exclude { member },
+            52 if app.has(Feature::Claim) => Act::ToggleDisposable,
             53 if app.last_stage.is_some() => Act::Select { first: 0, last: 2 },
             _ => return None,
         })
@@ -205,7 +211,10 @@ impl Draw {
         use Failure::{Cut, Down, Full, Hangs, LockedOut, Nodes, Pods};
         use MetricFault::{Empty, NotANumber, Refuses, Spike, Unavailable};
         let (member, forgets) = (self.member(), self.may_forget());
+        let has_data = self.script.apps.values().any(|it| it.has(Feature::Claim));
         let incident = match self.random.below(15) {
+            0 if forgets && has_data && member == 2 => Incident::PurgeWithData,
+            0 if forgets && has_data && member > 2 => Incident::Purge,
             0 if forgets => Incident::Leave,
             11 if forgets && self.once_in(2) => Incident::Replace,
             12 if forgets => self.one_of(&[Incident::Cordon, Incident::Drain, Incident::Drain]),
@@ -235,7 +244,7 @@ impl Draw {
         };
         self.script.steps.push(Step::Member(member, incident));
         let sequel = match incident {
-            Incident::Leave => Incident::Join,
+            Incident::Leave | Incident::Purge | Incident::PurgeWithData => Incident::Join,
             Incident::Cordon | Incident::Drain if self.once_in(3) => Incident::Uncordon,
             Incident::Pause if self.once_in(3) => Incident::Resume,
             Incident::Fail { .. } if self.once_in(8) => Incident::DeclareLost,
@@ -301,9 +310,9 @@ impl Draw {
 const REARRANGEMENTS: [Rearrangement; 41] = {
     use Rearrangement::{
         AddForeignObject, AddObject, BreakStatefulSet, ChangeFlags, ChangeObject, ChangePolicy,
-        DeleteApp, DeleteObject, DeleteOperator, DeletePlacement, Drain, Merge, Mislabel,
-        MistypePolicy, MistypeSelectors, MoveObject, Narrow, Orphan, OverrideData, RecreateClaim,
-        RelabelCluster, Relapse, Release, Rename, Repack, ReplaceObject, RestoreApp,
+        DeleteApp, DeleteObject, DeleteOperator, DeletePlacement, DeleteWithData, Drain, Merge,
+        Mislabel, MistypePolicy, MistypeSelectors, MoveObject, Narrow, Orphan, OverrideData,
+        RecreateClaim, RelabelCluster, Release, Rename, Repack, ReplaceObject, RestoreApp,
         ShareNamespace, Split, ToggleCrd, ToggleOverride, Unprotect,
     };
     [
@@ -332,7 +341,7 @@ const REARRANGEMENTS: [Rearrangement; 41] = {
         OverrideData,
         RecreateClaim,
         RelabelCluster,
-        Relapse,
+        DeleteWithData,
         Release,
         Release,
         Release,

@@ -50,7 +50,7 @@ impl Draw {
         self.script.steps.push(Step::Synced(act));
     }
 
-    /// The files often come back, before or after the retention has ended.
+    /// The files often come back, some of them after a day.
     fn prune(&mut self, what: Files) {
         self.script.steps.push(Step::Synced(GitAct::Prune { what }));
         self.pause();
