@@ -84,7 +84,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
@@ -687,7 +686,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always

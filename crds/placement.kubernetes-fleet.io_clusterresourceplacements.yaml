@@ -541,7 +541,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always
@@ -1860,7 +1859,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always

@@ -189,7 +189,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
@@ -486,7 +485,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that Windlass does not own.
                                   enum:
                                   - Always
@@ -854,7 +852,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
@@ -1352,7 +1349,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
@@ -1650,7 +1646,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
@@ -1947,7 +1942,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that Windlass does not own.
                                   enum:
                                   - Always
@@ -2315,7 +2309,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
@@ -2813,7 +2806,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
@@ -3111,7 +3103,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
@@ -3408,7 +3399,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that Windlass does not own.
                                   enum:
                                   - Always
@@ -3776,7 +3766,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
@@ -4274,7 +4263,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always

@@ -539,7 +539,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always
@@ -1852,7 +1851,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always

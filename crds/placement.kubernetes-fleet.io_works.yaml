@@ -68,7 +68,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
@@ -391,7 +390,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always

@@ -24,6 +24,7 @@ use windlass_plan::works::names as works;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::Known;
 use windlass_render::sync::ApplyTerms;
+use windlass_status::defaults::allows_overwrite;
 use windlass_status::digest::Digest;
 
 use crate::member_clusters::{Members, Use, unanswered};
@@ -139,6 +140,8 @@ impl<'a> Comparison<'a> {
         });
         let placement = self.placement;
         let parent = works::parent(ObjectKey::of(placement), |_| false);
+        let has_kubefleet =
+            self.members.has_agent(cluster) && !self.members.has_windlass_agent(cluster);
         let answer = async {
             let mut known = Known::default();
             known.wanted.placement_uid = placement.uid().unwrap_or_default();
@@ -152,6 +155,8 @@ impl<'a> Comparison<'a> {
                 health_rules: None,
                 terms: ApplyTerms {
                     strategy: apply_strategy(placement.spec.strategy.as_ref()),
+                    allows_overwrite: has_kubefleet
+                        || allows_overwrite(placement.spec.strategy.as_ref()),
                     ignored: ignored(placement),
                     ..ApplyTerms::default()
                 },

@@ -45,6 +45,7 @@
 //! - **Which hub has a cluster:** `join/claim.rs`; how objects are orphaned: `removal/release.rs`.
 //! - **What happens to a desired object on a cluster, for the hub, components and Runtimes:** the table in
 //!   `rules/decision.rs`.
+//! - **Which values a takeover must keep:** the table in `rules/overwritten.rs`.
 //! - **Which fields of others an apply removes; which fields a cluster fills in:** the tables in `rules/additions.rs`
 //!   and `filled.rs`; the dry runs for rejected applies: `sync/overwrite.rs`.
 //! - **What an app's controller may complete; what switches a webhook off:** the tables in `rules/completed.rs` and

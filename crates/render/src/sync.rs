@@ -39,6 +39,9 @@ pub struct ApplyTerms {
     /// Objects may be recreated when an immutable field changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_recreation: bool,
+    /// A takeover may change or remove the values of an existing object.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_overwrite: bool,
     /// A workload restarts when a ConfigMap or Secret that it uses changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarts_on_config_change: bool,

@@ -23,7 +23,8 @@ pub struct EffectiveApply {
     pub allow_co_ownership: bool,
     /// Whether server-side apply takes over fields of other managers.
     pub force_conflicts: bool,
-    /// What happens to existing objects that the placement did not create.
+    /// What happens to existing objects that the placement did not create. An unset field is `Always` here, as for
+    /// KubeFleet's agent. Whether a takeover may overwrite values is no part of a version: see [`allows_overwrite`].
     pub when_to_take_over: WhenToTakeOver,
 }
 
@@ -149,6 +150,14 @@ impl Amount {
     }
 }
 
+/// Whether a takeover may change or remove the values of an existing object. Delivery reads this from the placement, so
+/// a change needs no rollout, and also frees a cluster on which one is stuck.
+#[must_use]
+pub fn allows_overwrite(strategy: Option<&RolloutStrategy>) -> bool {
+    let apply = strategy.and_then(|strategy| strategy.apply_strategy.as_ref());
+    apply.is_some_and(|apply| apply.when_to_take_over == Some(WhenToTakeOver::Always))
+}
+
 /// Who controls the rollout: the hub, unless the placement sets something else.
 #[must_use]
 pub fn rollout_type(strategy: Option<&RolloutStrategy>) -> RolloutStrategyType {
@@ -203,6 +212,28 @@ mod tests {
             assert_eq!(timeout(Some(&strategy)), expected, "{text:?}");
         }
         assert_eq!(timeout(None), Some(TIMEOUT));
+    }
+
+    #[test]
+    fn only_an_explicit_always_allows_overwriting_and_both_are_the_same_version() {
+        for (given, allows, written) in [
+            (None, false, WhenToTakeOver::Always),
+            (Some(WhenToTakeOver::Always), true, WhenToTakeOver::Always),
+            (Some(WhenToTakeOver::Never), false, WhenToTakeOver::Never),
+        ] {
+            let apply = ApplyStrategy {
+                when_to_take_over: given,
+                ..Default::default()
+            };
+            // Bindings, digests and the Works of KubeFleet's agent have this form.
+            let form = EffectiveApply::of(Some(&apply)).written();
+            assert_eq!(form.when_to_take_over, Some(written));
+            let strategy = RolloutStrategy {
+                apply_strategy: Some(apply),
+                ..Default::default()
+            };
+            assert_eq!(allows_overwrite(Some(&strategy)), allows);
+        }
     }
 
     #[test]

@@ -1054,7 +1054,6 @@ spec:
                                 - IfNotDrifted
                                 type: string
                               whenToTakeOver:
-                                default: Always
                                 description: How to handle existing objects that Windlass
                                   does not own.
                                 enum:
@@ -2998,7 +2997,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -3659,7 +3657,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -7559,7 +7556,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
                           does not own.
                         enum:
@@ -9098,7 +9094,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
                           does not own.
                         enum:
@@ -12959,7 +12954,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -13345,7 +13339,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
                                     Windlass does not own.
                                   enum:
@@ -13805,7 +13798,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -14417,7 +14409,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -14747,7 +14738,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -15133,7 +15123,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
                                     Windlass does not own.
                                   enum:
@@ -15593,7 +15582,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -16205,7 +16193,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -16535,7 +16522,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -16921,7 +16907,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
                                     Windlass does not own.
                                   enum:
@@ -17381,7 +17366,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -17993,7 +17977,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -21270,7 +21253,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -24221,7 +24203,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
                           does not own.
                         enum:
@@ -25751,7 +25732,6 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
                           does not own.
                         enum:
@@ -29157,7 +29137,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -29543,7 +29522,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
                                     Windlass does not own.
                                   enum:
@@ -30003,7 +29981,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -30615,7 +30592,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -30945,7 +30921,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -31331,7 +31306,6 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
                                     Windlass does not own.
                                   enum:
@@ -31791,7 +31765,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -32403,7 +32376,6 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
                                       Windlass does not own.
                                     enum:
@@ -33060,7 +33032,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:
@@ -33425,7 +33396,6 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
                       not own.
                     enum:

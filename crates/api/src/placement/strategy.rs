@@ -119,9 +119,9 @@ pub struct ApplyStrategy {
     /// Options of server-side apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_side_apply_config: Option<ServerSideApplyConfig>,
-    /// How to handle existing objects that Windlass does not own.
+    /// How to handle existing objects that Windlass does not own. If the placement doesn't set this, Windlass takes an
+    /// object over unless that would change or remove one of its values. With KubeFleet's agent, unset means Always.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("default" = "Always"))]
     pub when_to_take_over: Option<WhenToTakeOver>,
 }
 
@@ -157,7 +157,7 @@ pub enum ApplyStrategyType {
 /// How to handle existing objects that Windlass does not own.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToTakeOver {
-    /// Windlass takes over existing objects.
+    /// Windlass takes over existing objects, and overwrites their values.
     Always,
     /// Windlass takes over an existing object only if it does not differ from the manifest.
     IfNoDiff,

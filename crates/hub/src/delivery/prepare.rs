@@ -24,6 +24,7 @@ use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::Manifest;
 use windlass_render::sync::ApplyTerms;
+use windlass_status::defaults::allows_overwrite;
 use windlass_status::digest::Digest;
 
 use super::health_rules::BindingHealthRules;
@@ -200,6 +201,7 @@ impl Delivery {
             counts: sending.replica_counts(),
             direction: Some(direction),
             allows_recreation: allows_recreation(placement),
+            allows_overwrite: allows_overwrite(placement.spec.strategy.as_ref()),
             restarts_on_config_change: restarts_on_config_change(placement),
             related: master
                 .map(|it| recorded_related_objects(&it))

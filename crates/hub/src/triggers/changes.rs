@@ -16,6 +16,7 @@ use windlass_plan::planner::protection::{is_protected, level};
 use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
 use windlass_plan::restarts::restarts_on_config_change;
+use windlass_status::defaults::allows_overwrite;
 use windlass_status::freshness::is_unreported;
 use windlass_status::ready::pending_status;
 
@@ -49,6 +50,8 @@ pub(super) fn affected_bindings(
         || is_held
         || level(old) != level(new)
         || allows_recreation(old) != allows_recreation(new)
+        || allows_overwrite(old.spec.strategy.as_ref())
+            != allows_overwrite(new.spec.strategy.as_ref())
         || restarts_on_config_change(old) != restarts_on_config_change(new)
         || skips_delete_hooks(old) != skips_delete_hooks(new)
         || old.annotations().get(keys::DELETE_RETAINED)

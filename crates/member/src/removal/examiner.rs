@@ -133,7 +133,10 @@ impl DeletionExaminer<'_> {
         assessment: Option<&Assessment>,
     ) -> ReleaseMarks {
         let (work, intent) = (self.task.work, self.task.intent);
-        let mut marks = ReleaseMarks::default();
+        let mut marks = ReleaseMarks {
+            is_created: found.object.entry.origin != Some(Origin::Adopted),
+            ..ReleaseMarks::default()
+        };
         let live = as_json(&found.object.live);
         let is_marked = is_kept(&live);
         // A CRD that a later version takes back is deleted with its Addon again.

@@ -86,20 +86,22 @@ fn replace_atomic_maps(schema: Schema<'_>, merged: &mut Value, desired: &Value) 
 /// The differences between two [`comparable`] versions: at most [`LIMIT`], and without values of Secrets.
 #[must_use]
 pub fn between(id: &ManifestId, hub: &Value, member: &Value) -> FieldDiffs {
-    let mut walk = FieldDiffer {
-        id,
-        found: FieldDiffs::default(),
-    };
+    let mut walk = FieldDiffer::new(id);
     walk.diff_value("", hub, member, false);
     walk.found
 }
 
-struct FieldDiffer<'a> {
+pub(super) struct FieldDiffer<'a> {
     id: &'a ManifestId,
-    found: FieldDiffs,
+    pub found: FieldDiffs,
 }
 
-impl FieldDiffer<'_> {
+impl<'a> FieldDiffer<'a> {
+    pub(super) fn new(id: &'a ManifestId) -> Self {
+        let found = FieldDiffs::default();
+        Self { id, found }
+    }
+
     fn diff_value(&mut self, path: &str, hub: &Value, member: &Value, is_amount: bool) {
         match (hub, member) {
             _ if same_scalar(hub, member, is_amount) => {}
@@ -122,7 +124,7 @@ impl FieldDiffer<'_> {
         }
     }
 
-    fn record_difference(&mut self, path: &str, hub: &Value, member: &Value) {
+    pub(super) fn record_difference(&mut self, path: &str, hub: &Value, member: &Value) {
         if self.found.listed.len() >= LIMIT {
             self.found.omitted += 1;
             return;

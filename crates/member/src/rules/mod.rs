@@ -20,6 +20,7 @@ pub(crate) mod jobs;
 pub(crate) mod kept_keys;
 pub mod marks;
 pub mod merge;
+pub(crate) mod overwritten;
 pub mod ownership;
 pub(crate) mod pods;
 pub(crate) mod reclaim;

@@ -53,6 +53,8 @@ pub(crate) struct ReleaseMarks {
     pub kinds: BTreeSet<ReleasedKind>,
     /// UID of the placement, if it must find the object even after it has dropped it.
     pub released_by: Option<String>,
+    /// The placement has created the object, so its values stay recognizable even without a record.
+    pub is_created: bool,
 }
 
 impl ReleaseMarks {
@@ -62,11 +64,19 @@ impl ReleaseMarks {
         next.annotations_mut().extend(self.annotations);
         next.metadata.annotations.take_if(|it| it.is_empty());
         let earlier = ReleaseRecord::read(&live.metadata);
-        if earlier.is_some() && !has_watch_label(live) && !is_owned_by(live, work_uid) {
+        let is_released = !has_watch_label(live) && !is_owned_by(live, work_uid);
+        if earlier.is_some() && is_released {
             return next;
         }
         release(&mut next, work_uid);
         let Some(version) = self.version else {
+            if self.is_created && is_released {
+                next.metadata
+                    .managed_fields
+                    .clone_from(&live.metadata.managed_fields);
+            } else if self.is_created {
+                keep_tracking_managers(&mut next);
+            }
             return next;
         };
         let earlier = earlier.unwrap_or_default();
@@ -103,8 +113,12 @@ fn write_record(object: &mut DynamicObject, mut record: ReleaseRecord) {
     object
         .annotations_mut()
         .insert(keys::RELEASED.to_owned(), json!(record).to_string());
-    // A server stops tracking the managers of an object that has none. This entry also lets the next apply remove
-    // the marks.
+    keep_tracking_managers(object);
+}
+
+/// A server stops tracking the managers of an object that has none. This entry also lets the next apply remove the
+/// marks, and shows a takeover that the values without a manager are a placement's leftovers.
+fn keep_tracking_managers(object: &mut DynamicObject) {
     let field = |key: &str| format!("f:{key}");
     let marks = json!({"f:metadata": {
         "f:annotations": {field(keys::RELEASED): {}},

@@ -102,6 +102,15 @@ pub(crate) fn explain_refusal(
     Problem { reason, message }
 }
 
+/// Explains that a takeover would overwrite the values at `paths`, and what to do.
+pub(crate) fn explain_overwrite(id: &ManifestId, paths: &str) -> String {
+    format!(
+        "{id} already exists, and a takeover would overwrite {paths}; to allow that, set \
+         spec.strategy.applyStrategy.whenToTakeOver to Always; to keep the cluster's value, add the field to \
+         ignoreDifferences"
+    )
+}
+
 /// The owner that decides whether an object can be taken over. An AppliedWork takes precedence over other owners.
 pub(crate) fn deciding_owner<'a>(
     live: &'a DynamicObject,

@@ -257,6 +257,9 @@ impl WorkSync<'_> {
                 return Ok(unsupported(why.to_owned(), None));
             }
         }
+        // Only now, so that a refused workload counts as a running copy, and its later takeover goes in batches.
+        Box::pin(self.inspector(&facts).refuse_overwrites(&mut items)).await?;
+        rule_out_outage(connection, &mut items).await?;
         // Any write would replace the record which shows that the hub has not counted the replicas.
         let awaits_count =
             replicas::keep_uncounted_replicas(&mut items, &facts) && facts.has_found_copy;

@@ -6,6 +6,8 @@
 //! | PartialComparison, if the cluster rejects the dry run | an estimate of that result |
 //! | FullComparison | the manifest |
 //!
+//! A takeover that must keep the object's values always uses the dry run, and ignores what that adds.
+//!
 //! A result is remembered until the object or the manifest changes.
 
 use std::borrow::Cow;
@@ -20,7 +22,7 @@ use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::retry::ConflictRetry;
-use windlass_render::differences::DiffKind;
+use windlass_render::differences::{DiffKind, FieldDiffs};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -30,7 +32,8 @@ use crate::rules::additions::AddedFields;
 use crate::rules::changed_fields::{between, comparable, estimate_apply_result};
 use crate::rules::field_path::FieldSelection;
 use crate::rules::ignored::REPLICAS;
-use crate::rules::marks::{Marks, as_json, prepare_for_apply};
+use crate::rules::marks::{FIELD_MANAGER, Marks, as_json, is_managed_only_by, prepare_for_apply};
+use crate::rules::overwritten::overwritten;
 use crate::rules::schema::{Schema, has_reliable_generation};
 use crate::rules::stamps::{ValueVersions, reset_webhook_stamps};
 use crate::sync::apply::{MODIFIED, explain_apply_error};
@@ -109,22 +112,59 @@ impl DriftComparer<'_> {
         let inputs = json!([
             fingerprint(&live.metadata, has_reliable_generation(&item.id().kind)),
             item.digest().to_string(),
-            option
+            option,
+            item.keeps_values()
         ]);
         let inputs = Digest::of_json(&inputs);
         item.comparison = self
             .memory
             .comparison(self.facts.work_name(), item.id(), inputs);
         if item.comparison.is_none() {
-            let sides = self.comparison_sides(item, &live, option.into()).await?;
-            let mut fields = between(item.id(), &sides.hub, &sides.member);
-            fields.is_degraded = sides.rejection.is_some();
+            let fields = match item.keeps_values() {
+                true => self.overwritten_fields(item, &live).await?,
+                false => self.differing_fields(item, &live, option).await?,
+            };
             item.comparison = Some(CachedComparison {
                 inputs,
                 fields: Arc::new(fields),
             });
         }
         Ok(())
+    }
+
+    async fn differing_fields(
+        &self,
+        item: &SyncItem<'_>,
+        live: &DynamicObject,
+        option: ComparisonOption,
+    ) -> Result<FieldDiffs, ApiError> {
+        let sides = self.comparison_sides(item, live, option.into()).await?;
+        Ok(FieldDiffs {
+            is_degraded: sides.rejection.is_some(),
+            ..between(item.id(), &sides.hub, &sides.member)
+        })
+    }
+
+    async fn overwritten_fields(
+        &self,
+        item: &SyncItem<'_>,
+        live: &DynamicObject,
+    ) -> Result<FieldDiffs, ApiError> {
+        let sides = self
+            .comparison_sides(item, live, self.real_apply(live))
+            .await?;
+        let mut fields = overwritten(item.id(), &sides.hub, &sides.member, live);
+        // Whoever divides replicas asks the hub to choose the count.
+        let divided = item.divided_replicas_pointer();
+        fields.listed.retain(|it| Some(&*it.path) != divided);
+        Ok(fields)
+    }
+
+    /// The dry run of the apply that a delivery would send.
+    pub(crate) fn real_apply(&self, live: &DynamicObject) -> ComparisonBaseline {
+        ComparisonBaseline::DryRun {
+            force: self.facts.forces_field_ownership() || is_managed_only_by(live, FIELD_MANAGER),
+        }
     }
 
     /// The hub's and the cluster's version of an object. If the object changes meanwhile, its newer state is used.

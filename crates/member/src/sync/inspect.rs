@@ -12,6 +12,7 @@ use windlass_cluster::ApiError;
 use self::chart_crds::ChartCrdInspector;
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
+use crate::rules::takeover::explain_overwrite;
 use crate::sync::autoscalers::ignore_autoscaled_replicas;
 use crate::sync::dry_run::DriftComparer;
 use crate::sync::facts::SyncContext;
@@ -44,17 +45,18 @@ impl Inspector<'_> {
     /// The cluster did not answer.
     pub(super) async fn inspect(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         self.inspect_cached(items);
-        self.inspect_uncached(items).await.map(drop)
+        self.inspect_uncached(items).await?;
+        self.refuse_overwrites(items).await
     }
 
-    /// The first half of [`Self::inspect`], which sends no request.
+    /// The first step of [`Self::inspect`], which sends no request.
     pub(crate) fn inspect_cached(&self, items: &mut [SyncItem<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
             self.planner().decide_cached(item);
         }
     }
 
-    /// The second half of [`Self::inspect`]. Returns the objects from a chart's folder `crds/` that stay as they are.
+    /// The second step of [`Self::inspect`]. Returns the objects from a chart's folder `crds/` that stay as they are.
     pub(crate) async fn inspect_uncached(
         &self,
         items: &mut [SyncItem<'_>],
@@ -90,6 +92,25 @@ impl Inspector<'_> {
         self.inspect_differences(items).await?;
         ignore_autoscaled_replicas(self.connection.writer.client(), &planner, items).await;
         Ok(kept)
+    }
+
+    /// The last step of [`Self::inspect`]: leaves the objects alone whose takeover would overwrite a value unasked.
+    pub(crate) async fn refuse_overwrites(
+        &self,
+        items: &mut [SyncItem<'_>],
+    ) -> Result<(), ApiError> {
+        let (comparer, reason) = (self.comparer(), ManifestReason::FailedToTakeOver);
+        let is_due = |item: &SyncItem<'_>| item.problem.is_none() && item.keeps_values();
+        for (item, answer) in comparer.compare_all(items, is_due).await? {
+            item.is_conditional = true;
+            if let Err(error) = answer {
+                comparer.record_comparison_failure(item, reason, &error);
+            } else if let Some(fields) = item.differences() {
+                let message = explain_overwrite(item.id(), &fields.summary());
+                item.leave_to_cluster(reason, message);
+            }
+        }
+        Ok(())
     }
 
     async fn inspect_live(

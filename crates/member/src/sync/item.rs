@@ -90,6 +90,8 @@ pub(crate) struct PreApplyState {
     pub disowned: bool,
     /// The object already existed, and the hub takes over the manifest's fields.
     pub takes_fields: bool,
+    /// The apply is a takeover that must not change or remove a value.
+    pub keeps_values: bool,
 }
 
 pub(crate) struct SyncItem<'a> {
@@ -277,6 +279,17 @@ impl SyncItem<'_> {
             Some(COMPARE_INTERVAL),
             error.is_outage(),
         );
+    }
+
+    /// Whether the item is about to be taken over, and must keep its values.
+    pub(crate) const fn keeps_values(&self) -> bool {
+        matches!(&self.todo, ItemAction::Apply(basis) if basis.keeps_values)
+    }
+
+    /// Leaves an existing object alone, and reports its differences until it changes.
+    pub(crate) fn leave_to_cluster(&mut self, reason: ManifestReason, message: String) {
+        (self.listed_as, self.is_unmarked) = (Some(DiffKind::Diff), true);
+        self.skip_with_problem(reason, message, None);
     }
 
     /// The deletion of the live object in order to create it again.

@@ -393,14 +393,19 @@ impl SyncPlanner<'_> {
         } else if inherits_creation(item.id(), live, &self.facts.lineage) {
             origin = Origin::Created;
         }
+        let returns = former.is_some() || is_creator;
         ExistingOwnership {
-            ownership: match former.is_some() || is_creator {
+            ownership: match returns {
                 true => takeover::ownership_on_return(owned, &dead),
                 false => takeover::ownership(owned, &dead),
             },
             apply,
             basis: PreApplyState {
                 note: Some(origin),
+                // IfNoDiff has its own, stricter comparison.
+                keeps_values: !returns
+                    && !self.facts.terms.allows_overwrite
+                    && apply.when_to_take_over == WhenToTakeOver::Always,
                 ..takeover_state(
                     item,
                     live,
@@ -468,9 +473,7 @@ impl SyncPlanner<'_> {
         let owner = existing.other_owner.as_ref();
         let problem = takeover::explain_refusal(why, item.id(), &paths, owner, existing.apply);
         if existing.ownership != Ownership::Rivals {
-            item.listed_as = Some(DiffKind::Diff);
-            item.is_unmarked = true;
-            return item.skip_with_problem(problem.reason, problem.message, None);
+            return item.leave_to_cluster(problem.reason, problem.message);
         }
         // The other AppliedWork may be deleted without a change of the object.
         let now = clock::monotonic();

@@ -21,7 +21,7 @@ use crate::removal::examiner::owner_facts;
 use crate::removal::wants::SolePlacement;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{FIELD_MANAGER, OWNER_KIND, as_json, is_managed_only_by};
+use crate::rules::marks::{OWNER_KIND, as_json, lacks_work};
 use crate::sync::apply::explain_apply_error;
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::dry_run::{ComparisonBaseline, DriftComparer};
@@ -43,6 +43,17 @@ pub enum Question {
     Delivery,
 }
 
+/// What a delivery does with an existing object that is not the placement's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Takeover {
+    /// It takes the object over.
+    Allowed,
+    /// It leaves the object to the cluster.
+    Refused,
+    /// It leaves the object to another placement.
+    Contested,
+}
+
 /// One object of a preview. Both versions are in [`comparable`] form, and contain the values of Secrets.
 #[derive(Clone, Default)]
 pub struct ObjectPreview {
@@ -52,8 +63,8 @@ pub struct ObjectPreview {
     pub member: Option<Value>,
     /// The hub's version; none if the object would be deleted.
     pub hub: Option<Value>,
-    /// A delivery would take the object over.
-    pub is_takeover: bool,
+    /// What a delivery would do, if the object exists and is not the placement's.
+    pub takeover: Option<Takeover>,
     /// Why the object can't be compared, or why a delivery would not apply it.
     pub problem: Option<String>,
     /// Says that the result is an estimate, or that drift would remain after the apply.
@@ -188,6 +199,7 @@ async fn preview_item(
         .is_some_and(|problem| problem.reason == ManifestReason::PreparingToProcess);
     let mut object = ObjectPreview {
         id: item.id().clone(),
+        takeover: takeover_of(item, facts).filter(|_| question == Question::Delivery),
         // An object that waits for its kind is created after the CustomResourceDefinition.
         problem: problem
             .filter(|_| !waits || item.kind.is_some())
@@ -204,12 +216,7 @@ async fn preview_item(
     };
     let against = match (question, &item.todo) {
         (Question::Differences, _) => facts.apply.comparison.into(),
-        (Question::Delivery, ItemAction::Apply(basis)) => {
-            object.is_takeover = basis.note == Some(Origin::Adopted);
-            ComparisonBaseline::DryRun {
-                force: facts.forces_field_ownership() || is_managed_only_by(live, FIELD_MANAGER),
-            }
-        }
+        (Question::Delivery, ItemAction::Apply(_)) => comparer.real_apply(live),
         (Question::Delivery, _) => return object,
     };
     let error = match comparer.comparison_sides(item, live, against).await {
@@ -231,6 +238,22 @@ async fn preview_item(
     };
     object.problem = error.map(|error| explain_apply_error(item.id(), &error));
     object
+}
+
+fn takeover_of(item: &SyncItem<'_>, facts: &SyncContext) -> Option<Takeover> {
+    use ManifestReason::{FailedToTakeOver, NotTakenOver};
+    let live = item.live.as_deref();
+    let live = live.filter(|it| !facts.owns(item.id(), it) && !item.is_transient_hook())?;
+    match (&item.todo, item.problem.as_ref().map(|it| it.reason)) {
+        (ItemAction::Apply(_), _) => Some(Takeover::Allowed),
+        (_, Some(FailedToTakeOver | NotTakenOver)) => {
+            Some(match lacks_work(live) || item.is_unmarked {
+                true => Takeover::Refused,
+                false => Takeover::Contested,
+            })
+        }
+        _ => None,
+    }
 }
 
 /// Warns about fields that would remain after an apply, and would keep the object from counting as applied.

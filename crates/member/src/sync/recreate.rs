@@ -146,7 +146,7 @@ impl RejectedUpdate<'_> {
     /// own rules ([`crate::sync::replace_jobs`]).
     async fn deletion_permit(&self, taken: SurveyFacts) -> Option<Permit> {
         let (item, facts, object) = (self.item, self.facts, as_json(self.live));
-        if is_job(item.id()) {
+        if is_job(item.id()) || item.keeps_values() {
             return None;
         }
         let mut deletion = item.deletion_for_recreate(self.live, facts);
