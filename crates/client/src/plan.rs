@@ -16,6 +16,7 @@ pub mod proposal;
 pub mod review;
 pub(crate) mod summary;
 mod switch;
+mod takeovers;
 pub mod text;
 pub mod without;
 
@@ -42,6 +43,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use self::files::Others;
 use self::gates::Gates;
 use self::input::Input;
+use self::takeovers::{Additions, Takeovers};
 use crate::kubernetes::ApiErrorContext;
 use crate::member_credentials::Credentials;
 use crate::objects::existing;
@@ -66,6 +68,9 @@ pub struct View {
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     switch_to_apply: Vec<switch::ClusterSwitchEffect>,
+    /// The objects that the clusters have already, and that the placement would add.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    takeovers: Vec<switch::ClusterSwitchEffect>,
     /// The hooks that each cluster would run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     hooks: Vec<HookGroup>,
@@ -199,7 +204,8 @@ impl View {
         // Drop the scheduling decisions, because they are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
-        let mut view = Self::with_deletions(client, live, others, preview).await?;
+        let mut view = Self::with_deletions(client, Arc::new(live), others, preview).await?;
+        view.changes = changes::with_takeovers(view.changes, std::iter::empty());
         view.deletions.retain(|one| one.effect.cause != "override");
         view.warnings.insert(0, outline::warning(refusal));
         Ok(Self {
@@ -229,7 +235,7 @@ impl View {
         let (preview, gates, moves, warning, live) =
             clock::spawn_blocking("plan", simulate).await?;
         let switch_to_apply = match preview.decided {
-            Some(_) => switch::read(client, &live, own).await?,
+            Some(_) => switch::read(client, &live, own.clone()).await?,
             None => Vec::new(),
         };
         let hooks = preview::hooks::preview_hooks(&live);
@@ -237,24 +243,54 @@ impl View {
             Some(_) => SchedulingProblems::of(&live),
             None => SchedulingProblems::default(),
         };
-        let mut view = Self::with_deletions(client, live, others, preview).await?;
+        let live = Arc::new(live);
+        let mut view =
+            Self::with_deletions(client, Arc::clone(&live), others.clone(), preview).await?;
+        view.switch_to_apply = switch_to_apply;
+        Box::pin(view.read_takeovers(client, &live, &others, own)).await?;
         view.hooks = hooks;
         view.scheduling = scheduling;
         view.warnings.splice(..0, warning);
-        view.switch_to_apply = switch_to_apply;
         view.gates = gates;
         view.moves = moves;
         Ok(view)
     }
 
+    /// Finds the added objects that exist already, unless a switch from ReportDiff has shown them.
+    async fn read_takeovers(
+        &mut self,
+        client: &Client,
+        live: &HubState,
+        others: &[Proposal],
+        own: Credentials,
+    ) -> Result<(), Failure> {
+        let mut found = Takeovers::default();
+        if let Some(decided) = self
+            .preview
+            .decided
+            .as_ref()
+            .filter(|_| self.switch_to_apply.is_empty())
+        {
+            let additions = Additions::of(live, decided, &self.changes);
+            found = additions.read(client, live, others, own).await?;
+        }
+        let effects = self.switch_to_apply.iter().chain(&found.effects);
+        self.changes = changes::with_takeovers(std::mem::take(&mut self.changes), effects);
+        found
+            .effects
+            .retain(switch::ClusterSwitchEffect::has_objects);
+        self.takeovers = found.effects;
+        self.warnings.extend(found.warnings);
+        Ok(())
+    }
+
     async fn with_deletions(
         client: &Client,
-        live: HubState,
+        live: Arc<HubState>,
         others: Vec<Proposal>,
         preview: Preview,
     ) -> Result<Self, Failure> {
         let placement = Arc::clone(&live.picture.placement);
-        let live = Arc::new(live);
         let changes = match live.filter.proposed().compares {
             true => changes::read(client, Arc::clone(&live)).await?,
             false => Vec::new(),
@@ -271,6 +307,7 @@ impl View {
             gates: None,
             moves: Moves::default(),
             switch_to_apply: Vec::new(),
+            takeovers: Vec::new(),
             hooks: Vec::new(),
             changes,
             override_names,
@@ -325,9 +362,10 @@ impl View {
         }
     }
 
-    /// A table of the effects of switching from ReportDiff to an apply. Empty if the strategy doesn't switch.
+    /// A table of what happens to the objects that exist on the clusters, in a takeover or a switch from ReportDiff.
     pub fn switch_text(&self) -> String {
-        switch::text(&self.switch_to_apply)
+        switch::text(switch::SWITCH, &self.switch_to_apply)
+            + &switch::text(switch::TAKEOVER, &self.takeovers)
     }
 }
 

@@ -1,22 +1,26 @@
 //! How the objects on each cluster would change, without the values of Secrets.
 
-use std::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Write as _};
 use std::sync::Arc;
 
 use kube::Client;
 use serde::Serialize;
 use serde_json::Value;
 use similar::TextDiff;
+use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text;
 use windlass_hub::preview::HubState;
 use windlass_hub::preview::deletions::changes::{self, PreviewedObjectChange};
 use windlass_hub::preview::deletions::read_changes;
 use windlass_plan::identifier::{id_of, identifier_of};
+use windlass_render::manifest::ManifestId;
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
 
 use super::names::names;
+use super::switch::ClusterSwitchEffect;
 use crate::Failure;
 use crate::kubernetes::ApiErrorContext;
 
@@ -28,14 +32,104 @@ pub(super) struct ClusterChangeGroup {
     /// The clusters have nothing of the placement yet, so their objects have no diffs.
     #[serde(rename = "new")]
     pub is_new: bool,
+    /// The clusters were not asked, or did not answer, so the added objects may exist there.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unread: bool,
     pub objects: Vec<ObjectChangeView>,
 }
 
-#[derive(Serialize)]
+impl ClusterChangeGroup {
+    /// What clusters get that have nothing of the placement yet.
+    pub(super) fn first_objects(&self) -> String {
+        if self.unread {
+            return format!(
+                "add or take over {}",
+                text::count(self.objects.len(), "object")
+            );
+        }
+        let counted = |action| {
+            let number = self.objects.iter().filter(|it| it.action == action).count();
+            (number > 0).then(|| format!("{action} {}", text::count(number, "object")))
+        };
+        let parts = [ChangeAction::Add, ChangeAction::TakeOver].into_iter();
+        Vec::from_iter(parts.filter_map(counted)).join(", ")
+    }
+
+    /// The part of the group that has these objects already. None stands for unknown objects.
+    fn part(&self, clusters: Vec<String>, existing: Option<&BTreeSet<ManifestId>>) -> Self {
+        let mut objects = self.objects.clone();
+        let mut unread = false;
+        for object in objects
+            .iter_mut()
+            .filter(|it| it.action == ChangeAction::Add)
+        {
+            unread |= existing.is_none();
+            if existing.is_some_and(|it| it.contains(&id_of(&object.id).any_version())) {
+                object.action = ChangeAction::TakeOver;
+            }
+        }
+        Self {
+            clusters,
+            is_new: self.is_new,
+            unread,
+            objects,
+        }
+    }
+}
+
+/// Splits the groups that add objects by what their clusters have already.
+pub(super) fn with_takeovers<'a>(
+    groups: Vec<ClusterChangeGroup>,
+    effects: impl Iterator<Item = &'a ClusterSwitchEffect>,
+) -> Vec<ClusterChangeGroup> {
+    let existing: BTreeMap<_, _> = effects
+        .map(|it| (&it.cluster, it.existing.as_ref()))
+        .collect_map();
+    let mut all = Vec::new();
+    for group in groups {
+        let adds = group
+            .objects
+            .iter()
+            .any(|it| it.action == ChangeAction::Add);
+        let mut parts = BTreeMap::<_, Vec<String>>::new();
+        for cluster in &group.clusters {
+            let found = existing.get(cluster).copied().flatten().filter(|_| adds);
+            parts.entry(found).or_default().push(cluster.clone());
+        }
+        all.extend(
+            parts
+                .into_iter()
+                .map(|(found, clusters)| group.part(clusters, found)),
+        );
+    }
+    all
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum ChangeAction {
+    Add,
+    TakeOver,
+    Change,
+    Drop,
+}
+
+impl fmt::Display for ChangeAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Add => "add",
+            Self::TakeOver => "take over",
+            Self::Change => "change",
+            Self::Drop => "drop",
+        })
+    }
+}
+
+#[derive(Clone, Serialize)]
 pub(super) struct ObjectChangeView {
     #[serde(flatten)]
     pub id: ResourceIdentifier,
-    pub action: &'static str,
+    pub action: ChangeAction,
     /// A unified diff without its header.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub diff: String,
@@ -52,9 +146,9 @@ impl ObjectChangeView {
         Self {
             id: identifier_of(&changed.id),
             action: match (before, after) {
-                (None, _) => "add",
-                (_, None) => "drop",
-                _ => "change",
+                (None, _) => ChangeAction::Add,
+                (_, None) => ChangeAction::Drop,
+                _ => ChangeAction::Change,
             },
             diff: diff.unwrap_or_default(),
         }
@@ -95,6 +189,7 @@ pub(super) async fn read(
             .collect(),
         clusters: group.clusters,
         is_new: group.is_new,
+        unread: false,
     };
     Ok(groups.into_iter().map(shown).collect())
 }
@@ -105,7 +200,7 @@ pub(super) fn text(groups: &[ClusterChangeGroup]) -> String {
     for group in groups {
         let _ = writeln!(out, "on {}:", names(&group.clusters));
         if group.is_new {
-            let _ = writeln!(out, "  add {}", text::count(group.objects.len(), "object"));
+            let _ = writeln!(out, "  {}", group.first_objects());
             continue;
         }
         for object in &group.objects {

@@ -190,10 +190,7 @@ impl View {
 fn format_change_group(group: &ClusterChangeGroup) -> Vec<String> {
     let title = format!("On {}", code_span(&names(&group.clusters)));
     if group.is_new {
-        return vec![format!(
-            "**{title}**\n\n- add {}\n\n",
-            text::count(group.objects.len(), "object")
-        )];
+        return vec![format!("**{title}**\n\n- {}\n\n", group.first_objects())];
     }
     let entries = group
         .objects

@@ -44,7 +44,8 @@ impl View {
         );
         text += &self.version_line();
         text += &removals::section(&self.deletions);
-        text += &switch::summary(&self.switch_to_apply);
+        text += &switch::summary(switch::SWITCH, &self.switch_to_apply);
+        text += &switch::summary(switch::TAKEOVER, &self.takeovers);
         text += &objects::section(self);
         text += &left_out::summary(&self.left_out);
         text += &objects::hooks(&self.hooks);

@@ -1,4 +1,7 @@
 //! Previews how the objects on the clusters change if a placement switches from ReportDiff to an apply.
+//! [`super::takeovers`] has the same rows.
+
+use std::collections::BTreeSet;
 
 use futures::StreamExt;
 use kube::Client;
@@ -23,11 +26,15 @@ use crate::comparison::{Compared, Comparison, Objects};
 use crate::member_clusters::Members;
 use crate::member_credentials::{Credentials, flag_for};
 
+/// The titles of the sections with these rows.
+pub(super) const SWITCH: &str = "FROM REPORTDIFF TO APPLY";
+pub(super) const TAKEOVER: &str = "TAKEOVER";
+
 /// The effect of switching from ReportDiff to an apply on one cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ClusterSwitchEffect {
-    cluster: String,
+    pub cluster: String,
     /// The objects come from the last report of the cluster's agent, because there are no credentials for the cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     from_report: bool,
@@ -35,6 +42,15 @@ pub(crate) struct ClusterSwitchEffect {
     /// Why the effect on this cluster is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    /// The objects that exist and are not the placement's, without their API versions. None if that is unknown.
+    #[serde(skip)]
+    pub existing: Option<BTreeSet<ManifestId>>,
+}
+
+impl ClusterSwitchEffect {
+    pub(super) const fn has_objects(&self) -> bool {
+        !self.objects.is_empty()
+    }
 }
 
 /// The effect of switching from ReportDiff to an apply on one object.
@@ -87,7 +103,10 @@ pub(crate) async fn read(
     Ok(comparison.all(targets).map(each).collect().await)
 }
 
-fn cluster_effect(from_report: bool, compared: Compared) -> ClusterSwitchEffect {
+pub(super) fn cluster_effect(from_report: bool, compared: Compared) -> ClusterSwitchEffect {
+    let existing = compared.objects.iter().filter(|it| it.takeover.is_some());
+    let existing = existing.map(|it| it.id.any_version()).collect();
+    let existing = (!from_report && compared.error.is_none()).then_some(existing);
     let asked = compared.objects.into_iter().filter_map(object_effect);
     let reported = compared
         .reported
@@ -98,6 +117,7 @@ fn cluster_effect(from_report: bool, compared: Compared) -> ClusterSwitchEffect 
         from_report,
         objects: asked.chain(reported).collect(),
         error: compared.error,
+        existing,
     }
 }
 
@@ -123,7 +143,7 @@ fn object_effect(object: ObjectPreview) -> Option<ObjectSwitchEffect> {
         (_, Some(member), Some(hub)) => (member, hub),
     };
     let fields = between(id, hub, member);
-    let action = match object.is_takeover {
+    let action = match object.takeover.is_some() {
         true => SwitchAction::TakeOver,
         false if fields.is_empty() => return None,
         false => SwitchAction::Update,
@@ -249,18 +269,18 @@ impl SwitchRow {
     }
 }
 
-/// Formats the plan's section on a switch from ReportDiff; empty if there is no switch.
-pub(crate) fn text(switches: &[ClusterSwitchEffect]) -> String {
+/// Formats a section of the plan; empty if it has no clusters.
+pub(crate) fn text(title: &str, switches: &[ClusterSwitchEffect]) -> String {
     let mut rows = vec![cells(["CLUSTER", "OBJECT", "ACTION", "DETAILS"])];
     for switch in switches {
         let only = std::slice::from_ref(&switch.cluster);
         rows.extend(rows_of(switch).iter().map(|it| it.cells(only)));
     }
-    switch_section(switches, &table(&rows))
+    switch_section(title, switches, &table(&rows))
 }
 
 /// As [`text`], with a row for each group of clusters.
-pub(super) fn summary(switches: &[ClusterSwitchEffect]) -> String {
+pub(super) fn summary(title: &str, switches: &[ClusterSwitchEffect]) -> String {
     let each = switches.iter().flat_map(|switch| {
         let rows = rows_of(switch).into_iter();
         rows.map(|it| (&switch.cluster, it))
@@ -275,15 +295,15 @@ pub(super) fn summary(switches: &[ClusterSwitchEffect]) -> String {
     if !hidden.is_empty() {
         text += &format!("and {}\n", count(hidden.len(), "more row"));
     }
-    switch_section(switches, &text)
+    switch_section(title, switches, &text)
 }
 
-fn switch_section(switches: &[ClusterSwitchEffect], table: &str) -> String {
+fn switch_section(title: &str, switches: &[ClusterSwitchEffect], table: &str) -> String {
     if switches.is_empty() {
         return String::new();
     }
     let note = report_limitations_note(switches);
-    format!("\nFROM REPORTDIFF TO APPLY\n{table}{note}")
+    format!("\n{title}\n{table}{note}")
 }
 
 /// Says what the reports of agents don't show.

@@ -9,6 +9,7 @@ mod dropped;
 pub mod eviction;
 mod read;
 mod retention;
+mod rivals;
 #[cfg(test)]
 mod tests;
 
@@ -33,6 +34,7 @@ use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
 pub use self::read::read_changes;
 use self::retention::RetentionSpan;
+pub use self::rivals::read_rivals;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]

@@ -295,6 +295,7 @@ pub fn preview(
             let (forecast, moves) = fill_preview(live, selection, gates, &mut preview, now);
             let has_gates = class_of(placement).is_some()
                 || dependencies_of(placement).next().is_some()
+                || !forecast.problems.is_empty()
                 || forecast.paused_clusters.is_some();
             return (preview, has_gates.then_some(forecast), moves);
         }

@@ -10,7 +10,7 @@ use windlass_views::groups::{self, Group, SharedText, counted};
 use windlass_views::table::line;
 
 use super::super::View;
-use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
+use super::super::changes::{ChangeAction, ClusterChangeGroup, ObjectChangeView};
 use super::{NAMED_OBJECTS, named_objects, titled};
 
 /// How many changes are named, and how many changed lines they show together.
@@ -29,7 +29,8 @@ struct ObjectNews {
 impl ObjectNews {
     fn of(object: &ObjectChangeView, cluster: &str) -> Self {
         let diff = object.diff(usize::MAX);
-        let is_changed = |it: &&str| object.action == "change" && it.starts_with(['-', '+']);
+        let is_changed =
+            |it: &&str| object.action == ChangeAction::Change && it.starts_with(['-', '+']);
         let changed = Vec::from_iter(diff.lines().filter(is_changed)).join("\n");
         Self {
             title: SharedText::of(&format!("{} {}", object.action, object.name()), cluster),
@@ -37,14 +38,14 @@ impl ObjectNews {
         }
     }
 
-    fn new_on_cluster(objects: usize, overrides: &[String]) -> Self {
+    fn new_on_cluster(group: &ClusterChangeGroup, overrides: &[String]) -> Self {
         let with = match overrides {
             [] => String::new(),
             [only] => format!(", with override {only}"),
             all => format!(", with overrides {}", all.join(", ")),
         };
         Self {
-            title: SharedText::plain(&line(&format!("add {}{with}", count(objects, "object")))),
+            title: SharedText::plain(&line(&format!("{}{with}", group.first_objects()))),
             changed_lines: SharedText::default(),
         }
     }
@@ -59,10 +60,7 @@ fn distinct_changes(view: &View) -> Vec<Group<ObjectNews>> {
         news.extend(group.clusters.chunks(1).map(|cluster| {
             let overrides = view.override_names.get(&cluster[0]);
             let overrides = overrides.map(Vec::as_slice).unwrap_or_default();
-            (
-                ObjectNews::new_on_cluster(group.objects.len(), overrides),
-                cluster,
-            )
+            (ObjectNews::new_on_cluster(group, overrides), cluster)
         }));
     }
     for group in existing {

@@ -7,7 +7,7 @@ use windlass_hub::preview::{
     Blame, Change, Cluster, Fate, Fault, Kind, Preview, Resource, Rollout, Variant, Version,
 };
 
-use super::super::changes::{ClusterChangeGroup, ObjectChangeView};
+use super::super::changes::{ChangeAction, ClusterChangeGroup, ObjectChangeView};
 use super::*;
 
 fn prod(size: usize) -> Vec<String> {
@@ -88,6 +88,7 @@ fn update(clusters: &[String]) -> View {
         gates: None,
         moves: Moves::default(),
         switch_to_apply: Vec::new(),
+        takeovers: Vec::new(),
         hooks: Vec::new(),
         changes: Vec::new(),
         override_names: BTreeMap::new(),
@@ -102,7 +103,7 @@ fn update(clusters: &[String]) -> View {
 fn changed(kind: &str, diff: String) -> ObjectChangeView {
     ObjectChangeView {
         id: id(kind, "web"),
-        action: "change",
+        action: ChangeAction::Change,
         diff,
     }
 }
@@ -120,6 +121,7 @@ fn a_change_has_the_same_lines_for_any_number_of_clusters() {
                 .map(|(at, name)| ClusterChangeGroup {
                     clusters: vec![name.clone()],
                     is_new: false,
+                    unread: false,
                     objects: vec![
                         changed(
                             "Deployment",
@@ -213,7 +215,11 @@ fn new_clusters_share_a_line_only_if_they_have_the_same_overrides() {
         view.changes.push(ClusterChangeGroup {
             clusters: vec![cluster.to_owned()],
             is_new: true,
-            objects: vec![changed("Deployment", String::new())],
+            unread: false,
+            objects: vec![ObjectChangeView {
+                action: ChangeAction::Add,
+                ..changed("Deployment", String::new())
+            }],
         });
     }
     let expected = "
@@ -268,6 +274,7 @@ fn many_changes_and_long_diffs_are_counted() {
     view.changes.push(ClusterChangeGroup {
         clusters,
         is_new: false,
+        unread: false,
         objects: objects.collect(),
     });
     let text = view.summary(false).text;

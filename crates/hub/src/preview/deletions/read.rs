@@ -69,9 +69,11 @@ pub async fn read(
             format_names(&unread)
         ));
     }
-    let (others, unread) = match losses.iter().all(|loss| loss.dropped.is_empty()) {
+    let dropped = losses.iter().flat_map(|loss| &loss.dropped);
+    let ids: BTreeSet<&ManifestId> = dropped.map(|dropped| &dropped.manifest.id).collect();
+    let (others, unread) = match ids.is_empty() {
         true => Default::default(),
-        false => read_other_placements(client, &live, proposed, &losses).await?,
+        false => read_other_placements(client, &live, proposed, &ids).await?,
     };
     if !unread.is_empty() {
         warnings.push(format!(
@@ -217,12 +219,12 @@ async fn read_selected_manifests(client: &Client, live: &HubState) -> Result<Man
     Ok(render::open(objects, &[], &live.filter).manifests)
 }
 
-/// The placements that may want a dropped object, and those that can't be read.
-async fn read_other_placements(
+/// The placements that may want one of these objects, and those that can't be read.
+pub(super) async fn read_other_placements(
     client: &Client,
     live: &HubState,
     proposed: Vec<Proposal>,
-    losses: &[ClusterDrops],
+    ids: &BTreeSet<&ManifestId>,
 ) -> Result<(Vec<OtherPlacement>, BTreeSet<String>), ApiError> {
     let mut unread = BTreeSet::new();
     let mut all = list_placements(client, live, &mut unread).await?;
@@ -232,8 +234,6 @@ async fn read_other_placements(
             .map(|p| (ObjectKey::of(&p.placement), p)),
     );
     all.remove(&live.picture.key());
-    let dropped = losses.iter().flat_map(|loss| &loss.dropped);
-    let ids: BTreeSet<&ManifestId> = dropped.map(|dropped| &dropped.manifest.id).collect();
     all.retain(|_, other| ids.iter().any(|id| may_reference(&other.placement, id)));
     let mut others = Vec::new();
     while !all.is_empty() {
