@@ -15,6 +15,7 @@
 //! | `departures`, `objects`, `deletions` | nothing is removed unless a user asked for it; `deletions` is for shared objects |
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `synced` | no sync of a GitOps tool loses data, or brings its marks and its own objects to a cluster |
+//! | `takeovers` | a takeover overwrites nothing unasked |
 //! | `log` | at rest, the log has the latest version and the pause, and nothing twice |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
@@ -50,6 +51,7 @@ mod silence;
 mod situations;
 mod status;
 pub(crate) mod synced;
+mod takeovers;
 mod terms;
 pub(crate) mod verdicts;
 mod versions;

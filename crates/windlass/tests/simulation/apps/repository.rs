@@ -18,6 +18,8 @@ pub(crate) struct Repository {
     pub revision: u64,
     pub placement: String,
     pub removed: BTreeSet<Files>,
+    /// The placement has `whenToTakeOver: Always`.
+    pub overwrites: bool,
 }
 
 fn object(version: &str, kind: &str, name: &str, mut rest: Value) -> Value {
@@ -71,6 +73,7 @@ impl Repository {
             revision: 1,
             placement: SHOP.to_owned(),
             removed: BTreeSet::new(),
+            overwrites: false,
         }
     }
 
@@ -157,9 +160,13 @@ impl Repository {
             .then(|| self.tracked(job))
     }
 
+    pub(crate) fn config(&self) -> Value {
+        let config = json!({ "data": { "version": self.revision.to_string() } });
+        object("v1", "ConfigMap", "app", config)
+    }
+
     /// The objects in the app's namespace.
     fn content(&self) -> Vec<Value> {
-        let config = json!({ "data": { "version": self.revision.to_string() } });
         let claim = json!({ "spec": claim_spec("standard") });
         let mut kept = object("v1", "ConfigMap", "kept", json!({}));
         kept["metadata"]["annotations"] = match self.app.tool {
@@ -169,7 +176,7 @@ impl Repository {
             Tool::Flux => json!({ "kustomize.toolkit.fluxcd.io/prune": "disabled" }),
         };
         let all = [
-            (Files::Config, object("v1", "ConfigMap", "app", config)),
+            (Files::Config, self.config()),
             (Files::Kept, kept),
             (
                 Files::Claim,
@@ -220,12 +227,15 @@ impl Repository {
         }
     }
 
-    fn placement_manifest(&self) -> Value {
+    pub(crate) fn placement_manifest(&self) -> Value {
         let spec = json!({ "spec": { "resourceSelectors": self.selectors(), "strategy": rolling(&json!(1)) } });
         let mut placement = self.scoped("ResourcePlacement", spec);
         if self.app.has(Habit::AutoRuns) {
             placement["spec"]["strategy"] = json!({ "type": "External" });
             placement["metadata"]["annotations"]["windlass.dev/class"] = json!(SHOP);
+        }
+        if self.overwrites {
+            placement["spec"]["strategy"]["applyStrategy"] = json!({ "whenToTakeOver": "Always" });
         }
         if self.app.has(Habit::Protected) {
             placement["metadata"]["annotations"]["windlass.dev/deletion-protection"] =

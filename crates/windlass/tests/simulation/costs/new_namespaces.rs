@@ -46,9 +46,20 @@ fn existing_namespace_follows_the_apply_strategy() {
     let adopted = ["Namespace Adopted", "ConfigMap Adopted"];
     // Columns: the strategy, whether the hub tries to create, how many objects it adopts, and the resulting version.
     for (apply, tries, adopts, version) in [
-        (json!({}), true, 2, "0"),
-        (json!({ "whenToApply": "IfNotDrifted" }), true, 2, "0"),
-        (json!({ "type": "ServerSideApply" }), true, 2, "7"),
+        (json!({}), true, 1, "7"),
+        (json!({ "whenToTakeOver": "Always" }), true, 2, "0"),
+        (
+            json!({ "whenToTakeOver": "Always", "whenToApply": "IfNotDrifted" }),
+            true,
+            2,
+            "0",
+        ),
+        (
+            json!({ "whenToTakeOver": "Always", "type": "ServerSideApply" }),
+            true,
+            2,
+            "7",
+        ),
         (json!({ "whenToTakeOver": "IfNoDiff" }), false, 1, "7"),
         (json!({ "whenToTakeOver": "Never" }), false, 0, "7"),
     ] {
@@ -69,7 +80,7 @@ fn cluster_that_had_one_namespace_is_asked_about_the_next() {
     on_fleet(1, 0, async |fleet| {
         place_existing(fleet, "first", &json!({}));
         assert!(has_refusal(fleet).await);
-        place_existing(fleet, APP, &json!({}));
+        place_existing(fleet, APP, &json!({ "whenToTakeOver": "Always" }));
         assert!(!has_refusal(fleet).await);
         assert_eq!(inventory(fleet).len(), 2);
     });

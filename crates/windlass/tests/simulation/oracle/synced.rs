@@ -19,6 +19,7 @@ use windlass_sim::{Server, text};
 use super::deletions::RETENTION;
 use super::history::{Cluster, RACE};
 use super::ready::NOTICED;
+use super::takeovers::ForeignObjects;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::Content;
 use super::view::{self, image_of, is_deleted, items, name_of};
@@ -143,8 +144,9 @@ struct Spot {
 pub(super) struct Synced {
     app: SyncedApp,
     spots: BTreeMap<(Cluster, Piece), Spot>,
-    /// The UIDs of the workloads that ran before the first sync.
+    /// The UIDs of the objects that existed before the first sync.
     adopted: BTreeSet<String>,
+    foreign: ForeignObjects,
     /// The clusters that began with KubeFleet's agent. Nobody lists what a placement leaves there.
     unlisted: Vec<Cluster>,
     /// When the hub's plain ConfigMap got each revision. That is the first write of a commit.
@@ -155,7 +157,9 @@ pub(super) struct Synced {
 
 impl Synced {
     pub(super) fn new(fleet: &Fleet, app: &SyncedApp) -> Self {
-        let running = fleet.servers().filter_map(|(_, it)| Piece::Workload.on(it));
+        let running = fleet
+            .servers()
+            .flat_map(|(_, server)| Piece::ALL.into_iter().filter_map(|it| it.on(server)));
         let mut unlisted = fleet.members();
         unlisted.retain(|it| fleet.delivery(it) == Delivery::KubeFleet);
         Self {
@@ -163,6 +167,7 @@ impl Synced {
             app: app.clone(),
             spots: BTreeMap::new(),
             adopted: running.map(|it| uid_of(&it)).collect(),
+            foreign: ForeignObjects::in_namespace(fleet, SHOP),
             commits: BTreeMap::new(),
             snapshots: BTreeSet::new(),
         }
@@ -189,6 +194,8 @@ impl Synced {
             self.judge_versions(look, verdicts);
         }
         self.judge_ready(look, verdicts);
+        let all = placements(look.fleet.server(HUB));
+        self.foreign.look(look.fleet, &all, verdicts);
     }
 
     fn note_absences(&mut self, look: &Look<'_>, piece: Piece, verdicts: &mut Verdicts) {

@@ -29,6 +29,8 @@ rules! {
     // Nothing is removed unless a user has asked for it.
     UnaskedRemoval ObjectLost DataLost DataAbandoned WrongRetention Downgraded StrangerTouched SharedObjectLost
     AgentMisbehaves DependencyRemoved
+    // A takeover overwrites nothing unasked.
+    ValueOverwritten
     // No sync of a GitOps tool loses data.
     SyncHangs KeepMarkIgnored TrackingMarkPlaced ToolObjectPlaced
     // No step of the hub lowers what is available below what the user asked for.
@@ -94,6 +96,8 @@ situations! {
         // Syncs of a GitOps tool.
         ClaimTakenBack WorkloadTakenBack KeepMarkHeld PrunedClaimExpired LeftDataDeleted PrunedWhenReady
         CommitInSeveralRequests ToolObjectInNamespace TakenFromMembersTool RenamedWithKubeFleet RenamedWithoutTrackingId
+        // Takeovers.
+        OverwriteRefused OverwriteAllowed TakenOverUnchanged
         // Restores.
         NameTaken NameTakenDuringRun
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot

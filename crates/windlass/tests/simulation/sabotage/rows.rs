@@ -186,6 +186,7 @@ fn syncs() -> Vec<Row> {
         shop(KeepMarkIgnored, "kept", vec![prune(), Delete(1, "/api/v1/namespaces/shop/configmaps/kept")]),
         shop(TrackingMarkPlaced, "", vec![Patch(1, workload, marks(&json!({ "argocd.argoproj.io/tracking-id": "shop" })))]),
         shop(ToolObjectPlaced, "tool=flux own-objects", vec![Do::Create(1, secret)]),
+        shop(Rule::ValueOverwritten, "own-values", vec![Patch(1, "/api/v1/namespaces/shop/configmaps/app", json!({ "data": { "version": "1" } }))]),
         shop(MixedVersion, "", vec![Steps("shop commit gap=90000")]),
         shop(FalseReady, "", vec![Stop, Steps("shop commit gap=1000, fleet wait seconds=2")]),
         shop(NoWayOut, "", vec![prune(), Stop, End]),

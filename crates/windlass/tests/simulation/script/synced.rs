@@ -50,6 +50,9 @@ pub(crate) enum Habit {
     OtherManager,
     /// The first cluster's own tool has applied the workload there. The hub can't take marks off behind KubeFleet's agent.
     Running,
+    /// The clusters have the ConfigMap with a value of their own, and the last one runs another image. KubeFleet's
+    /// agent would overwrite these, so its clusters have neither.
+    OwnValues,
 }
 
 /// What a team does through Git. The tool syncs after each of these.

@@ -16,6 +16,7 @@
 //! |---|---|
 //! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
 //! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
+//! | names `whenToTakeOver`, for the app from Git | set it to `Always` |
 //! | reports drift on a member that was restored | delete the drifted objects there |
 //! | says that a deletion waits for a ConfigMap in the Namespace | delete that |
 //! | names `windlass resume`, or has a stopped run | resume the placement, or the run |
@@ -277,6 +278,9 @@ impl World {
                 .map(|it| format!("the migration of {it} does not end")),
         );
         lacks.extend(self.stage.oracle.lack_of_synced(&self.stage.fleet));
+        if is_calm {
+            self.allow_refused_takeover();
+        }
         for wish in self.stage.oracle.wishes() {
             let Some(lack) = self.stage.oracle.lack(&self.stage.fleet, wish.name) else {
                 continue;

@@ -52,8 +52,24 @@ impl World {
             let runs = git.app.has(Habit::Running)
                 && member == MEMBERS[0]
                 && fleet.delivery(member) != Delivery::KubeFleet;
-            if runs || git.app.has(Habit::Namespaced) {
+            let differs =
+                git.app.has(Habit::OwnValues) && fleet.delivery(member) != Delivery::KubeFleet;
+            if runs || differs || git.app.has(Habit::Namespaced) {
                 apply(fleet.server(member), &path(&namespace()), &namespace());
+            }
+            if differs {
+                let own = Repository {
+                    revision: 0,
+                    ..git.clone()
+                };
+                let is_last = !runs && fleet.members().last() == Some(&member);
+                for object in is_last
+                    .then(|| own.deployment())
+                    .into_iter()
+                    .chain([own.config()])
+                {
+                    apply(fleet.server(member), &path(&object), &object);
+                }
             }
             if runs {
                 let workload = git.tracked(git.deployment());
@@ -106,6 +122,19 @@ impl World {
             _ => return None,
         }
         self.sync(&git, manner).await
+    }
+
+    /// Lets a takeover overwrite values, if a status names that setting.
+    pub(super) fn allow_refused_takeover(&mut self) -> Option<()> {
+        let asks = |it: &std::sync::Arc<Value>| it["status"].to_string().contains("whenToTakeOver");
+        placements(self.hub()).iter().any(asks).then_some(())?;
+        self.repository.as_mut()?.overwrites = true;
+        let git = self
+            .repository
+            .as_ref()
+            .filter(|it| it.has(Files::Placement))?;
+        self.send(git, &git.tracked(git.placement_manifest()))
+            .then_some(())
     }
 
     /// Argo CD replaces the Job of the last commit.
@@ -232,7 +261,7 @@ impl World {
         });
     }
 
-    /// Nobody helps a sync that waits, except by repairing servers and the network.
+    /// Nobody helps a sync that waits, except by repairing servers and the network, and by allowing a takeover.
     async fn comes_true(&mut self, is_so: impl Fn(&Self) -> bool) -> bool {
         let begun = clock::monotonic();
         while begun.elapsed() < ALARM {
@@ -247,6 +276,7 @@ impl World {
         self.unmark_members().await;
         while !is_so(self) && begun.elapsed() < ALARM + PATIENCE {
             self.join_missing().await;
+            self.allow_refused_takeover();
             for member in self.migrating.clone() {
                 self.migrate(member).await;
             }

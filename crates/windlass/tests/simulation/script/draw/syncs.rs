@@ -5,7 +5,7 @@ use crate::script::synced::{Files, GitAct, Habit, Pruning, SyncedApp, Tool};
 use crate::script::{Happening, Step, Trait};
 
 /// The chance of each is 1 in this number.
-const HABITS: [(Habit, u64); 9] = [
+const HABITS: [(Habit, u64); 10] = [
     (Habit::Printed, 2),
     (Habit::Namespaced, 3),
     (Habit::Protected, 3),
@@ -15,6 +15,7 @@ const HABITS: [(Habit, u64); 9] = [
     (Habit::Unmarked, 4),
     (Habit::OtherManager, 6),
     (Habit::Running, 6),
+    (Habit::OwnValues, 4),
 ];
 
 impl Draw {
