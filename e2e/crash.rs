@@ -39,7 +39,7 @@ fn placement(clusters: &[&str]) -> String {
         )
         .on(clusters)
         .spec("revisionHistoryLimit: 1")
-        .strategy("rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}")
+        .strategy("rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}, applyStrategy: {whenToTakeOver: Always}")
         .yaml()
 }
 

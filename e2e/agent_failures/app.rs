@@ -21,7 +21,7 @@ fn config(namespace: &str, name: &str, value: &str) -> String {
 
 fn placement(name: &str, namespace: &str, when_to_apply: &str) -> String {
     let strategy = format!(
-        "applyStrategy: {{whenToApply: {when_to_apply}}}, rollingUpdate: {{maxUnavailable: 100%}}"
+        "applyStrategy: {{whenToApply: {when_to_apply}, whenToTakeOver: Always}}, rollingUpdate: {{maxUnavailable: 100%}}"
     );
     let placement = Placement::new(name).select(&manifests::selector("Namespace", namespace));
     format!("---{}", placement.strategy(&strategy).yaml())

@@ -45,7 +45,7 @@ pub(super) fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) 
         1,
         &["+kind: ConfigMap", "- k: '*** (before)'"],
     );
-    let plan = "windlass plan report --set spec.strategy.applyStrategy.type=ServerSideApply";
+    let plan = "windlass plan report --set 'spec.strategy.applyStrategy={type: ServerSideApply, whenToTakeOver: Always}'";
     let plan = prints(
         fleet,
         plan,
@@ -56,8 +56,7 @@ pub(super) fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) 
             "serverSideApplyConfig.force",
         ],
     );
-    let json =
-        "windlass plan report --set spec.strategy.applyStrategy.type=ClientSideApply -o json";
+    let json = "windlass plan report --set 'spec.strategy.applyStrategy={type: ClientSideApply, whenToTakeOver: Always}' -o json";
     let json = prints(fleet, json, 0, &["redacted"]);
     assert!(
         ![text, plan, json, fleet.log()]
@@ -143,7 +142,7 @@ pub(super) fn differences_are_estimated_if_the_dry_run_is_rejected(fleet: &Fleet
         1,
         &["warning: Deployment immutable/d", "field is immutable"],
     );
-    let plan = "windlass plan immutable --set spec.strategy.applyStrategy.type=ClientSideApply";
+    let plan = "windlass plan immutable --set 'spec.strategy.applyStrategy={type: ClientSideApply, whenToTakeOver: Always}'";
     prints(
         fleet,
         plan,

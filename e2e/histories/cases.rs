@@ -15,7 +15,7 @@ pub(super) fn place(app: App<'_>, more: &[Value]) {
     let namespace = json!({"group": "", "version": "v1", "kind": "Namespace", "name": app.name});
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
         "metadata": {"name": app.name}, "spec": {"resourceSelectors": ([&[namespace], more].concat()),
-            "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}}}});
+            "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}, "applyStrategy": {"whenToTakeOver": "Always"}}}});
     app.fleet.apply("hub", &placement.to_string());
 }
 
@@ -114,7 +114,13 @@ pub(super) fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
     eventually("it is compared", || {
         app.last_condition()["type"] == "DiffReported" && app.last_condition()["status"] == "True"
     });
-    let plan = "windlass plan taken --set spec.strategy.applyStrategy.type=ClientSideApply";
+    let unasked = "windlass plan taken --set spec.strategy.applyStrategy.type=ClientSideApply";
+    let removed = [
+        "containers/0/livenessProbe/httpGet",
+        "overwrite /spec/minAvailable",
+    ];
+    prints(fleet, unasked, 0, &removed);
+    let plan = "windlass plan taken --set 'spec.strategy.applyStrategy={type: ClientSideApply, whenToTakeOver: Always}'";
     let plan = prints(
         fleet,
         plan,
@@ -122,7 +128,7 @@ pub(super) fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
         &["taken/s take over", "livenessProbe/httpGet"],
     );
     assert!(!plan.contains("not applied"));
-    app.place("type: ClientSideApply");
+    app.place("whenToTakeOver: Always");
     app.wait_for("pdb b", "{.spec.minAvailable}/{.spec.maxUnavailable}", "/1");
     let container = "{.spec.template.spec.containers[0]";
     app.wait_for(

@@ -38,7 +38,10 @@ const RIGHTS: &str = "[{apiGroups: [''], resources: [namespaces, configmaps], ve
 
 fn placement(name: &str) -> String {
     // One cluster that can't be reached uses up a small budget.
-    manifests::placement(name, "strategy: {rollingUpdate: {maxUnavailable: 100%}}")
+    manifests::placement(
+        name,
+        "strategy: {rollingUpdate: {maxUnavailable: 100%}, applyStrategy: {whenToTakeOver: Always}}",
+    )
 }
 
 pub(crate) fn tests() -> Vec<Group> {

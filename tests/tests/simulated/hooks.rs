@@ -302,11 +302,13 @@ fn takeover_is_an_upgrade(fleet: &Fleet) {
         MEMBER,
         &format!("{}\n---\n{running}", core("Namespace", "takeover")),
     );
-    app.send(&[
+    app.write(&[
         deployment("app:2"),
         job("init", "pre-install", "app:2"),
         job("migrate", "pre-upgrade", "app:2"),
     ]);
+    let strategy = json!({"rollingUpdate": {"unavailablePeriodSeconds": 0}, "applyStrategy": {"whenToTakeOver": "Always"}});
+    app.place_with(app.1, &json!({"strategy": strategy}));
     app.ready("app:2");
     assert_eq!(
         [app.image("job init"), app.image("job migrate")],

@@ -74,6 +74,7 @@ mod services;
 mod serving;
 mod stuck;
 mod syncs;
+mod takeovers;
 mod tenants;
 mod tool_marks;
 mod tool_objects;
@@ -153,6 +154,7 @@ fn main() -> std::process::ExitCode {
         serving::tests(),
         stuck::tests(),
         syncs::tests(),
+        takeovers::tests(),
         tenants::tests(),
         tool_marks::tests(),
         tool_objects::tests(),

@@ -57,6 +57,7 @@ pub(crate) fn tests() -> Vec<Group> {
         ),
         pulled(crate::serving::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
+        pulled(crate::takeovers::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),
         pulled(
             crate::tool_marks::tests(),

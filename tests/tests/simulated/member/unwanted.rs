@@ -66,7 +66,7 @@ pub(super) fn created_and_adopted_objects_stay_distinct_after_a_rejoin(fleet: &F
     for name in ["ours", "theirs"] {
         fleet.apply("hub", &config("again", name, "{a: '1'}"));
     }
-    fleet.apply("hub", &placement("again", ""));
+    fleet.apply("hub", &placement("again", "whenToTakeOver: Always"));
     eventually("it is placed", || is_available(fleet, "again"));
     fleet
         .windlass(&["leave", MEMBER, "--hub-kubeconfig", &hub(fleet)])

@@ -1,8 +1,8 @@
 //! Previews of an app's own files.
 
 use serde_json::Value;
-use windlass_tests::Fleet;
 use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
+use windlass_tests::{Fleet, is_pull};
 
 use super::exists;
 
@@ -10,6 +10,12 @@ fn secret(password: &str) -> String {
     format!(
         "{{apiVersion: v1, kind: Secret, metadata: {{name: db, namespace: $NS}}, stringData: {{password: {password}}}}}"
     )
+}
+
+/// Nobody can tell the preview which objects a cluster with an agent has.
+fn adds(objects: &str) -> String {
+    let verb = if is_pull() { "add or take over" } else { "add" };
+    format!("{verb} {objects}")
 }
 
 pub(super) fn objects_and_overrides_are_previewed_without_a_placement_in_the_files(fleet: &Fleet) {
@@ -100,8 +106,11 @@ pub(super) fn new_clusters_are_grouped_by_their_overrides(fleet: &Fleet) {
     has_all(
         &preview("/spec/replicas"),
         &[
-            "on member-1:\n  add 2 objects, with override grouped/scaled\n",
-            "on member-2:\n  add 2 objects\n",
+            &format!(
+                "on member-1:\n  {}, with override grouped/scaled\n",
+                adds("2 objects")
+            ),
+            &format!("on member-2:\n  {}\n", adds("2 objects")),
         ],
     );
     has_all(
@@ -150,7 +159,7 @@ pub(super) fn new_namespace_and_kind_are_previewed(fleet: &Fleet) {
         &[
             "would be new",
             "Egg unborn/a",
-            "add 4 objects",
+            &adds("4 objects"),
             "eggs.unborn.example.com",
             "belongs to the app, but is not selected",
         ],
@@ -168,7 +177,7 @@ pub(super) fn dry_run_shows_changes_and_deletions_as_a_comment(fleet: &Fleet) {
     ];
     has_all(
         &app.try_place(&first, "--dry-run").unwrap(),
-        &["would be new", "add 4 objects"],
+        &["would be new", &adds("4 objects")],
     );
     assert!(!exists(fleet, "hub", "crp comment"));
     app.try_place(&first, "").unwrap();
