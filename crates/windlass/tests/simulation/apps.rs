@@ -347,6 +347,10 @@ impl Wish {
         if self.has(Feature::KeepsDrift) {
             strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
         }
+        if self.has(Feature::Running) {
+            // Users may change the app before its first version reaches the running copy.
+            strategy["applyStrategy"]["whenToTakeOver"] = json!("Always");
+        }
         let selectors = Vec::from_iter(self.selectors().into_iter().chain(listed::listing(
             &self.listed(),
             self.name,
