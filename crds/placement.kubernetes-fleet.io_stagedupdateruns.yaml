@@ -189,7 +189,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -485,7 +485,7 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  description: How to handle existing objects that Windlass does not own.
+                                  description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -852,7 +852,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -1349,7 +1349,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -1646,7 +1646,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -1942,7 +1942,7 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  description: How to handle existing objects that Windlass does not own.
+                                  description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -2309,7 +2309,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -2806,7 +2806,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff

@@ -68,7 +68,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -390,7 +390,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff

@@ -1055,7 +1055,8 @@ spec:
                                 type: string
                               whenToTakeOver:
                                 description: How to handle existing objects that Windlass
-                                  does not own.
+                                  does not own. If unset, it takes over those that
+                                  would lose no value.
                                 enum:
                                 - Always
                                 - IfNoDiff
@@ -2998,7 +2999,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -3658,7 +3659,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -7557,7 +7558,8 @@ spec:
                         type: string
                       whenToTakeOver:
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -9095,7 +9097,8 @@ spec:
                         type: string
                       whenToTakeOver:
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -12955,7 +12958,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -13340,7 +13343,8 @@ spec:
                                   type: string
                                 whenToTakeOver:
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -13799,7 +13803,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -14410,7 +14415,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -14739,7 +14745,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -15124,7 +15130,8 @@ spec:
                                   type: string
                                 whenToTakeOver:
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -15583,7 +15590,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -16194,7 +16202,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -16523,7 +16532,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -16908,7 +16917,8 @@ spec:
                                   type: string
                                 whenToTakeOver:
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -17367,7 +17377,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -17978,7 +17989,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -21254,7 +21266,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -24204,7 +24216,8 @@ spec:
                         type: string
                       whenToTakeOver:
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -25733,7 +25746,8 @@ spec:
                         type: string
                       whenToTakeOver:
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -29138,7 +29152,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -29523,7 +29537,8 @@ spec:
                                   type: string
                                 whenToTakeOver:
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -29982,7 +29997,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -30593,7 +30609,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -30922,7 +30939,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -31307,7 +31324,8 @@ spec:
                                   type: string
                                 whenToTakeOver:
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -31766,7 +31784,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -32377,7 +32396,8 @@ spec:
                                     type: string
                                   whenToTakeOver:
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -33033,7 +33053,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -33397,7 +33417,7 @@ spec:
                     type: string
                   whenToTakeOver:
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff

@@ -119,8 +119,7 @@ pub struct ApplyStrategy {
     /// Options of server-side apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_side_apply_config: Option<ServerSideApplyConfig>,
-    /// How to handle existing objects that Windlass does not own. If the placement doesn't set this, Windlass takes an
-    /// object over unless that would change or remove one of its values. With KubeFleet's agent, unset means Always.
+    /// How to handle existing objects that Windlass does not own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub when_to_take_over: Option<WhenToTakeOver>,
 }
@@ -154,7 +153,7 @@ pub enum ApplyStrategyType {
     ReportDiff,
 }
 
-/// How to handle existing objects that Windlass does not own.
+/// How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToTakeOver {
     /// Windlass takes over existing objects, and overwrites their values.
