@@ -541,8 +541,7 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
-                        description: How to handle existing objects that Windlass does not own.
+                        description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -1860,8 +1859,7 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
-                        description: How to handle existing objects that Windlass does not own.
+                        description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                         enum:
                         - Always
                         - IfNoDiff

@@ -189,8 +189,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -486,8 +485,7 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
-                                  description: How to handle existing objects that Windlass does not own.
+                                  description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -854,8 +852,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -1352,8 +1349,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -1650,8 +1646,7 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
-                    description: How to handle existing objects that Windlass does not own.
+                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -1947,8 +1942,7 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
-                                  description: How to handle existing objects that Windlass does not own.
+                                  description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -2315,8 +2309,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -2813,8 +2806,7 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
-                                    description: How to handle existing objects that Windlass does not own.
+                                    description: How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff

@@ -1054,9 +1054,9 @@ spec:
                                 - IfNotDrifted
                                 type: string
                               whenToTakeOver:
-                                default: Always
                                 description: How to handle existing objects that Windlass
-                                  does not own.
+                                  does not own. If unset, it takes over those that
+                                  would lose no value.
                                 enum:
                                 - Always
                                 - IfNoDiff
@@ -2998,9 +2998,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -3659,9 +3658,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -7559,9 +7557,9 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -9098,9 +9096,9 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -12959,9 +12957,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -13345,9 +13342,9 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -13805,9 +13802,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -14417,9 +14414,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -14747,9 +14744,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -15133,9 +15129,9 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -15593,9 +15589,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -16205,9 +16201,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -16535,9 +16531,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -16921,9 +16916,9 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -17381,9 +17376,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -17993,9 +17988,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -21270,9 +21265,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -24221,9 +24215,9 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -25751,9 +25745,9 @@ spec:
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
-                        default: Always
                         description: How to handle existing objects that Windlass
-                          does not own.
+                          does not own. If unset, it takes over those that would lose
+                          no value.
                         enum:
                         - Always
                         - IfNoDiff
@@ -29157,9 +29151,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -29543,9 +29536,9 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -30003,9 +29996,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -30615,9 +30608,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -30945,9 +30938,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -31331,9 +31323,9 @@ spec:
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
-                                  default: Always
                                   description: How to handle existing objects that
-                                    Windlass does not own.
+                                    Windlass does not own. If unset, it takes over
+                                    those that would lose no value.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -31791,9 +31783,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -32403,9 +32395,9 @@ spec:
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
-                                    default: Always
                                     description: How to handle existing objects that
-                                      Windlass does not own.
+                                      Windlass does not own. If unset, it takes over
+                                      those that would lose no value.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -33060,9 +33052,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff
@@ -33425,9 +33416,8 @@ spec:
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
-                    default: Always
                     description: How to handle existing objects that Windlass does
-                      not own.
+                      not own. If unset, it takes over those that would lose no value.
                     enum:
                     - Always
                     - IfNoDiff

@@ -121,7 +121,6 @@ pub struct ApplyStrategy {
     pub server_side_apply_config: Option<ServerSideApplyConfig>,
     /// How to handle existing objects that Windlass does not own.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("default" = "Always"))]
     pub when_to_take_over: Option<WhenToTakeOver>,
 }
 
@@ -154,10 +153,10 @@ pub enum ApplyStrategyType {
     ReportDiff,
 }
 
-/// How to handle existing objects that Windlass does not own.
+/// How to handle existing objects that Windlass does not own. If unset, it takes over those that would lose no value.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToTakeOver {
-    /// Windlass takes over existing objects.
+    /// Windlass takes over existing objects, and overwrites their values.
     Always,
     /// Windlass takes over an existing object only if it does not differ from the manifest.
     IfNoDiff,

@@ -9,6 +9,7 @@ mod data;
 mod dropped;
 pub mod eviction;
 mod read;
+mod rivals;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,7 @@ use self::data::has_created;
 use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
 pub use self::read::read_changes;
+pub use self::rivals::read_rivals;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]

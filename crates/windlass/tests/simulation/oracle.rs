@@ -16,6 +16,7 @@
 //! | `data` | no data goes unless a person names it, removals finish, and a cluster's status says what is left |
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `synced` | no sync of a GitOps tool loses data, or brings its marks and its own objects to a cluster |
+//! | `takeovers` | a takeover overwrites nothing unasked |
 //! | `log` | at rest, the log has the latest version and the pause, and nothing twice |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
@@ -52,6 +53,7 @@ mod silence;
 mod situations;
 mod status;
 pub(crate) mod synced;
+mod takeovers;
 mod terms;
 pub(crate) mod verdicts;
 mod versions;
