@@ -26,6 +26,20 @@ impl Fleet {
         );
         message
     }
+
+    /// Waits until the hub holds a policy that selects no cluster, and confirms it.
+    pub fn confirm_empty_policy(&self, placement: &str) {
+        let mut message = String::new();
+        eventually(&format!("the policy of {placement} is held"), || {
+            message = condition(self, placement, "Scheduled", "message");
+            message.contains("This edit of the policy is held")
+        });
+        let annotation = message.rsplit(' ').next().unwrap_or_default();
+        self.kubectl(
+            "hub",
+            &format!("annotate crp {placement} {annotation} --overwrite"),
+        );
+    }
 }
 
 fn path(type_: &str, field: &str) -> String {

@@ -48,7 +48,7 @@ pub struct Aggregate {
 ///
 /// | scheduling | index, resources | entries | conditions |
 /// |---|---|---|---|
-/// | invalid selectors, or undecided | of the roll-up | clusters by name, slots unchanged | Scheduled False, or Unknown; those of the roll-up |
+/// | invalid selectors, a held policy, or undecided | of the roll-up | clusters by name, slots unchanged | Scheduled False, or Unknown; those of the roll-up |
 /// | the same, and nothing was decided before | unchanged | unchanged | Scheduled False, or Unknown; others unchanged |
 /// | pending | latest (External: no index) | none | Scheduled Unknown; others unchanged |
 /// | decided, and PickFixed names no cluster yet | latest (External: no index) | none | Scheduled Unknown |
@@ -70,6 +70,9 @@ pub fn aggregate(
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
             aggregate_while_scheduling(view, unreachable, Status::False, &message, now)
+        }
+        Scheduling::HeldPolicy(message) => {
+            aggregate_while_scheduling(view, unreachable, Status::False, message, now)
         }
         Scheduling::Undecided(message) => {
             aggregate_while_scheduling(view, unreachable, Status::Unknown, message, now)

@@ -88,6 +88,8 @@ impl Mode {
 pub enum Scheduling<'a> {
     /// The selectors are not usable, for the given reason. The earlier decisions still apply.
     InvalidSelectors(&'a str),
+    /// An edit of the policy is held, as the message says. The earlier decisions still apply.
+    HeldPolicy(&'a str),
     /// The API server rejects requests or does not answer, for this reason. The earlier decisions still apply.
     Undecided(&'a str),
     /// Scheduling has not finished for the placement's current generation.

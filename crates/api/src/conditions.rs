@@ -152,7 +152,7 @@ pub const fn placement_reported_back(scope: Scope) -> &'static str {
 words! {
     /// Condition reasons for placements and their per-cluster entries.
     Reason {
-        /// The resource selectors are invalid.
+        /// The resource selectors are invalid, or an edit that selects no object or no cluster is held.
         InvalidResourceSelectors = "InvalidResourceSelectors",
         /// Not scheduled for this generation yet.
         SchedulePending = "SchedulePending",

@@ -72,7 +72,7 @@
 //! - **Statuses that are copied to the hub:** `report_back.rs`, `crates/hub/src/mirror.rs`.
 //! - **What stays when a placement ends, and what proves a deletion:** `removal.rs`.
 //! - **Whether an edit that selects nothing is held:** `selection/emptied.rs`; its watches:
-//!   `crates/hub/src/select/emptied.rs`.
+//!   `crates/hub/src/select/emptied.rs`. For an edit of the policy: `planner/empty_policy.rs`.
 //! - **What a binding records:** the table in `record.rs`; deleted overrides: `overrides/resolved/deleted.rs`.
 
 pub mod binding_status;

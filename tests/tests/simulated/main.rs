@@ -25,6 +25,7 @@ mod deletions;
 mod discover;
 mod division;
 mod drain;
+mod empty_policy;
 mod empty_selection;
 mod evictions;
 mod failover;
@@ -105,6 +106,7 @@ fn main() -> std::process::ExitCode {
         discover::tests(),
         division::tests(),
         drain::tests(),
+        empty_policy::tests(),
         empty_selection::tests(),
         evictions::tests(),
         failover::tests(),

@@ -141,6 +141,7 @@ fn pick_n_returns_to_the_cluster_with_the_data(fleet: &Fleet) {
     is_ready(fleet, "one");
     // Without its data, member-1 would lose the tie against member-2.
     pick(Some("membr-1"));
+    fleet.confirm_empty_policy("one");
     retained(fleet, "ns one", "one");
     pick(None);
     appears(fleet, "deploy web", "one");

@@ -383,6 +383,7 @@ mod tests {
             exists: true,
             deleting: None,
             has_scheduling_notes: false,
+            held_edit: None,
             scheduled: serde_json::from_value(json!({"type": "ClusterResourcePlacementScheduled",
                 "status": "True", "reason": "SchedulingPolicyFulfilled", "message": "found\n2",
                 "lastTransitionTime": "2026-01-01T00:00:00Z"}))

@@ -9,7 +9,8 @@ use windlass_api::class::class_of;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::empty_policy::held_policy_message;
+use windlass_plan::planner::observed_state::{HeldEdit, ObservedState};
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::protection;
 use windlass_plan::planner::reader;
@@ -307,7 +308,7 @@ impl Actor {
         self.keep_last_decision(state, why).await;
     }
 
-    /// Adds the selection to the observed state, unless it is empty because of an edit that is held.
+    /// Adds the selection to the observed state, unless an edit of the selectors or of the policy is held.
     async fn add_selection_unless_held(
         &self,
         state: &mut PlacementReconcileState,
@@ -318,13 +319,16 @@ impl Actor {
         let held = self
             .resources
             .held_edit_message(&observed.placement, latest, &found);
-        let Some(message) = held.await? else {
+        let held = held.await?.map(|it| (HeldEdit::Selectors, it));
+        observed.heartbeats = self.members.heartbeats(&observed.clusters);
+        let held = held.or_else(|| Some((HeldEdit::Policy, held_policy_message(observed)?)));
+        let Some((edit, message)) = held else {
             return self.add_selection(state, found).await;
         };
         observed.kept = Some(message.clone());
         self.keep_last_decision(state, SelectError::User(message))
             .await;
-        state.observed.is_edit_held = true;
+        state.observed.hold(edit);
         Ok(())
     }
 
@@ -411,7 +415,6 @@ impl Actor {
         observed.overrides = self
             .resolve_overrides(observed, Some(&selection), earlier)
             .await?;
-        observed.heartbeats = self.members.heartbeats(&observed.clusters);
         observed.manifests.clone_from(&selection.manifests);
         observed.idle = selection.idle.iter().cloned().chain(waiting).collect();
         observed.kept.clone_from(&selected.kept);

@@ -79,7 +79,7 @@ impl Actor {
         }
         // What is wrong with half a commit is not worth a report.
         (observed.snapshot_waits, observed.kept) = (true, None);
-        observed.is_edit_held = false;
+        observed.held_edit = None;
         // The tool is about to read Ready, so neither the pacing nor an incomplete render may delay its end.
         observed.status_waits &= !is_true(observed.placement.conditions(), READY);
         let message = format!(

@@ -16,8 +16,9 @@ use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
+use windlass_plan::planner::empty_policy::held_policy_message;
 use windlass_plan::planner::history::overrides_for;
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::observed_state::{HeldEdit, ObservedState};
 use windlass_plan::planner::protection::{Protected, is_protected};
 use windlass_plan::planner::reader;
 use windlass_plan::planner::runs::named_index;
@@ -61,14 +62,14 @@ pub struct Proposal {
 /// Why a preview has no selection.
 struct NoSelectionReason {
     error: SelectError,
-    is_edit_held: bool,
+    held_edit: Option<HeldEdit>,
 }
 
 impl From<SelectError> for NoSelectionReason {
     fn from(error: SelectError) -> Self {
         Self {
             error,
-            is_edit_held: false,
+            held_edit: None,
         }
     }
 }
@@ -92,27 +93,31 @@ pub async fn read(
     source.list_clusters(client, sight).await?;
     let filter = filter_with_addon_renders(client, proposal.filter).await?;
     let selected = read_selection(client, &key, &placement, filter.clone(), &source.groups).await?;
-    let is_edit_held = selected.as_ref().is_err_and(|it| it.is_edit_held);
-    let selected = match selected {
-        Ok(selected) => Ok((selected, read_overrides(client, sight, &key).await?)),
-        Err(why) => Err(why.error),
-    };
     if proposal.exists {
         source.list_runs(client, &key).await?;
         source.list_evictions(client, &key).await?;
     }
+    let mut picture = reader::read(Arc::new(placement), &mut source, clock::now());
+    let selected = match selected.and_then(|it| check_policy(&picture, sight).map(|()| it)) {
+        Ok(selected) => Ok((selected, read_overrides(client, sight, &key).await?)),
+        Err(why) => {
+            if let Some(edit) = why.held_edit {
+                picture.hold(edit);
+            }
+            Err(why.error)
+        }
+    };
     let selection = selected
         .as_ref()
         .map(|it| Selection::clone(&it.0.selection));
     let mut live = HubState {
-        picture: reader::read(Arc::new(placement), &mut source, clock::now()),
+        picture,
         exists: proposal.exists,
         selection: selection.map_err(Clone::clone),
         pending: Vec::new(),
         meant: Vec::new(),
         filter,
     };
-    live.picture.is_edit_held = is_edit_held;
     match &selected {
         Ok((selected, overrides)) => {
             overrides.put_proposed(live.filter.proposed());
@@ -132,6 +137,17 @@ pub async fn read(
     }
     read_strategies(client, &mut live).await?;
     Ok(live)
+}
+
+/// Fails if the hub would hold an edit of the policy. Placeholders have no labels, so they can't show that.
+fn check_policy(picture: &ObservedState, sight: UserReadScope) -> Result<(), NoSelectionReason> {
+    match held_policy_message(picture).filter(|_| sight == UserReadScope::Fleet) {
+        Some(message) => Err(NoSelectionReason {
+            error: SelectError::User(message),
+            held_edit: Some(HeldEdit::Policy),
+        }),
+        None => Ok(()),
+    }
 }
 
 /// Adds the selected resources, and the overrides for them.
@@ -283,7 +299,7 @@ async fn select_or_hold(
     if let Some(message) = held.map_err(|error| to_select_error(&error))? {
         return Err(NoSelectionReason {
             error: SelectError::User(message),
-            is_edit_held: true,
+            held_edit: Some(HeldEdit::Selectors),
         });
     }
     let completed = add_held_objects(&resources, placement, found, groups).await;

@@ -46,7 +46,7 @@ use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
-use windlass_plan::planner::observed_state::ObservedState;
+use windlass_plan::planner::observed_state::{HeldEdit, ObservedState};
 use windlass_plan::planner::policy::verdict;
 use windlass_plan::planner::status::standing;
 use windlass_plan::removal::selected;
@@ -114,6 +114,9 @@ pub struct Preview {
     /// Whether its message says more than how many clusters were found.
     #[serde(skip)]
     pub has_scheduling_notes: bool,
+    /// The edit that the hub would hold, as that condition says.
+    #[serde(skip)]
+    pub held_edit: Option<HeldEdit>,
     /// The decisions; none if the condition says why there are none, or if the placement is being deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decided: Option<Decided>,
@@ -287,6 +290,7 @@ pub fn preview(
         deleting: deleting::preview_deletion(live, now),
         scheduled: None,
         has_scheduling_notes: false,
+        held_edit: live.picture.held_edit,
         decided: None,
     };
     let scheduling = match &live.selection {
@@ -297,6 +301,9 @@ pub fn preview(
                 || dependencies_of(placement).next().is_some()
                 || forecast.paused_clusters.is_some();
             return (preview, has_gates.then_some(forecast), moves);
+        }
+        Err(SelectError::User(message)) if live.picture.held_edit == Some(HeldEdit::Policy) => {
+            Scheduling::HeldPolicy(message)
         }
         Err(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
         Err(

@@ -302,5 +302,12 @@ impl<'a> PlanContext<'a> {
     pub(super) fn are_replicas_still_needed(&self, stored: &StoredBinding<'_>) -> bool {
         replicas::are_replicas_still_needed(self.observed, stored.binding, stored.record.shares())
             && !replicas::asks_for_no_cluster(self.observed)
+            && !self.is_removal_confirmed(stored)
+    }
+
+    /// Whether somebody has confirmed that an edit of the policy removes this copy without a replacement.
+    fn is_removal_confirmed(&self, stored: &StoredBinding<'_>) -> bool {
+        stored.binding.spec.scheduling_policy_snapshot_name != self.policy_snapshot
+            && super::policy::is_confirmed(self.observed, self.policy_snapshot)
     }
 }

@@ -14,7 +14,7 @@ use windlass_scheduler::Schedule;
 use super::bindings::BindingPlan;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::observed_state::{ClusterShortage, ObservedState, Writes};
+use super::observed_state::{ClusterShortage, HeldEdit, ObservedState, Writes};
 use super::output::{Missing, PlacementPlan};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
@@ -159,6 +159,9 @@ fn status_after_writes(after: &ObservedState, plan: &PlacementPlan) -> Option<st
     let scheduling = match &after.unselected {
         None => return Some(status::status_after_decision(after, plan)),
         Some(SelectError::Pending(_)) => return None,
+        Some(SelectError::User(message)) if after.held_edit == Some(HeldEdit::Policy) => {
+            Scheduling::HeldPolicy(message)
+        }
         Some(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
         Some(SelectError::Unwritten(message) | SelectError::Api { message, .. }) => {
             Scheduling::Undecided(message)

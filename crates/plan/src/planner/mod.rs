@@ -13,6 +13,7 @@ mod data_affinity;
 mod decisions;
 mod division;
 pub(crate) mod draft;
+pub mod empty_policy;
 mod entry;
 pub mod evictions;
 mod evidence;

@@ -41,7 +41,7 @@ use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
 use crate::packing::Places;
 use crate::selection::error::SelectError;
-use crate::snapshots::Groups;
+use crate::snapshots::{Groups, policy_index};
 use crate::workloads::Workloads;
 
 /// Number of snapshots kept if the placement does not set it.
@@ -54,8 +54,10 @@ pub struct ObservedState {
     pub placement: Arc<Placement>,
     /// Why the selection is unknown, if it is.
     pub unselected: Option<SelectError>,
-    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
-    pub is_edit_held: bool,
+    /// The edit that is held, if the selection counts as unknown because of one.
+    pub held_edit: Option<HeldEdit>,
+    /// The policy that stays in force while an edit of it is held.
+    pub accepted_policy: Option<PlacementPolicy>,
     /// The selected resources, in order.
     pub manifests: Vec<Arc<Manifest>>,
     /// Hash of the selected resources, as its snapshot has it or will have it.
@@ -158,6 +160,15 @@ pub struct ObservedState {
     pub evicting: BTreeSet<String>,
 }
 
+/// An edit that would remove an app everywhere, and waits for a confirmation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HeldEdit {
+    /// It selects no object ([`crate::selection::emptied`]).
+    Selectors,
+    /// It selects no cluster ([`super::empty_policy`]).
+    Policy,
+}
+
 /// Whether the bindings that a plan changes can be written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Writes {
@@ -246,10 +257,24 @@ impl ObservedState {
         self.placement.uid().unwrap_or_default()
     }
 
-    /// The placement's scheduling policy, if it sets one.
+    /// The scheduling policy in force, if the placement sets one.
     #[must_use]
     pub fn policy(&self) -> Option<&PlacementPolicy> {
-        self.placement.spec.policy.as_ref()
+        let own = self.placement.spec.policy.as_ref();
+        self.accepted_policy.as_ref().or(own)
+    }
+
+    /// Notes that an edit is held. A drain goes on, and must not take a held policy's word that no cluster could
+    /// replace the last copy.
+    pub fn hold(&mut self, edit: HeldEdit) {
+        self.held_edit = Some(edit);
+        let latest = self.policies.iter().max_by_key(|it| policy_index(it));
+        if let Some(latest) = latest.filter(|_| edit == HeldEdit::Policy) {
+            self.accepted_policy = Some(PlacementPolicy {
+                number_of_clusters: self.policy().and_then(|it| it.number_of_clusters),
+                ..latest.spec.policy.clone().unwrap_or_default()
+            });
+        }
     }
 
     /// The placement's rollout strategy, if it sets one.

@@ -5,15 +5,18 @@ use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use kube_core::ResourceExt;
+use serde_json::json;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Status};
 use windlass_api::placement::PlacementPolicy;
 use windlass_api::registry::condition_types::SCHEDULED;
+use windlass_api::registry::keys::DELETE_HELD;
 use windlass_api::scoped::PolicySnapshot;
 use windlass_api::snapshot::{PolicySnapshotSpec, PolicySnapshotStatus};
 use windlass_api::{labels, names};
 use windlass_scheduler::Schedule;
 use windlass_status::conditions::NewCondition;
+use windlass_status::digest::Digest;
 use windlass_status::kubefleet::policy_hash;
 
 use super::observed_state::ObservedState;
@@ -157,6 +160,19 @@ pub fn decided_generation(snapshots: &[Arc<PolicySnapshot>]) -> Option<i64> {
         .filter_map(|snapshot| Some((policy_index(snapshot)?, snapshot.status.as_ref()?)));
     let (_, latest) = known.max_by_key(|(index, _)| *index)?;
     Some(latest.observed_crp_generation)
+}
+
+/// Whether somebody has confirmed a policy that selects no cluster. `snapshot` is the name that its snapshot has,
+/// or would get.
+pub(super) fn is_confirmed(observed: &ObservedState, snapshot: &str) -> bool {
+    let given = observed.placement.annotations().get(DELETE_HELD);
+    given.is_some_and(|it| *it == confirmation_code(observed, snapshot))
+}
+
+/// The same typo gets another snapshot next time, so an annotation that is left behind confirms no other edit. The code
+/// lacks the generation, so that a preview can show it before the edit.
+pub(super) fn confirmation_code(observed: &ObservedState, snapshot: &str) -> String {
+    Digest::of_json(&json!([observed.uid(), snapshot, observed.policy()])).short(8)
 }
 
 /// Index of the latest policy snapshot.

@@ -4,7 +4,7 @@
 //! | situation | state | reason |
 //! |---|---|---|
 //! | Argo CD or Flux is syncing | Reconciling | SnapshotPending |
-//! | an edit that selects nothing is held | Stalled | NoResourceSelected |
+//! | an edit that selects no object or no cluster is held | Stalled | NoResourceSelected, NoClusterSelected |
 //! | the selection is unknown, or no cluster is selected | as the other conditions say | theirs |
 //! | the API server rejects the snapshot, or an app's Secret is overdue | Stalled | SnapshotRejected |
 //! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
@@ -45,7 +45,7 @@ use self::paused_clusters::PausedClusters;
 use super::gates::division_report;
 use super::gates::report::Report;
 use super::gates::report::target::TargetKind;
-use super::observed_state::{ClusterShortage, ObservedState, Writes};
+use super::observed_state::{ClusterShortage, HeldEdit, ObservedState, Writes};
 use super::output::PlacementPlan;
 use super::removals::removals_by_runs_message;
 use super::summary;
@@ -228,9 +228,11 @@ fn selection_hold(observed: &ObservedState, reported: &Readiness) -> Option<Read
                 why,
             ));
         }
-        Some(SelectError::User(why)) if observed.is_edit_held => {
-            (reasons::NO_RESOURCE_SELECTED, why)
-        }
+        Some(SelectError::User(why)) => match observed.held_edit {
+            Some(HeldEdit::Selectors) => (reasons::NO_RESOURCE_SELECTED, why),
+            Some(HeldEdit::Policy) => (reasons::NO_CLUSTER_SELECTED, why),
+            None => return Some(reported.clone()),
+        },
         Some(_) => return Some(reported.clone()),
         None => (reasons::SNAPSHOT_REJECTED, observed.refused.as_ref()?),
     };

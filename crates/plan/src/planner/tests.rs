@@ -1,7 +1,7 @@
 //! Tests of the pure planners of a placement.
 
 mod bindings;
-
+mod empty_policy;
 mod moves;
 mod overrides;
 mod pending;

@@ -160,6 +160,7 @@ fn policy_typo_fixed_before_the_agent_responds_deletes_nothing(
     applied(fleet, "typo");
     agents.behave("agent-1", Behaviour::Silent);
     fleet.apply("hub", &right.replace("agent-1", "agnet-1"));
+    fleet.confirm_empty_policy("typo");
     reports(fleet, "typo", "removing");
     fleet.apply("hub", &right);
     eventually("the Work has everything again", || {

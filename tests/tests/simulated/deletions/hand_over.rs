@@ -153,6 +153,7 @@ pub(super) fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &
     let deleted = || fleet.get("hub", bindings, "{.items[*].metadata.deletionTimestamp}");
     fleet.control("stop", "member-1");
     fleet.apply("hub", &on("prdo"));
+    fleet.confirm_empty_policy("typo");
     reports(fleet, "typo", "remov");
     assert_ne!(deleted(), "");
     fleet.apply("hub", &on("prod"));

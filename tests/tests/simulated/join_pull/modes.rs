@@ -121,6 +121,7 @@ pub(super) fn migrations_neither_wait_for_a_retention_nor_end_it() {
         {"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"no":"cluster"}}}]}}}}}}"#;
     let nowhere: String = nowhere.split_whitespace().collect();
     fleet.kubectl("hub", &format!("patch crp app --type merge -p {nowhere}"));
+    fleet.confirm_empty_policy("app");
     let record = || {
         fleet.get(
             "hub",

@@ -157,6 +157,7 @@ spec: {placementName: all, clusterName: member-1}
     };
     let held = || condition(fleet, name, "DeletionHeld", "message");
     select("prdo");
+    fleet.confirm_empty_policy(name);
     eventually("both are held", || held().contains("member-1, member-2."));
     select("prod");
     fleet.apply("hub", &app(name, "2"));
@@ -172,6 +173,7 @@ spec: {placementName: all, clusterName: member-1}
         value(fleet, name).is_empty() && held().is_empty()
     });
     select("prdo");
+    fleet.confirm_empty_policy(name);
     eventually("the other one is held", || held().contains("member-2."));
     fleet.kubectl(
         "hub",

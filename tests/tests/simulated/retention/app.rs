@@ -114,8 +114,12 @@ pub(crate) fn placement(name: &str, app: &str, cluster: &str) -> Value {
         "strategy": {"rollingUpdate": {"maxUnavailable": "100%", "unavailablePeriodSeconds": 1}}}})
 }
 
+/// Any other name than that of a fleet's cluster takes the app from all clusters.
 pub(crate) fn select(fleet: &Fleet, app: &str, cluster: &str) {
     fleet.apply("hub", &placement(app, app, cluster).to_string());
+    if ![MEMBER, "agent-1"].contains(&cluster) {
+        fleet.confirm_empty_policy(app);
+    }
 }
 
 pub(crate) fn place(fleet: &Fleet, app: &str, objects: &[Value]) {

@@ -76,6 +76,7 @@ fn update(clusters: &[String]) -> View {
     View {
         preview: Preview {
             has_scheduling_notes: false,
+            held_edit: None,
             kind: "ClusterResourcePlacement".to_owned(),
             namespace: None,
             name: "shop".to_owned(),
