@@ -159,6 +159,10 @@ impl State {
                 self.reselected.get(&(spot.0, Key::namespace(&spot.1.app))) == Some(&true);
             let all = [
                 (
+                    Situation::PolicyEditHeld,
+                    demands.stays.get(spot) == Some(&Reason::PolicyHeld),
+                ),
+                (
                     Situation::InheritedObjectPruned,
                     is_dropped && seen.is_inherited && seen.is_undelivered,
                 ),
@@ -377,6 +381,10 @@ impl State {
             Reason::Held => (
                 Class::EmptySelectionDeletes,
                 "a typo lets its placement select nothing",
+            ),
+            Reason::PolicyHeld => (
+                Class::EmptyPolicyDeletes,
+                "an edit lets its policy match no cluster",
             ),
             Reason::Orphaned => (
                 Class::CascadeOrphan,

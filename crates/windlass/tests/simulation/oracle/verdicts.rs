@@ -90,7 +90,7 @@ situations! {
         DeselectedCopyRemoved EditedDuringCordon ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
-        UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained
+        UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained PolicyEditHeld
         // Syncs of a GitOps tool.
         ClaimTakenBack WorkloadTakenBack KeepMarkHeld PrunedClaimExpired LeftDataDeleted PrunedWhenReady
         CommitInSeveralRequests ToolObjectInNamespace TakenFromMembersTool RenamedWithKubeFleet RenamedWithoutTrackingId

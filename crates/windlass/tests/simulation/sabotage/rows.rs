@@ -163,6 +163,7 @@ fn removals() -> Vec<Row> {
         ]),
         row(StrangerTouched, 1, "", [Steps("web stranger member=1, fleet wait seconds=9"), Delete(1, "/api/v1/namespaces/web/configmaps/stranger")]),
         row(SharedObjectLost, 1, "late, given fleet sharing dice=1", [Stop, Delete(1, shared), Delete(2, shared), Steps("fleet wait seconds=1")]),
+        row(SharedObjectLost, 1, "late, given fleet sharing dice=1", [Stop, Steps("shared mistype-policy 6"), Delete(1, shared), Delete(2, shared), Steps("fleet wait seconds=1")]),
         row(AgentMisbehaves, 1, "", [AgentDeletes(1, CONFIG)]),
         row(DependencyRemoved, 1, "dependent, given db", [Stop, Delete(1, "/apis/apps/v1/namespaces/db/deployments/app")]),
     ]

@@ -158,7 +158,9 @@ impl Sharing {
                 model.live().any(|(_, placement)| {
                     let target = &placement.targets[member];
                     let may_be_there = target.selected != Selected::No
-                        || placement.spec.protection == Protection::All && !target.ever.is_empty();
+                        || (placement.spec.protection == Protection::All
+                            || placement.may_hold_policy())
+                            && !target.ever.is_empty();
                     placement.spec.app == app && placement.spec.is_namespaced() && may_be_there
                 })
             };

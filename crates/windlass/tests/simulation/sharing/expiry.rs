@@ -42,6 +42,7 @@ impl Sharing {
                 placement.spec.app != OPERATOR
                     && target.ever.iter().any(|key| key.kind == Kind::Database)
                     && (target.selected != Selected::No
+                        || placement.may_hold_policy()
                         || placement.spec.protection == Protection::All)
             })
         };

@@ -64,6 +64,8 @@ pub(crate) enum Reason {
     Protected,
     /// A typo lets its placement select nothing.
     Held,
+    /// An edit lets the policy of its placement match no cluster.
+    PolicyHeld,
     Orphaned,
     KindDeleted,
     Excluded,
@@ -98,6 +100,7 @@ pub(crate) struct Placement {
     ever_matched: BTreeSet<Key>,
     /// The objects that the selectors matched before a typo, while all of them exist on the hub.
     held: BTreeSet<Key>,
+    has_edited_policy: bool,
     pub targets: BTreeMap<&'static str, Target>,
 }
 
@@ -112,6 +115,7 @@ impl Placement {
             life: Life::Live,
             ever_matched: BTreeSet::new(),
             held: BTreeSet::new(),
+            has_edited_policy: false,
             targets,
         }
     }
@@ -127,6 +131,7 @@ impl Placement {
     /// Changes the policy. The hub then schedules again, so earlier selections no longer count.
     pub(crate) fn set_policy(&mut self, policy: Policy) {
         self.spec.policy = policy;
+        self.has_edited_policy = true;
         for target in self.targets.values_mut() {
             target.is_bound = false;
             target
@@ -134,6 +139,12 @@ impl Placement {
                 .values_mut()
                 .for_each(|entry| entry.since = clock::monotonic());
         }
+    }
+
+    /// Whether an edit may have left the policy without a cluster. Clusters then keep what any earlier one gave them.
+    pub(crate) fn may_hold_policy(&self) -> bool {
+        let mut targets = self.targets.values();
+        self.is_live() && self.has_edited_policy && targets.all(|it| it.selected != Selected::Yes)
     }
 
     fn selects(&self, key: &Key, part: &str) -> bool {
@@ -246,12 +257,22 @@ impl Model {
         (placement.held, placement.spec.has_typo) = (held, has_typo);
     }
 
-    /// Whether a placement selects nothing, while something that it has selected exists on the hub.
+    /// Whether the policy matches no cluster, whichever labels the hub has seen.
+    fn matches_no_cluster(&self, placement: &Placement) -> bool {
+        let mut clusters = self.clusters.iter();
+        !clusters.any(|(member, cluster)| match &placement.spec.policy {
+            Policy::Fixed(names) => names.contains(member),
+            Policy::All(env) => env.is_none_or(|it| cluster.envs.contains(&it)),
+        })
+    }
+
+    /// Whether a placement selects no cluster after an edit, or no object while one that it has selected is on the hub.
     pub(crate) fn may_be_held(&self, placement: &Placement) -> bool {
         let exists = |key: &Key| self.objects.contains_key(key);
-        placement.is_live()
-            && self.matched(placement).next().is_none()
-            && placement.ever_matched.iter().any(exists)
+        placement.may_hold_policy()
+            || placement.is_live()
+                && self.matched(placement).next().is_none()
+                && placement.ever_matched.iter().any(exists)
     }
 
     /// The objects that the selectors match, regardless of flags and overrides.
@@ -300,8 +321,15 @@ impl Model {
         if self.anybody_may_want(spot) {
             return false;
         }
-        let is_held = placement.held.contains(key)
-            && target.selected == Selected::Yes
+        // The hub may see a later change of the object before it sees the policy.
+        let is_policy_held = self.matches_no_cluster(placement)
+            && target.evicted.is_none()
+            && self
+                .objects
+                .get(key)
+                .is_some_and(|it| !it.is_lost && placement.selects(key, it.part));
+        let is_held = (is_policy_held
+            || placement.held.contains(key) && target.selected == Selected::Yes)
             && self.effect(member, key) != Some(Effect::Delete);
         match (placement.life, placement.spec.protection) {
             (Life::Orphaned, _) => true,
@@ -382,6 +410,7 @@ impl Model {
         } else if !self.asks_for(placement, spot) {
             match placement.is_protected() {
                 true => Reason::Protected,
+                false if self.matches_no_cluster(placement) => Reason::PolicyHeld,
                 false => Reason::Held,
             }
         } else if self.objects[key].is_lost {
@@ -440,7 +469,7 @@ impl Model {
             self.flags.excludes_object(key) || key.kind == Kind::Widget && self.was_crd_deleted;
         let keeps = |placement: &Placement| {
             let target = &placement.targets[member];
-            let is_selected = target.selected != Selected::No;
+            let is_selected = target.selected != Selected::No || placement.may_hold_policy();
             target.ever.contains(key)
                 && match (placement.life, placement.spec.protection) {
                     (Life::Orphaned, _) => true,
