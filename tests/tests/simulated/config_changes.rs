@@ -175,14 +175,14 @@ fn an_optional_object_restarts_even_a_broken_workload_when_it_comes_and_goes(fle
     app.place(&[&web], ON);
     for objects in [&[&*web, &*settings][..], &[&*web]] {
         let before = templates(app, "deploy");
-        app.place(objects, "");
+        app.place(objects, "--prune");
         assert_eq!(changed(app, "deploy", &before), [true, true]);
     }
     let broken = web.replace("app:1", "crash-after-1:1");
     app.place(&[&broken, &settings], "--no-wait --max-unavailable 2");
     app.says("CrashLoop");
     let before = templates(app, "deploy");
-    app.place(&[&broken], "--no-wait");
+    app.place(&[&broken], "--no-wait --prune");
     eventually("both restart", || {
         changed(app, "deploy", &before) == [true, true]
     });

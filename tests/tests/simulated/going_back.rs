@@ -347,7 +347,7 @@ fn leftovers_of_an_earlier_release_stay_until_the_next_version(fleet: &Fleet) {
     }
     annotate("crp upgraded windlass.dev/deletion-protection-");
     app.says("deny-all, which stays because");
-    app.place(&[&config_map("settings", "3")], "--no-wait");
+    app.place(&[&config_map("settings", "3")], "--no-wait --prune");
     app.run("windlass resume $NS").unwrap();
     until_gone(app, "networkpolicy deny-all");
 }

@@ -3,6 +3,7 @@
 mod folders;
 mod mistakes;
 mod namespaces;
+mod omissions;
 mod previews;
 mod renames;
 
@@ -29,6 +30,9 @@ pub(crate) fn tests() -> Vec<Group> {
         namespaces::created_namespace_stays_while_objects_are_in_it,
         namespaces::refusal_advises_to_keep_a_namespace_that_is_in_use,
         namespaces::missing_namespace_ends_the_wait_unless_another_app_may_bring_it,
+        omissions::app_keeps_its_flags_for_clusters_and_namespaces,
+        omissions::only_configuration_that_was_replaced_goes_without_prune,
+        omissions::new_app_with_the_workload_of_another_must_name_its_clusters,
         previews::new_clusters_are_grouped_by_their_overrides,
         previews::manifests_follow_the_short_preview,
         previews::objects_and_overrides_are_previewed_without_a_placement_in_the_files,
@@ -184,7 +188,10 @@ fn dropping_a_workload_or_a_cluster_needs_prune(fleet: &Fleet) {
     );
     has_all(
         &app.try_place(&[NAMESPACE], "").unwrap_err(),
-        &["drops Deployment pruned/web", "add --prune"],
+        &[
+            "drops ConfigMap pruned/a, Deployment pruned/web",
+            "add --prune",
+        ],
     );
     has_all(
         &app.try_place(&[&web.replace("$NS", "default")], "")
@@ -197,7 +204,6 @@ fn dropping_a_workload_or_a_cluster_needs_prune(fleet: &Fleet) {
         &["removes the app from member-2"],
     );
     assert_eq!(app.index(), "0");
-    app.place(&[&web], "");
     app.place(&[], "--prune");
     eventually("both are gone", || {
         !exists(fleet, "member-1", "deploy web -n pruned")
@@ -342,7 +348,7 @@ fn placement_of_a_namespace_becomes_an_app_without_recreating_objects(fleet: &Fl
 fn rollback_and_protection_work_across_a_merge_of_envelopes(fleet: &Fleet) {
     let app = App::new(fleet, "merged");
     app.try_place(&refs(&many(60, "1")), "").unwrap();
-    app.try_place(&refs(&many(2, "2")), "").unwrap();
+    app.try_place(&refs(&many(2, "2")), "--prune").unwrap();
     assert_eq!(envelopes(app).len(), 1);
     app.run("windlass rollback $NS").unwrap();
     eventually("the earlier version is back", || {
@@ -356,7 +362,8 @@ fn rollback_and_protection_work_across_a_merge_of_envelopes(fleet: &Fleet) {
         "hub",
         "annotate crp merged windlass.dev/deletion-protection=true",
     );
-    app.try_place(&refs(&many(2, "4")), "--no-wait").unwrap();
+    app.try_place(&refs(&many(2, "4")), "--no-wait --prune")
+        .unwrap();
     eventually("the change arrives", || {
         MEMBERS
             .iter()

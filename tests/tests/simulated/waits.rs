@@ -141,7 +141,12 @@ fn what_needs_a_change_ends_the_wait(fleet: &Fleet) {
         assert_eq!(reconciling, "True");
     }
     let fixed = App::new(fleet, "invalid");
-    expect(fixed, place(fixed, "1", &[]), 0, &["is ready"]);
+    expect(
+        fixed,
+        &format!("{} --prune", place(fixed, "1", &[])),
+        0,
+        &["is ready"],
+    );
     assert!(!fixed.status().contains("ChangeRequired"));
 }
 

@@ -108,7 +108,7 @@ entries! {
             /// The code from the condition `DeletionHeld`: [deletes the held
             /// objects](deletion.md#what-deletes-an-object) and their data, or confirms [an edit that selects
             /// nothing](../operations/why-is-my-placement-stuck.md#an-edit-that-selects-nothing). A code is valid for
-            /// one set of objects in one version, so the annotation can stay.
+            /// one edit, or for one set of objects in one version, so the annotation can stay.
             DELETE_HELD = "windlass.dev/delete-held", Annotation(Text);
             /// A time from its status: [deletes the objects that were retained by then](deletion.md#data-waits), and
             /// their data.
@@ -438,6 +438,10 @@ entries! {
             MANAGED_BY_TOOLS = "windlass.dev/managed-by-tools", Annotation(List);
             /// The objects that [belong to the app](selection.md#what-an-app-lacks), and that the version lacks.
             RELATED = "windlass.dev/related", Annotation(Json);
+        }
+        on "a placement from [`place`](place.md#what-an-app-keeps)" by "`place`" {
+            /// The flags that later runs keep: how the files are read, and which parts of the policy flags have set.
+            KEPT_FLAGS = "windlass.dev/kept-flags", Annotation(Json);
         }
         on "an envelope from [`place`](place.md#how-a-version-is-written)" by "`place`" {
             /// The app's name. The hub copies it to the Deployments in the envelope that divide their replicas.

@@ -29,7 +29,7 @@ use windlass_render::deletion::holds_data;
 use windlass_render::fields::annotation;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use self::used::WorkloadUses;
+pub use self::used::WorkloadUses;
 use super::held::format_first_names;
 use super::left_out::{LeftOut, Reason};
 

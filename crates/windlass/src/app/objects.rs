@@ -15,7 +15,7 @@ use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
-use windlass_client::Failure;
+use windlass_client::{Failure, objects};
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
 use windlass_plan::selection::listed::{is_allowed_app_namespace, namespace_of};
 use windlass_plan::selection::rules::ApiFilter;
@@ -23,48 +23,14 @@ use windlass_render::app_overrides::is_override;
 use windlass_render::fields::{annotation, is_secret};
 use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 
+use super::kept::{KeptFlags, NamespaceFlags};
 use super::mistakes::{Mistakes, fail_on_problems};
-use super::namespaces::{MissingNamespaces, bare_namespace};
+use super::namespaces::{bare_namespace, missing_namespaces_warning};
 use super::placement::{PlacementFile, RequestedApp};
 use super::{argo_cd, hooks, overrides, secrets};
 
 /// The most objects of one app.
 const MOST: usize = 10_000;
-
-/// The flags about the namespaces of the objects.
-#[derive(clap::Args, Default)]
-pub(crate) struct NamespaceFlags {
-    /// The namespace of objects that have none. Default: default.
-    #[arg(long, value_name = "NAMESPACE", conflicts_with = "namespace")]
-    pub(super) default_namespace: Option<String>,
-    /// Also place the Namespaces that the objects are in, if the files lack them.
-    #[arg(long, conflicts_with = "namespace")]
-    pub(super) create_namespace: bool,
-    /// Reserved namespaces, such as kube-system, that objects may be in; separated by commas.
-    #[arg(
-        long,
-        value_name = "NAMESPACES",
-        value_delimiter = ',',
-        conflicts_with = "namespace"
-    )]
-    pub(super) reserved_namespaces: Vec<String>,
-    /// Custom kinds that are cluster-scoped, if the files lack their CRDs; separated by commas.
-    #[arg(
-        long,
-        value_name = "KINDS",
-        value_delimiter = ',',
-        conflicts_with = "namespace"
-    )]
-    pub(super) cluster_scoped: Vec<String>,
-    /// Custom kinds that are namespaced although their names suggest otherwise; separated by commas.
-    #[arg(
-        long,
-        value_name = "KINDS",
-        value_delimiter = ',',
-        conflicts_with = "namespace"
-    )]
-    pub(super) namespaced: Vec<String>,
-}
 
 pub(crate) struct AppObjects {
     /// The namespace and name of the placement.
@@ -79,8 +45,9 @@ pub(crate) struct AppObjects {
     pub secret_sources: Vec<Value>,
     /// The reserved namespaces that objects are in.
     pub reserved: BTreeSet<String>,
-    pub missing_namespaces: MissingNamespaces,
-    /// Without those about missing Namespaces, which depend on the hub.
+    /// The namespaces that objects are in, and that the clusters must have already.
+    pub missing_namespaces: BTreeSet<String>,
+    pub kept_flags: KeptFlags,
     pub warnings: Vec<String>,
 }
 
@@ -129,22 +96,26 @@ struct AppObjectRules<'a> {
 }
 
 impl AppObjects {
-    pub(crate) fn read(
-        paths: &[PathBuf],
+    /// Reads the objects with these flags, and with those that the app on the `hub` keeps.
+    pub(crate) async fn with_kept_flags(
+        hub: &Client,
+        all: Vec<LocatedManifest>,
         asked: RequestedApp<'_>,
         flags: &NamespaceFlags,
         filter: &ApiFilter,
     ) -> Result<Self, Failure> {
-        let all = ManifestFiles::default().into_app_manifests(paths)?;
-        Ok(Self::of(all, asked, flags, filter)?)
+        let existing = objects::existing(hub, &asked.key_among(&all, flags)?).await?;
+        let flags = KeptFlags::of(flags, existing.as_ref())?;
+        Ok(Self::of(all, asked, &flags, filter)?)
     }
 
     pub(crate) fn of(
         mut all: Vec<LocatedManifest>,
         asked: RequestedApp<'_>,
-        flags: &NamespaceFlags,
+        kept_flags: &KeptFlags,
         filter: &ApiFilter,
     ) -> Result<Self, String> {
+        let flags = &kept_flags.reading;
         if all.len() > MOST {
             return Err(format!(
                 "the input has {} objects; an app can have at most {MOST}, so split it into several apps",
@@ -179,7 +150,8 @@ impl AppObjects {
             hub_namespace: None,
             secret_sources: Vec::new(),
             reserved: BTreeSet::new(),
-            missing_namespaces: MissingNamespaces::default(),
+            missing_namespaces: BTreeSet::new(),
+            kept_flags: kept_flags.clone(),
             warnings,
         };
         let own_overrides = Vec::from_iter(all.extract_if(.., |it| is_override(&it.value)));
@@ -195,20 +167,9 @@ impl AppObjects {
             app.check_namespaces(&rules)?;
         }
         app.add_overrides(own_overrides, &rules)?;
+        app.warnings
+            .extend(missing_namespaces_warning(&app.missing_namespaces));
         Ok(app)
-    }
-
-    /// Adds the Namespaces that `--create-namespace` has given the app earlier, if objects are still in them.
-    pub(crate) async fn keep_namespaces(
-        &mut self,
-        hub: &Client,
-        prunes: bool,
-    ) -> Result<(), Failure> {
-        let kept = self
-            .missing_namespaces
-            .keep_stored(hub, &self.key.name, prunes);
-        self.objects.extend(kept.await?);
-        Ok(())
     }
 
     fn add_objects(
@@ -322,7 +283,7 @@ impl AppObjects {
         missing.retain(|it| is_allowed_app_namespace(&ObjectId::of(it)));
         let is_selected =
             |it: &&Value| it["metadata"]["name"].as_str() == self.hub_namespace.as_deref();
-        if rules.flags.create_namespace {
+        if rules.flags.create_namespace == Some(true) {
             self.objects.extend(missing);
         } else if let Some(id) = missing.iter().find(is_selected).map(ObjectId::of) {
             return Err(format!(
@@ -331,15 +292,9 @@ impl AppObjects {
             ));
         } else {
             let names = missing.iter().map(|it| ObjectId::of(it).name.to_owned());
-            self.missing_namespaces = MissingNamespaces::of(names.collect());
+            self.missing_namespaces = names.collect();
         }
         Ok(())
-    }
-}
-
-impl NamespaceFlags {
-    fn usual_namespace(&self) -> &str {
-        self.default_namespace.as_deref().unwrap_or("default")
     }
 }
 

@@ -13,6 +13,8 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::app_overrides::selectors_of;
 use windlass_render::{ObjectId, is_cluster_scoped};
 
+use super::kept::NamespaceFlags;
+
 const BOUNDING: Option<SelectionScope> = Some(SelectionScope::NamespaceWithResourceSelectors);
 
 /// What the arguments say about an app's placement.
@@ -51,6 +53,17 @@ pub(crate) fn is_for_files(manifest: &Value, is_app: bool) -> bool {
 }
 
 impl RequestedApp<'_> {
+    /// The key of the placement, before the other files are checked.
+    pub(crate) fn key_among(
+        self,
+        all: &[LocatedManifest],
+        flags: &NamespaceFlags,
+    ) -> Result<ObjectKey, String> {
+        let placements = all.iter().filter(|it| is_placement(&it.value));
+        let file = PlacementFile::extract(&mut placements.cloned().collect())?;
+        self.key(file.as_ref(), flags.usual_namespace())
+    }
+
     /// The key of the placement. `usual` is the namespace of a ResourcePlacement that has none.
     pub(super) fn key(
         self,

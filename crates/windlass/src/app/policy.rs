@@ -47,6 +47,14 @@ impl PolicyFlags {
                 .any(|it| it.starts_with("spec.strategy.type="))
     }
 
+    /// Whether the user has said where the app runs.
+    pub(crate) fn names_clusters(&self) -> bool {
+        self.clusters.is_some()
+            || !self.cluster_names.is_empty()
+            || self.number_of_clusters.is_some()
+            || self.set.iter().any(|it| it.starts_with("spec.policy"))
+    }
+
     /// These flags, and `--strategy External`.
     pub(crate) fn with_external(&self) -> Self {
         Self {

@@ -1,15 +1,18 @@
 mod folders;
+mod kept;
 mod mistakes;
 
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use windlass_cluster::files::located::LocatedManifest;
 use windlass_cluster::{files, yaml};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::ObjectId;
 
+use super::kept::{KeptFlags, NamespaceFlags};
 use super::labels::parse_selector;
-use super::objects::{AppObjects, NamespaceFlags};
+use super::objects::{AppObjects, ManifestFiles};
 use super::placement::RequestedApp;
 
 const A: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
@@ -27,6 +30,17 @@ fn read(case: &str, files: &[(&str, &str)], flags: &NamespaceFlags) -> Result<Ve
         .collect())
 }
 
+/// The objects of one file.
+pub(crate) fn located(case: &str, text: &str) -> Vec<LocatedManifest> {
+    let (process, thread) = (std::process::id(), std::thread::current().id());
+    let file =
+        std::env::temp_dir().join(format!("windlass-place-{process}-{thread:?}-{case}.yaml"));
+    std::fs::write(&file, text).unwrap();
+    let all = ManifestFiles::default().into_app_manifests(std::slice::from_ref(&file));
+    std::fs::remove_file(&file).unwrap();
+    all.unwrap()
+}
+
 /// The error lacks the folder's path.
 fn read_app(
     case: &str,
@@ -41,17 +55,11 @@ fn read_app(
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    let app = AppObjects::read(
-        std::slice::from_ref(&folder),
-        asked,
-        flags,
-        &ApiFilter::default(),
-    );
+    let all = ManifestFiles::default().into_app_manifests(std::slice::from_ref(&folder));
+    let flags = KeptFlags::of(flags, None).unwrap();
+    let app = all.and_then(|all| AppObjects::of(all, asked, &flags, &ApiFilter::default()));
     std::fs::remove_dir_all(&folder).unwrap();
-    app.map_err(|it| {
-        it.to_string()
-            .replace(&format!("{}/", folder.display()), "")
-    })
+    app.map_err(|it| it.replace(&format!("{}/", folder.display()), ""))
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! The objects that one version of an app has on the hub: its envelopes, and its placement. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kube::ResourceExt;
-use kube::core::{ApiResource, GroupVersionKind};
+use kube::core::ApiResource;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use windlass_addons::pack::pack_app;
 use windlass_api::registry::keys;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
@@ -18,8 +18,10 @@ use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 use windlass_views::placement::is_external;
 
+use super::envelopes::envelope_kind;
+use super::kept::KeptFlags;
 use super::name::NameSources;
-use super::namespaces::{MissingNamespaces, bare_namespace};
+use super::namespaces::bare_namespace;
 use super::objects::AppObjects;
 use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
@@ -32,7 +34,8 @@ pub(crate) struct AppVersion {
     /// The objects that create the selected Secrets on the hub.
     pub secret_sources: Vec<Value>,
     pub name: NameSources,
-    pub missing_namespaces: MissingNamespaces,
+    pub missing_namespaces: BTreeSet<String>,
+    kept_flags: KeptFlags,
     list: AppEnvelopeList,
     file: Option<PlacementFile>,
     hub_namespace: Option<String>,
@@ -62,6 +65,7 @@ impl AppVersion {
             secret_sources: app.secret_sources,
             name: NameSources::default(),
             missing_namespaces: app.missing_namespaces,
+            kept_flags: app.kept_flags,
             list: AppEnvelopeList {
                 app: key.name.clone(),
                 digests: Default::default(),
@@ -121,15 +125,16 @@ impl AppVersion {
             .is_some_and(PlacementFile::names_strategy)
     }
 
+    /// Whether the files have the placement.
+    pub(crate) const fn has_placement(&self) -> bool {
+        self.file.is_some()
+    }
+
     pub(crate) fn envelope_kind(&self) -> ApiResource {
-        let kind = self
-            .namespace()
-            .map_or("ClusterResourceEnvelope", |_| "ResourceEnvelope");
-        ApiResource::from_gvk(&GroupVersionKind::gvk(
-            PLACEMENT_GROUP,
-            STORAGE_VERSION,
-            kind,
-        ))
+        envelope_kind(
+            self.namespace()
+                .map_or(Scope::Cluster, |_| Scope::Namespaced),
+        )
     }
 
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Value> {
@@ -163,7 +168,7 @@ impl AppVersion {
     }
 
     /// The manifest of the placement, and the placement as it would be stored. Its spec is that of the files, or else
-    /// the existing one, with the flags applied.
+    /// the existing one, with the kept flags and these applied.
     pub(crate) fn build_placement(
         &self,
         existing: Option<&Placement>,
@@ -190,8 +195,16 @@ impl AppVersion {
         if let Some(file) = &self.file {
             admit(&mut manifest.clone(), None, &[]).map_err(|why| format!("{}: {why}", file.at))?;
         }
+        if let Some(kept) = self.kept_policy(existing) {
+            manifest["spec"]["policy"] = kept;
+        }
         policy.apply(&mut manifest);
         let mut placement = admit(&mut manifest, existing, &policy.set)?;
+        self.kept_flags.record(
+            &mut placement,
+            &manifest["spec"]["policy"],
+            self.policy_in_files(),
+        );
         if !self.is_listed_by(&placement) {
             return Err("--set must not change the first resource selector".into());
         }
@@ -203,6 +216,26 @@ impl AppVersion {
         }
         self.name.apply(&mut manifest, &mut placement);
         Ok((manifest, placement))
+    }
+
+    fn policy_in_files(&self) -> Option<&Value> {
+        Some(&self.file.as_ref()?.manifest["spec"]["policy"])
+    }
+
+    /// The policy of the files with the kept flags, if these change it.
+    fn kept_policy(&self, existing: Option<&Placement>) -> Option<Value> {
+        let (files, existing) = (self.policy_in_files()?, json!(existing?.spec.policy));
+        Some(self.kept_flags.merge_policy(files, &existing)).filter(|it| it != files)
+    }
+
+    /// Says that the files don't show where the app runs. The placement must have been built.
+    pub(crate) fn kept_policy_warning(&self, existing: Option<&Placement>) -> Option<String> {
+        let (file, _) = self.file.as_ref().zip(self.kept_policy(existing))?;
+        Some(format!(
+            "{}: the app keeps the clusters that earlier flags have chosen; to change them, pass a flag, or edit that \
+             part of this policy",
+            file.at
+        ))
     }
 }
 

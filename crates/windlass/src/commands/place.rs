@@ -9,6 +9,7 @@ mod prerequisites;
 mod print;
 mod store;
 mod target;
+mod twin;
 
 use std::path::PathBuf;
 
@@ -20,7 +21,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::text;
 use windlass_api::version::Signature;
 use windlass_client::decisions::user_name_or_default;
-use windlass_client::kubernetes::connect::{read_only_hub, require_hub_for};
+use windlass_client::kubernetes::connect::read_only_hub;
 use windlass_client::member_credentials::Credentials;
 use windlass_client::plan::View;
 use windlass_client::plan::review::{ProposedApplyOptions, ProposedFiles};
@@ -31,10 +32,12 @@ use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
 use self::class::PlacementDraft;
+use self::dropped::Dropped;
 use self::store::{AppWriteOutcome, StoredApp};
+use crate::app::kept::{KeptFlags, NamespaceFlags};
 use crate::app::mistakes::warn;
 use crate::app::name::{NameFlags, NameSources};
-use crate::app::objects::{AppObjects, NamespaceFlags};
+use crate::app::objects::{AppObjects, ManifestFiles};
 use crate::app::placement::RequestedApp;
 use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
@@ -58,7 +61,8 @@ const FIELD_MANAGER: &str = "windlass-place";
   windlass place web -f web.yaml --print           write the objects for Git
   windlass place web -f web.yaml --set 'metadata.annotations[\"{RESTART_ON_CONFIG_CHANGE}\"]=true'
 
-Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
+Run it again to change the app. It keeps its flags for clusters and namespaces.
+To remove the app, delete its placement: kubectl delete crp NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
 succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that
@@ -80,7 +84,7 @@ pub(crate) struct PlaceArgs {
     policy: PolicyFlags,
     #[command(flatten)]
     name: NameFlags,
-    /// Let the new version drop workloads or data, or leave clusters, without a question.
+    /// Let the new version drop objects, or leave clusters, without a question.
     #[arg(long)]
     prune: bool,
     /// Show what would change on which cluster. Nothing is changed.
@@ -104,19 +108,9 @@ pub(crate) struct PlaceArgs {
 }
 
 pub(crate) async fn run(args: PlaceArgs) -> Result<(), Failure> {
-    let (name, chosen) = (args.placement.as_deref(), args.namespace.as_deref());
-    let qualified = target::parse_qualified(name, chosen.unwrap_or_default(), &args.connection)?;
-    let namespace = chosen.filter(|it| !it.is_empty());
-    let asked = qualified
-        .as_ref()
-        .map_or(RequestedApp { name, namespace }, RequestedApp::from);
     let filter = args.selection.filter()?;
-    let mut app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
-    if !args.print && !app.missing_namespaces.lacking.is_empty() {
-        let client = read_only_hub(&args.connection.files(), &Registry::new(), false).await?;
-        app.keep_namespaces(&client, args.prune).await?;
-    }
-    let about_files = [app.warnings.clone(), app.missing_namespaces.warnings()].concat();
+    let app = read_app(&args, &filter).await?;
+    let about_files = app.warnings.clone();
     warn(&about_files);
     let mut version = AppVersion::of(app)?;
     version.name = NameSources::of(args.name.clone());
@@ -124,37 +118,81 @@ pub(crate) async fn run(args: PlaceArgs) -> Result<(), Failure> {
         return print_manifests(&args, &version);
     }
     version.unlist_encrypted_secrets();
-    let key = &version.key;
-    let (files, is_namespaced) = (args.connection.files(), !key.namespace.is_empty());
     if args.dry_run {
-        let registry = Registry::new();
-        let client = read_only_hub(&files, &registry, is_namespaced).await?;
-        let existing = objects::existing(&client, key).await?;
-        target::refuse_addon(&client, key, existing.as_ref()).await?;
-        let mut draft = PlacementDraft::new(&version, existing.as_ref(), &args.policy)?;
-        draft.fit_to_class(&client).await?;
-        draft.warn_without_writing();
-        let (plan, mut warnings) = plan(&client, &version, draft.manifest, filter).await?;
-        // The default text of a plan has this warning anyway.
-        if args.output != Format::Table {
-            warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
-        }
-        if args.output.is_document() {
-            warnings.splice(..0, about_files);
-        }
-        let shown = PlanPrintOptions {
-            format: args.output,
-            all: false,
-            manifests: false,
-            deletes: false,
-        };
-        return shown.print(vec![plan], warnings, &registry);
+        return preview(&args, &version, filter, about_files).await;
     }
     let hub = args.connection.writer(FIELD_MANAGER).await?;
-    require_hub_for(hub.client(), &files, is_namespaced).await?;
     let user = user_name_or_default(&hub).await;
     warn(version.name.add_run(&args.file, user).as_slice());
     place(&args, &hub, &version, &filter).await
+}
+
+async fn read_app(args: &PlaceArgs, filter: &ApiFilter) -> Result<AppObjects, Failure> {
+    let (name, chosen) = (args.placement.as_deref(), args.namespace.as_deref());
+    let qualified = target::parse_qualified(name, chosen.unwrap_or_default(), &args.connection)?;
+    let namespace = chosen.filter(|it| !it.is_empty());
+    let asked = qualified
+        .as_ref()
+        .map_or(RequestedApp { name, namespace }, RequestedApp::from);
+    let all = ManifestFiles::default().into_app_manifests(&args.file)?;
+    if args.print {
+        let flags = KeptFlags::of(&args.reading, None)?;
+        return Ok(AppObjects::of(all, asked, &flags, filter)?);
+    }
+    let is_namespaced = !asked.key_among(&all, &args.reading)?.namespace.is_empty();
+    let hub = read_only_hub(&args.connection.files(), &Registry::new(), is_namespaced).await?;
+    AppObjects::with_kept_flags(&hub, all, asked, &args.reading, filter).await
+}
+
+/// The placement to write, unless the name or the files look like a mistake.
+async fn draft_placement<'a>(
+    client: &Client,
+    version: &'a AppVersion,
+    existing: Option<&'a Placement>,
+    policy: &'a PolicyFlags,
+) -> Result<PlacementDraft<'a>, Failure> {
+    target::refuse_addon(client, &version.key, existing).await?;
+    let mut draft = PlacementDraft::new(version, existing, policy)?;
+    if existing.is_none() {
+        twin::refuse_twin(client, version, policy).await?;
+    }
+    draft.fit_to_class(client).await?;
+    warn(draft.kept_policy_warning().as_slice());
+    Ok(draft)
+}
+
+async fn preview(
+    args: &PlaceArgs,
+    version: &AppVersion,
+    filter: ApiFilter,
+    mut about_files: Vec<String>,
+) -> Result<(), Failure> {
+    let (registry, key) = (Registry::new(), &version.key);
+    let client = read_only_hub(
+        &args.connection.files(),
+        &registry,
+        !key.namespace.is_empty(),
+    )
+    .await?;
+    let existing = objects::existing(&client, key).await?;
+    let draft = draft_placement(&client, version, existing.as_ref(), &args.policy).await?;
+    draft.warn_without_writing();
+    about_files.extend(draft.kept_policy_warning());
+    let (plan, mut warnings) = plan(&client, version, draft.manifest, filter).await?;
+    // The default text of a plan has this warning anyway.
+    if args.output != Format::Table {
+        warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
+    }
+    if args.output.is_document() {
+        warnings.splice(..0, about_files);
+    }
+    let shown = PlanPrintOptions {
+        format: args.output,
+        all: false,
+        manifests: false,
+        deletes: false,
+    };
+    shown.print(vec![plan], warnings, &registry)
 }
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
@@ -205,6 +243,38 @@ fn describe_objects(
     }
 }
 
+/// Finds what the version drops. Without `--prune`, it asks first.
+async fn check_losses(
+    args: &PlaceArgs,
+    client: &Client,
+    stored: &StoredApp,
+    draft: &PlacementDraft<'_>,
+    filter: &ApiFilter,
+) -> Result<Dropped, Failure> {
+    let (Some(existing), version) = (&stored.placement, draft.version) else {
+        return Ok(Dropped::default());
+    };
+    let before = match dropped::objects_so_far(client, existing, stored).await {
+        Err(why) if args.prune => {
+            warn(&[format!("can't name what this version drops: {why}")]);
+            Vec::new()
+        }
+        read => read?,
+    };
+    let mut dropped = Dropped::of(&before, version);
+    dropped.selectors = dropped::dropped_selectors(existing, &draft.wanted, version);
+    if args.prune {
+        return Ok(dropped);
+    }
+    let mut clusters = None;
+    if existing.spec.policy != draft.wanted.spec.policy {
+        let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
+        clusters = dropped::describe_dropped_clusters(&plan)?;
+    }
+    dropped.confirm(clusters).await?;
+    Ok(dropped)
+}
+
 async fn place(
     args: &PlaceArgs,
     hub: &Writer,
@@ -214,23 +284,8 @@ async fn place(
     let (client, key) = (hub.client(), &version.key);
     let mut stored = StoredApp::read(hub, version).await?;
     let existing = stored.placement.clone();
-    target::refuse_addon(client, key, existing.as_ref()).await?;
-    let mut draft = PlacementDraft::new(version, existing.as_ref(), &args.policy)?;
-    draft.fit_to_class(client).await?;
-    if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
-        let mut losses =
-            dropped::dropped_workloads_and_data(client, existing, &stored, version).await?;
-        losses.extend(dropped::describe_dropped_selectors(
-            existing,
-            &draft.wanted,
-            version,
-        ));
-        if existing.spec.policy != draft.wanted.spec.policy {
-            let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
-            losses.extend(dropped::describe_dropped_clusters(&plan));
-        }
-        dropped::confirm(&losses, version).await?;
-    }
+    let mut draft = draft_placement(client, version, existing.as_ref(), &args.policy).await?;
+    let dropped = check_losses(args, client, &stored, &draft, filter).await?;
     prerequisites::create_namespace(hub, version).await?;
     let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
     let name = placement_text(key);
@@ -240,6 +295,7 @@ async fn place(
     let outcome = outcome.unwrap_or(written);
     let objects = describe_objects(version, &draft.wanted, existing.as_ref());
     stdio::print_line(&format!("{name} {outcome}: {objects}"));
+    dropped.report().iter().for_each(|it| stdio::print_line(it));
     // Without this, the wait would begin with the warnings of the former class.
     let reported = draft.first_report(client).await?;
     if args.no_wait {

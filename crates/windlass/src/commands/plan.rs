@@ -23,8 +23,9 @@ use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 
 use self::apps::FilesOf;
 use self::documents::FileRemarks;
+use crate::app::kept::NamespaceFlags;
 use crate::app::mistakes::warn;
-use crate::app::objects::{AppObjects, ManifestFiles, NamespaceFlags};
+use crate::app::objects::{AppObjects, ManifestFiles};
 use crate::app::placement::RequestedApp;
 use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
@@ -94,10 +95,7 @@ pub(crate) struct PlanArgs {
     /// The same as --output wide.
     #[arg(long, env = "WINDLASS_ALL")]
     all: bool,
-    #[command(
-        flatten,
-        next_help_heading = "For a placed app, use the same values as for place"
-    )]
+    #[command(flatten, next_help_heading = "For an app from files, as for place")]
     reading: NamespaceFlags,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
@@ -259,14 +257,15 @@ impl PlanArgs {
             .into_app_manifests(&self.file)?
             .into_iter()
             .partition(|it| apps::is_packed(&it.value, asked));
-        let mut app = AppObjects::of(own, asked, &self.reading, filter)?;
-        app.keep_namespaces(client, self.prune).await?;
+        let app = AppObjects::with_kept_flags(client, own, asked, &self.reading, filter).await?;
         let mut remarks = FileRemarks::of(&others)?;
         remarks.warnings.extend_from_slice(&app.warnings);
-        remarks.warnings.extend(app.missing_namespaces.warnings());
         let placement = existing(client, &app.key).await?;
         let version = AppVersion::of(app)?;
         let (manifest, _) = version.build_placement(placement.as_ref(), &PolicyFlags::default())?;
+        remarks
+            .warnings
+            .extend(version.kept_policy_warning(placement.as_ref()));
         let others = others.into_iter().map(|it| it.value);
         let mut review =
             self.build_review(others.chain(version.objects_to_preview(manifest)).collect())?;

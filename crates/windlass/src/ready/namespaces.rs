@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client};
 use windlass_api::addon::Addon;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, Scope};
 use windlass_client::objects;
 use windlass_cluster::ApiError;
 use windlass_render::ObjectId;
 use windlass_status::health::is_custom;
 
-use crate::app::namespaces::{find_namespace, read_envelopes};
+use crate::app::envelopes::{objects_in, read_envelopes};
 use crate::app::version::AppVersion;
 
 /// The Namespaces that an app expects on its clusters.
@@ -32,7 +32,7 @@ enum NamespaceProspect {
 impl NeededNamespaces {
     /// `existing` is the placement from before this version.
     pub(crate) fn of(version: &AppVersion, existing: Option<&Placement>) -> Self {
-        let names = version.missing_namespaces.lacking.clone();
+        let names = version.missing_namespaces.clone();
         // A Pod or an operator's resource that gets applied may create the Namespace.
         let may_create = version.objects().any(|object| {
             let id = ObjectId::of(object);
@@ -94,8 +94,7 @@ async fn has_source(hub: &Client, name: &str) -> Result<bool, ApiError> {
     if addons.iter().any(|it| it.spec.namespace == name) {
         return Ok(true);
     }
-    let envelopes = read_envelopes(hub, None).await?;
-    Ok(envelopes
-        .iter()
-        .any(|it| find_namespace(it, name).is_some()))
+    let envelopes = read_envelopes(hub, Scope::Cluster, "").await?;
+    let mut objects = envelopes.iter().flat_map(objects_in);
+    Ok(objects.any(|it| it["kind"] == "Namespace" && it["metadata"]["name"] == name))
 }

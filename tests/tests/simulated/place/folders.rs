@@ -222,7 +222,7 @@ fn placement_in_the_files_replaces_the_spec_and_flags_win(fleet: &Fleet) {
     };
     assert_eq!(settings(), "a 3");
     let own = placement("labels: {team: b},", "policy: {placementType: PickAll},");
-    place(app, &[&map, &own], "").unwrap();
+    place(app, &[&map, &own], "--set spec.policy.affinity=null").unwrap();
     assert_eq!(settings(), "b 10");
     assert!(exists(fleet, MEMBERS[1], "cm a -n flags"));
 }

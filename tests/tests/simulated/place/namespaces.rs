@@ -1,7 +1,7 @@
 //! Apps whose files lack their Namespace.
 
 use windlass_tests::Fleet;
-use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
+use windlass_tests::place::{App, NAMESPACE, config_map, has_all};
 
 pub(super) fn created_namespace_stays_while_objects_are_in_it(fleet: &Fleet) {
     let (app, map) = (App::new(fleet, "created"), config_map("a", "1"));
@@ -23,40 +23,19 @@ pub(super) fn created_namespace_stays_while_objects_are_in_it(fleet: &Fleet) {
         &["the files lack the Namespace created"],
     );
     has_all(
-        &app.try_place(&[&map.replace("$NS", "default")], "")
-            .unwrap_err(),
-        &[
-            "drops Namespace created (holds data)",
-            "if that is what you want, add --prune",
-        ],
-    );
-    has_all(
-        &app.try_place(&[&map], "--prune --no-wait").unwrap(),
-        &[
-            "this version drops the Namespace created",
-            "configured: 1 object",
-        ],
+        &app.try_place(&[&map], "--prune").unwrap(),
+        &["unchanged: 2 objects"],
     );
 }
 
 pub(super) fn refusal_advises_to_keep_a_namespace_that_is_in_use(fleet: &Fleet) {
     let (app, map) = (App::new(fleet, "in-use"), config_map("a", "1"));
-    app.try_place(&[&map, &deployment("web", "", "")], "--create-namespace")
-        .unwrap();
-    has_all(
-        &app.try_place(&[&map], "").unwrap_err(),
-        &[
-            "drops Deployment in-use/web. ",
-            "add --prune, and also --create-namespace",
-        ],
-    );
-    let labelled = NAMESPACE.replace("$NS", "$NS, labels: {team: blue}");
-    app.try_place(&[&labelled, &map], "--prune").unwrap();
+    app.place(&[&map], "");
     has_all(
         &app.try_place(&[&map], "").unwrap_err(),
         &[
             "drops Namespace in-use (holds data)",
-            "to keep the Namespace in-use, add --create-namespace",
+            "to keep it, put it in the files, or add --create-namespace",
         ],
     );
 }

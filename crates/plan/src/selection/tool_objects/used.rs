@@ -9,7 +9,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pods::{items, pod_depends_on};
 use windlass_render::{ObjectId, manifests_or_self};
 
-pub(super) struct WorkloadUses<'a> {
+/// What some objects refer to.
+pub struct WorkloadUses<'a> {
     /// A new Pod of each template, with its namespace.
     pods: Vec<(Option<&'a str>, Value)>,
     /// The namespaces and names of the Secrets that other fields refer to.
@@ -18,20 +19,27 @@ pub(super) struct WorkloadUses<'a> {
 
 impl<'a> WorkloadUses<'a> {
     pub(super) fn new(placed: &[&'a Manifest], selected: &'a [Arc<Manifest>]) -> Self {
+        let users = placed.iter().flat_map(|it| manifests_or_self(&it.object));
+        let all = selected.iter().flat_map(|it| manifests_or_self(&it.object));
+        Self::of(&Vec::from_iter(users), &Vec::from_iter(all))
+    }
+
+    /// The uses by `users`, also through the ServiceAccounts among `all`.
+    #[must_use]
+    pub fn of(users: &[&'a Value], all: &[&'a Value]) -> Self {
         let (mut pods, mut secrets) = (Vec::new(), Vec::new());
-        for object in placed
-            .iter()
-            .copied()
-            .flat_map(|it| manifests_or_self(&it.object))
-        {
+        for object in users.iter().copied() {
             let (namespace, spec) = (ObjectId::of(object).namespace, &object["spec"]);
             pods.extend(pods_in(spec).into_iter().map(|it| (namespace, it)));
             if !is_of_tool(object) {
                 secrets.extend(secrets_in(spec).into_iter().map(|it| (namespace, it)));
             }
         }
-        let objects = selected.iter().flat_map(|it| manifests_or_self(&it.object));
-        for account in objects.filter(|it| it["kind"] == "ServiceAccount") {
+        for account in all
+            .iter()
+            .copied()
+            .filter(|it| it["kind"] == "ServiceAccount")
+        {
             let id = ObjectId::of(account);
             let mut beside = pods.iter().filter(|(it, _)| *it == id.namespace);
             if beside.any(|(_, pod)| pod["spec"]["serviceAccountName"] == id.name) {
@@ -42,7 +50,8 @@ impl<'a> WorkloadUses<'a> {
         Self { pods, secrets }
     }
 
-    pub(super) fn contains(&self, id: &ManifestId) -> bool {
+    #[must_use]
+    pub fn contains(&self, id: &ManifestId) -> bool {
         if !is_config(id) && id.kind != "ServiceAccount" {
             return false;
         }

@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 use windlass_render::ObjectId;
 
-use super::super::objects::{AppObjects, NamespaceFlags};
+use super::super::kept::NamespaceFlags;
+use super::super::objects::AppObjects;
 use super::super::placement::RequestedApp;
 use super::super::policy::PolicyFlags;
 use super::super::secrets::plain_text_warning;

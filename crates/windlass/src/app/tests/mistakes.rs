@@ -1,6 +1,6 @@
 //! Mistakes in the kinds and fields of an app's objects.
 
-use super::super::objects::NamespaceFlags;
+use super::super::kept::NamespaceFlags;
 use super::super::placement::RequestedApp;
 use super::read_app;
 

@@ -31,7 +31,7 @@ const CHOOSE: &str = "add --strategy External if the class has autoRun or checks
 
 /// The placement that the command is about to write.
 pub(crate) struct PlacementDraft<'a> {
-    version: &'a AppVersion,
+    pub version: &'a AppVersion,
     existing: Option<&'a Placement>,
     policy: &'a PolicyFlags,
     pub manifest: Value,
@@ -60,6 +60,12 @@ impl<'a> PlacementDraft<'a> {
             wanted,
             unchecked,
         })
+    }
+
+    /// None if the user has just chosen the clusters.
+    pub(super) fn kept_policy_warning(&self) -> Option<String> {
+        let warning = self.version.kept_policy_warning(self.existing);
+        warning.filter(|_| !self.policy.names_clusters())
     }
 
     fn names_strategy(&self) -> bool {

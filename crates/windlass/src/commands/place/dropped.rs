@@ -1,4 +1,8 @@
-//! Finds the workloads and the data that a new version would drop, and asks before it does.
+//! Finds what a new version drops, and asks before it does. Only a ConfigMap or Secret that the workloads no longer use
+//! goes without a question, because generators give each content a new name.
+
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 
@@ -6,16 +10,20 @@ use kube::Client;
 use serde_json::{Value, json};
 use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
-use windlass_api::text;
+use windlass_api::{ObjectKey, text};
 use windlass_client::plan::View;
 use windlass_client::stdio::{self, Consent};
 use windlass_client::{Failure, api_failure};
 use windlass_hub::preview::{Fate, latest_objects};
 use windlass_plan::identifier::{id_of, identifier_in};
+use windlass_plan::planner::observed_state::HeldEdit;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest};
 use windlass_plan::selection::matcher::{self, Choice, Term};
+use windlass_plan::selection::tool_objects::WorkloadUses;
+use windlass_render::config::is_config;
 use windlass_render::deletion::{holds_data, is_workload};
-use windlass_render::fields::app_of;
+use windlass_render::fields::{app_of, leaves};
+use windlass_render::manifest::ManifestId;
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_status::health::is_custom;
 use windlass_views::table::line;
@@ -23,16 +31,139 @@ use windlass_views::table::line;
 use super::store::StoredApp;
 use crate::app::version::{AppVersion, envelope_list_of};
 
-/// How many objects or clusters the question names.
+/// How many clusters the question names.
 const NAMED: usize = 20;
 
-/// The workloads and the objects with data that the placement has now, and `version` lacks.
-pub(crate) async fn dropped_workloads_and_data(
+/// What a version drops, in the words of a message.
+#[derive(Default)]
+pub(super) struct Dropped {
+    /// The ConfigMaps and Secrets that the old workloads used, and the new ones don't.
+    unused: Vec<String>,
+    /// All other objects.
+    objects: Vec<String>,
+    pub selectors: Vec<String>,
+    /// How to keep objects that a missing flag or a mistyped namespace may have cost.
+    advice: BTreeSet<String>,
+}
+
+impl Dropped {
+    /// `before` has the objects or the envelopes of the app so far.
+    pub(super) fn of(before: &[Value], version: &AppVersion) -> Self {
+        let old = Vec::from_iter(before.iter().flat_map(manifests_or_self));
+        let new = Vec::from_iter(version.objects());
+        let kept = BTreeSet::from_iter(new.iter().copied().map(id_in_any_version));
+        let mut workloads = old.clone();
+        workloads.retain(|it| is_workload(&id_in_any_version(it)));
+        let (old_uses, new_uses) = (
+            WorkloadUses::of(&workloads, &old),
+            WorkloadUses::of(&new, &new),
+        );
+        let mut dropped = Self::default();
+        for (id, object) in old.iter().map(|it| (id_in_any_version(it), *it)) {
+            if kept.contains(&id) {
+                continue;
+            }
+            let is_given_up = is_config(&id) && old_uses.contains(&id) && !new_uses.contains(&id);
+            if is_given_up && !new.iter().any(|it| may_refer_to(it, &id)) {
+                dropped.unused.push(id.to_string());
+                continue;
+            }
+            dropped.advice.extend(advice_to_keep(&id, &kept, version));
+            dropped.objects.push(match holds_data(&id, object) {
+                true => format!("{id} (holds data)"),
+                false => id.to_string(),
+            });
+        }
+        dropped
+    }
+
+    /// Names all of it, after the version is written.
+    pub(super) fn report(&self) -> Option<String> {
+        let all = [&*self.objects, &self.unused].concat();
+        Some(line(&format!(
+            "This version {}",
+            self.describe(&all, None)?
+        )))
+    }
+
+    fn describe(&self, objects: &[String], clusters: Option<String>) -> Option<String> {
+        let named = |verb: &str, all: &[String]| {
+            (!all.is_empty()).then(|| format!("{verb} {}", text::list(all)))
+        };
+        let parts = [
+            named("drops", objects),
+            named("drops the objects of", &self.selectors),
+            clusters,
+        ];
+        parts
+            .into_iter()
+            .flatten()
+            .reduce(|one, other| format!("{one}, and {other}"))
+    }
+
+    /// Asks on the terminal. Without one, a loss is an error. `clusters` says which ones the app leaves.
+    pub(super) async fn confirm(&self, clusters: Option<String>) -> Result<(), Failure> {
+        let Some(losses) = self.describe(&self.objects, clusters) else {
+            return Ok(());
+        };
+        let advice = self.advice.iter().map(|it| [". ", it].concat());
+        let what = line(&format!(
+            "this version {losses}{}",
+            String::from_iter(advice)
+        ));
+        match stdio::ask_to_continue(&what).await? {
+            Consent::Given => Ok(()),
+            Consent::Refused => Err("nothing was changed".into()),
+            Consent::NoTerminal => Err(format!(
+                "{what}. Nothing was changed; pass all of the app's files, or if you want that loss, add --prune"
+            )
+            .into()),
+        }
+    }
+}
+
+pub(super) fn id_in_any_version(object: &Value) -> ManifestId {
+    id_of(&identifier_in(object)).any_version()
+}
+
+/// A custom resource or an override can have a name in any field.
+fn may_refer_to(object: &Value, id: &ManifestId) -> bool {
+    is_custom(ObjectId::of(object).group)
+        && leaves(&object["spec"])
+            .into_values()
+            .any(|it| *it == id.name)
+}
+
+fn advice_to_keep(
+    id: &ManifestId,
+    kept: &BTreeSet<ManifestId>,
+    version: &AppVersion,
+) -> Option<String> {
+    if id.kind == "Namespace" && version.missing_namespaces.contains(&id.name) {
+        return Some(format!(
+            "The app still has objects in {id}; to keep it, put it in the files, or add --create-namespace"
+        ));
+    }
+    let moved = kept
+        .iter()
+        .find(|it| (&it.group, &it.kind, &it.name) == (&id.group, &id.kind, &id.name))?;
+    Some(match (&id.namespace, &moved.namespace) {
+        (Some(old), Some(new)) => format!(
+            "It has the same objects in namespace {new} instead of {old}; check the files and --default-namespace"
+        ),
+        _ => format!(
+            "{} has another scope now; check --cluster-scoped and --namespaced",
+            id.kind
+        ),
+    })
+}
+
+/// The envelopes that the placement lists, or else the objects of its latest version.
+pub(super) async fn objects_so_far(
     client: &Client,
     existing: &Placement,
     stored: &StoredApp,
-    version: &AppVersion,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Vec<Value>, Failure> {
     let list = envelope_list_of(existing);
     let mut before = Vec::from_iter(stored.envelopes.values().map(|it| json!(it)));
     before.retain(|it| {
@@ -44,43 +175,23 @@ pub(crate) async fn dropped_workloads_and_data(
         .as_ref()
         .is_none_or(|it| before.len() < it.digests.len())
     {
-        let latest = latest_objects(client, &version.key).await;
-        before = latest.map_err(|error| {
-            api_failure(
-                "reading the latest version, which --prune would skip",
-                &error,
-            )
-        })?;
-        before.retain(|it| list.is_none() || app_of(it) == Some(&version.key.name));
+        let key = ObjectKey::of(existing);
+        let latest = latest_objects(client, &key).await;
+        before = latest.map_err(|error| api_failure("reading the latest version", &error))?;
+        before.retain(|it| list.is_none() || app_of(it) == Some(&key.name));
     }
-    let id = |it: &Value| id_of(&identifier_in(it)).any_version();
-    let kept = BTreeSet::from_iter(version.objects().map(id));
-    let dropped = before
-        .iter()
-        .flat_map(manifests_or_self)
-        .map(|it| (id(it), it))
-        .filter(|it| !kept.contains(&it.0));
-    let named = dropped.filter_map(|(id, object)| match holds_data(&id, object) {
-        true => Some(format!("{id} (holds data)")),
-        // An object that somebody has created on the hub may be in no file.
-        false => {
-            (list.is_none() || is_workload(&id) || is_custom(&id.group)).then(|| id.to_string())
-        }
-    });
-    let mut named = Vec::from_iter(named);
-    named.sort_unstable();
-    Ok(Vec::from_iter((!named.is_empty()).then(|| {
-        format!("drops {}", text::some_of(&named, NAMED))
-    })))
+    Ok(before)
 }
 
 /// The selectors that an app's placement loses to that in its files, unless the files have the object.
-pub(crate) fn describe_dropped_selectors(
+pub(super) fn dropped_selectors(
     existing: &Placement,
     wanted: &Placement,
     version: &AppVersion,
-) -> Option<String> {
-    envelope_list_of(existing)?;
+) -> Vec<String> {
+    if envelope_list_of(existing).is_none() {
+        return Vec::new();
+    }
     let [before, after] =
         [existing, wanted].map(|it| matcher::read(&it.spec.resource_selectors).unwrap_or_default());
     let is_in_files = |term: &Term| {
@@ -90,41 +201,38 @@ pub(crate) fn describe_dropped_selectors(
                     && term.choice == Choice::Name(id.name.to_owned())
             })
     };
-    let dropped = Vec::from_iter(before.iter().filter(|old| {
+    let dropped = before.iter().filter(|old| {
         AppEnvelopeList::of(&existing.spec.resource_selectors[old.index]).is_none()
             && !after.iter().any(|new| {
                 (&new.kind, &new.choice, new.scope) == (&old.kind, &old.choice, old.scope)
             })
             && !is_in_files(old)
-    }));
-    (!dropped.is_empty()).then(|| format!("drops the objects of {}", text::some_of(dropped, NAMED)))
+    });
+    dropped.map(ToString::to_string).collect()
 }
 
-/// The clusters that a new policy takes the app from.
-pub(crate) fn describe_dropped_clusters(plan: &View) -> Option<String> {
-    let Some(decided) = &plan.preview.decided else {
-        return Some("has another policy, which may remove the app from clusters".to_owned());
+/// The clusters that a new policy takes the app from. Fails if the hub would hold that policy.
+pub(super) fn describe_dropped_clusters(plan: &View) -> Result<Option<String>, Failure> {
+    let preview = &plan.preview;
+    if let (Some(HeldEdit::Policy), Some(scheduled)) = (preview.held_edit, &preview.scheduled) {
+        return Err(format!(
+            "nothing was changed, because the hub would report: {}",
+            scheduled.message
+        )
+        .into());
+    }
+    let Some(decided) = &preview.decided else {
+        return Ok(Some(
+            "has another policy, which may remove the app from clusters".to_owned(),
+        ));
     };
     let dropped = decided
         .clusters
         .iter()
         .filter(|it| it.fate == Fate::Dropped);
     let names = Vec::from_iter(dropped.map(|it| &it.name));
-    (!names.is_empty()).then(|| format!("removes the app from {}", text::some_of(names, NAMED)))
-}
-
-/// Asks on the terminal. Without one, a loss is an error.
-pub(crate) async fn confirm(losses: &[String], version: &AppVersion) -> Result<(), Failure> {
-    if losses.is_empty() {
-        return Ok(());
-    }
-    let what = line(&format!("this version {}", losses.join(", and ")));
-    match stdio::ask_to_continue(&what).await? {
-        Consent::Given => Ok(()),
-        Consent::Refused => Err("nothing was changed".into()),
-        Consent::NoTerminal => {
-            let advice = version.missing_namespaces.pruning_advice();
-            Err(format!("{what}. Nothing was changed; {advice}").into())
-        }
-    }
+    Ok(
+        (!names.is_empty())
+            .then(|| format!("removes the app from {}", text::some_of(names, NAMED))),
+    )
 }

@@ -190,7 +190,7 @@ fn is_part_of_name(key: &str) -> bool {
 /// The annotations that can change what clusters get.
 fn settings_of(placement: &Placement) -> impl Iterator<Item = (&String, &String)> {
     let all = placement.annotations().iter();
-    all.filter(|(key, _)| !is_part_of_name(key))
+    all.filter(|(key, _)| !is_part_of_name(key) && *key != keys::KEPT_FLAGS)
 }
 
 fn reference_to(owner: &Placement) -> OwnerReference {
