@@ -11,7 +11,7 @@ use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
 use windlass_plan::binding_status::first_status::period_of;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
-use windlass_plan::planner::protection::{is_protected, level};
+use windlass_plan::planner::protection::level;
 use windlass_plan::removal::has_disposable_data;
 use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
@@ -44,10 +44,7 @@ pub(super) fn affected_bindings(
     // class, the timeout, and the time for a first status.
     let is_deleted = |placement: &Placement| placement.metadata.deletion_timestamp.is_some();
     let is_freed = is_deleted(new) && is_confirmed(old) != is_confirmed(new);
-    // An agent must stop repairing while protection holds the deletion.
-    let is_held = is_deleted(new) && !is_deleted(old) && is_protected(new);
     if is_freed
-        || is_held
         || level(old) != level(new)
         || allows_recreation(old) != allows_recreation(new)
         || allows_overwrite(old.spec.strategy.as_ref())

@@ -122,6 +122,7 @@ pub(super) fn left_data_stays_and_is_shown_across_migrations() {
         {"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"no":"cluster"}}}]}}}}}}"#;
     let nowhere: String = nowhere.split_whitespace().collect();
     fleet.kubectl("hub", &format!("patch crp app --type merge -p {nowhere}"));
+    fleet.confirm_empty_policy("app");
     let is_shown = || shows_left_data(&fleet, MEMBER, "app", "PersistentVolumeClaim app/data");
     is_shown();
     let state = || {

@@ -93,7 +93,7 @@ situations! {
         DataLeft DataDisposedOf DataRemoved DataEvicted DataPurged RemovedBesideOfflineCluster SharedDataDeleted
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
-        UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained
+        UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained PolicyEditHeld
         // Syncs of a GitOps tool.
         ClaimTakenBack WorkloadTakenBack KeepMarkHeld PrunedClaimDisposedOf LeftDataDeleted PrunedWhenReady
         CommitInSeveralRequests ToolObjectInNamespace TakenFromMembersTool RenamedWithKubeFleet RenamedWithoutTrackingId
