@@ -23,8 +23,8 @@ use super::super::live::{self, Proposal};
 use super::super::stored::read_snapshot_content;
 use super::changes::{ObjectChangeGroup, change_warnings, group_clusters_by_changes};
 use super::dropped::{
-    ClusterDrops, DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered,
-    reports_diff, snapshots_on_cluster,
+    DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered, reports_diff,
+    snapshots_on_cluster,
 };
 use super::{Deletions, Manifests, OtherPlacement, decide_deletions};
 use crate::caches::scoped::api_in;
