@@ -78,7 +78,7 @@ fn is_empty_selection_confirmed(observed: &ObservedState) -> bool {
 
 /// A deselected cluster counts until its removal begins, because it may have the last serving copy.
 fn clusters_with_app(observed: &ObservedState) -> Vec<&str> {
-    let bindings = observed.active_bindings();
+    let bindings = observed.bindings.iter();
     let staying = bindings.filter(|it| it.metadata.deletion_timestamp.is_none());
     staying.map(|it| &*it.spec.target_cluster).collect()
 }
