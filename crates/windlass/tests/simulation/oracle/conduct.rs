@@ -119,6 +119,13 @@ fn spot_of_path(member: &str, path: &str) -> Spot {
         .into()
 }
 
+/// The StatefulSet that has created a claim. The answer about the set also counts for that.
+fn set_of_claim((member, resource, namespace, name): &Spot) -> Option<Spot> {
+    let set = name.strip_prefix("volume-")?.strip_suffix("-0")?;
+    let parts = [member, "statefulsets", namespace, set];
+    (resource == "persistentvolumeclaims").then(|| parts.map(str::to_owned).into())
+}
+
 impl Conduct {
     /// Records the orders and answers in a member's Works, after the hub has written to this path.
     pub(crate) fn hub_has_written(&mut self, fleet: &Fleet, path: &str) {
@@ -219,7 +226,8 @@ impl Conduct {
             return;
         }
         let spot = spot_of_path(server, uri.path());
-        let answered = self.answered.get(&spot);
+        let set = set_of_claim(&spot).and_then(|it| self.answered.get(&it));
+        let answered = self.answered.get(&spot).max(set);
         let has_cause = self.merged.remove(&spot)
             || spot.2 == HUB_NAMESPACE
             || self.removed.contains(&spot)

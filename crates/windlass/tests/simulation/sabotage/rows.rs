@@ -142,7 +142,8 @@ fn removals() -> Vec<Row> {
     let exclude = || Steps("web exclude member=2, fleet rest");
     let fail_over = || Steps("member-1 fail how=down seconds=900, fleet wait seconds=150");
     let keep = || marks(&json!({ "windlass.dev/keep": "true" }));
-    let hold = || json!({ "metadata": { "finalizers": ["example.com/hold"] } });
+    let hold = json!({ "metadata": { "finalizers": ["example.com/hold"] } });
+    let hold_too = json!({ "metadata": { "finalizers": ["example.com/hold", "kubernetes-fleet.io/crp-cleanup"] } });
     let status = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/member-2/status";
     let left = json!({ "placement": "web", "count": 1, "objects": ["PersistentVolumeClaim web/app"] });
     let shared = "/apis/apps/v1/namespaces/app-1/deployments/web";
@@ -164,8 +165,8 @@ fn removals() -> Vec<Row> {
         row(DataAbandoned, 1, "claim allow-volumes pick=1 on-return=Return", [fail_over(), Stop, Unbind(2)]),
         row(NamedDataStays, 1, "claim disposable", [Patch(2, CLAIM, keep()), exclude()]),
         row(NamedDataStays, 1, "claim", [Patch(2, CLAIM, keep()), Steps("web remove-with-data, fleet rest")]),
-        row(RemovalHangs, 1, "", [Binding(2, hold()), exclude()]),
-        row(RemovalHangs, 1, "", [Placement(hold()), Steps("web remove, fleet rest")]),
+        row(RemovalHangs, 1, "", [Binding(2, hold), exclude()]),
+        row(RemovalHangs, 1, "", [Placement(hold_too), Steps("web remove, fleet rest")]),
         row(WrongLeftData, 1, "claim", [exclude(), Stop, OnHub(status, json!({ "status": { "leftData": null } })), Steps("fleet rest")]),
         row(WrongLeftData, 1, "claim", [Stop, OnHub(status, json!({ "status": { "leftData": [left] } })), Steps("fleet rest")]),
         // A restored hub goes back, although an earlier revert has ended.
