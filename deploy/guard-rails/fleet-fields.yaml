@@ -68,12 +68,12 @@ spec:
         request.userInfo.username + ' may not set the annotation windlass.dev/auto-run-record: only the hub does; ' +
         'remove it from the manifest (docs/operations/security.md, guard rails)'
     - expression: >-
-        !variables.isCluster || ['delivery', 'purge', 'force-leave', 'migrate-to'].map(name, 'windlass.dev/' + name).all(key,
+        !variables.isCluster || ['delivery', 'purge', 'delete-data', 'force-leave', 'migrate-to'].map(name, 'windlass.dev/' + name).all(key,
         variables.annotations[?key] == variables.annotationsBefore[?key])
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not set the annotations windlass.dev/delivery, windlass.dev/purge, ' +
-        'windlass.dev/force-leave and windlass.dev/migrate-to of a ' +
+        'windlass.dev/delete-data, windlass.dev/force-leave and windlass.dev/migrate-to of a ' +
         'MemberCluster: join, leave and migrate do (docs/operations/security.md, guard rails)'
     # The annotation bypasses the brake and the delay of failovers, for the placements of all users.
     - expression: >-

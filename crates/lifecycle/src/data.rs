@@ -29,8 +29,7 @@ impl AppData {
         let mut effect = eviction.data_effect(placed);
         let mut earlier = LeftData::on(cluster).iter();
         let earlier = earlier.find(|it| it.placement_key() == placed.placement);
-        // The removal also deletes what the same placement has left earlier.
-        if let Some(earlier) = earlier.filter(|_| placed.deletes_data) {
+        if let Some(earlier) = earlier.filter(|_| placed.deletes_earlier_data) {
             effect.deleted.extend(left_data::objects(earlier));
         }
         Self {

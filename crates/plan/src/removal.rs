@@ -70,10 +70,21 @@ pub fn note_orphaning(placement: &mut Placement) {
     placement.annotations_mut().extend([note]);
 }
 
-/// Whether a person has named a placement's data for a removal with this cause: the app declares it disposable, or the
-/// command for this very removal had `--delete-data`. Protection wins over both.
+/// Whether a person has named a placement's data for a removal with this cause. Protection wins over that.
 #[must_use]
 pub fn deletes_data(
+    cause: Cause,
+    placement: &Placement,
+    binding: &Binding,
+    cluster: Option<&MemberCluster>,
+) -> bool {
+    is_data_deletion_requested(cause, placement, binding, cluster)
+        || Protection::of(placement) == Protection::Off && has_disposable_data(placement)
+}
+
+/// Whether the command for this very removal had `--delete-data`, and the placement is not protected.
+#[must_use]
+pub fn is_data_deletion_requested(
     cause: Cause,
     placement: &Placement,
     binding: &Binding,
@@ -95,7 +106,7 @@ pub fn deletes_data(
         Cause::Purged => cluster.is_some_and(|it| names(&it.metadata, &it.metadata)),
         _ => false,
     };
-    Protection::of(placement) == Protection::Off && (is_requested || has_disposable_data(placement))
+    Protection::of(placement) == Protection::Off && is_requested
 }
 
 /// Whether an app declares that its data goes with the objects that hold it.

@@ -24,7 +24,9 @@ use windlass_member::wants::{Assessment, Wants};
 use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
-use windlass_plan::removal::{causes, deleted_placement, deletes_data, skips_delete_hooks};
+use windlass_plan::removal::{
+    causes, deleted_placement, deletes_data, is_data_deletion_requested, skips_delete_hooks,
+};
 use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -102,8 +104,14 @@ impl HubWants {
             .is_some_and(|it| skips_delete_hooks(&it))
     }
 
+    /// An earlier app of the same name may have left data, so only a command that has listed that deletes it.
     pub(super) fn removal_deletes_data(&self) -> bool {
-        matches!(self.occasion, DropTrigger::Removal(cause) if self.deletes_data(cause))
+        let (DropTrigger::Removal(cause), Some(placement)) = (&self.occasion, self.own_placement())
+        else {
+            return false;
+        };
+        let cluster = self.delivery.world.cluster(self.cluster());
+        is_data_deletion_requested(*cause, &placement, &self.binding, cluster.as_deref())
     }
 
     fn deletes_data(&self, cause: Cause) -> bool {

@@ -38,9 +38,10 @@ pub(super) async fn announce(
     let apps = Vec::from_iter(&apps);
     let staying = data::apps_with_left_data(&apps, cluster);
     let earlier = LeftData::on(cluster).iter().filter(|left| {
-        !apps
-            .iter()
-            .any(|it| it.is_deleted && it.placement == left.placement_key())
+        options.data == DataRequest::Keep
+            || !apps
+                .iter()
+                .any(|it| it.is_deleted && it.placement == left.placement_key())
     });
     let earlier =
         earlier.map(|it| format!("{}: {}", it.placement, left_data::objects(it).join(", ")));

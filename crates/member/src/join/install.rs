@@ -127,7 +127,7 @@ const LETS_GO: &str = "request.resource.resource != 'appliedworks' || \
     size(oldObject.status.appliedResources) == 0 || \
     has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan'";
 const OWNS: &str = "deleting this AppliedWork also deletes the objects that a hub placed on this cluster; to keep the \
-    objects, add --cascade=orphan; to delete them with their data, delete the placement on the hub";
+    objects, add --cascade=orphan; to delete them, delete the placement on the hub";
 const KIND: &str = "deleting this CustomResourceDefinition also deletes all AppliedWorks and the objects that hubs \
                     placed on this cluster; first remove the cluster from the fleet: windlass leave NAME; to delete it \
                     anyway, first delete ValidatingAdmissionPolicy windlass-appliedworks";

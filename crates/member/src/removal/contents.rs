@@ -14,6 +14,7 @@ use windlass_cluster::client::dynamic_api;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_render::added::{self, is_controller_managed_kind};
+use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Contents, has_keep_mark};
 use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::{CLAIM, Owner, VOLUME, may_be_stateful_set_claim};
@@ -21,7 +22,6 @@ use windlass_render::volumes::{CLAIM, Owner, VOLUME, may_be_stateful_set_claim};
 use crate::client::connection::{MemberApiConnection, served_kind};
 use crate::client::works::AppliedWorkStore;
 use crate::removal::task::{RemovalIntent, RemovalTask};
-use crate::removal::wants::Assessment;
 use crate::rules::marks::{OWNER_KIND, annotation, has_lost_its_work};
 use crate::rules::waves::{LAST, wave};
 use crate::watch::claims::core_kind;
@@ -37,8 +37,8 @@ pub(super) struct DeletingWork<'a> {
     pub goes_on: bool,
     /// The UIDs of the objects that other AppliedWorks list as left.
     pub left_by_others: BTreeSet<String>,
-    /// A person has named the placement's data for deletion.
-    pub deletes_data: bool,
+    /// A bound claim or a volume would go with the container. Nobody has listed it, so `allow-cascade` doesn't count.
+    pub holds_data: bool,
     /// The placement's programs may have created the objects of others
     /// ([`super::task::RemovalTask::may_leave_unowned_objects`]).
     pub leaves_traces: bool,
@@ -48,7 +48,7 @@ impl<'a> DeletingWork<'a> {
     pub(super) fn new(
         task: RemovalTask<'a>,
         works: &AppliedWorkStore,
-        assessment: &Assessment,
+        survey: &SurveyFacts,
     ) -> Self {
         let mut lists = works.lists_of_left_objects();
         lists.retain(|it| it.metadata.uid != task.work.metadata.uid);
@@ -62,7 +62,7 @@ impl<'a> DeletingWork<'a> {
                 .unwrap_or_default(),
             goes_on: matches!(task.intent, RemovalIntent::Pruned(..)),
             left_by_others: left.filter_map(|it| it.uid.clone()).collect(),
-            deletes_data: assessment.facts.deletes_data,
+            holds_data: survey.has_bound_volumes(),
             leaves_traces: task.may_leave_unowned_objects(),
         }
     }
@@ -128,7 +128,7 @@ pub(super) async fn contents_of(
     if id.kind == VOLUME {
         return claim_of_volume(connection, live, changes).await;
     }
-    let may_cascade = annotation(live, keys::ALLOW_CASCADE) == Some("true");
+    let may_cascade = annotation(live, keys::ALLOW_CASCADE) == Some("true") && !asking.holds_data;
     let client = connection.writer.client();
     let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
     let mut asker = ContentClassifier {
@@ -200,14 +200,8 @@ async fn claim_of_volume(
             .get_metadata_opt(name)
             .await
             .map_err(ApiError::from_kube)?;
-        // One with an owner goes when the garbage collector gets to it.
-        stays = claim
-            .as_ref()
-            .and_then(|it| changes.apply(it))
-            .is_some_and(|it| {
-                let mut owners = it.owner_references().iter();
-                it.metadata.deletion_timestamp.is_none() && owners.all(|it| it.kind == OWNER_KIND)
-            });
+        let claim = claim.as_ref().and_then(|it| changes.apply(it));
+        stays = claim.is_some_and(|it| it.metadata.deletion_timestamp.is_none());
     }
     Ok(ContainedObjects {
         contents: if stays {
@@ -258,11 +252,7 @@ impl ContentClassifier<'_> {
         let is_left = object
             .uid()
             .is_some_and(|it| self.asking.left_by_others.contains(&it));
-        // Its data is gone or named: otherwise the Namespace would have stayed for it.
-        let is_going_claim = kind == CLAIM && !is_alive
-            || self.asking.deletes_data
-                && owners.is_empty()
-                && may_be_stateful_set_claim(kind, &object.name_any());
+        let is_going_claim = kind == CLAIM && !is_alive;
         if is_alive && (is_left || is_kept && (is_placed || is_owned_outside || owners.is_empty()))
         {
             BlockingLevel::Staying
@@ -460,7 +450,7 @@ mod tests {
                             inventory: &[],
                             goes_on,
                             left_by_others: ["left".to_owned()].into(),
-                            deletes_data: false,
+                            holds_data: false,
                         },
                         may_cascade,
                         inside: inside.into(),

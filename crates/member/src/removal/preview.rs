@@ -133,7 +133,7 @@ impl RemovalPreviewer<'_> {
         let mut facts =
             self.examiner
                 .deletion_facts(&found, self.wants, assessment, &SurveyFacts::UNKNOWN);
-        let action = match self.gather_facts(&found, assessment, &mut facts).await {
+        let action = match self.gather_facts(&found, &mut facts).await {
             Ok(()) => self.action_for(&facts),
             Err(error) if error.is_outage() => return Err(error),
             // The removal goes on with the other objects. What this one holds is unknown.
@@ -168,7 +168,6 @@ impl RemovalPreviewer<'_> {
     async fn gather_facts(
         &self,
         found: &RemovalCandidate<'_>,
-        assessment: &Assessment,
         facts: &mut DeletionFacts<'_>,
     ) -> Result<(), ApiError> {
         // A terminating object needs no survey for its verdict, but for the warning about its data.
@@ -180,7 +179,10 @@ impl RemovalPreviewer<'_> {
         }
         if decide_deletion(facts) == Verdict::Inspect {
             let (connection, live) = (self.remover.connection, &found.object.live);
-            let asking = DeletingWork::new(self.examiner.task, self.remover.works, assessment);
+            let mut asking =
+                DeletingWork::new(self.examiner.task, self.remover.works, &facts.survey);
+            let is_deleted = |uid| self.changes.0.get(uid).is_some_and(Option::is_none);
+            asking.holds_data &= facts.survey.claims.iter().any(|(_, uid)| !is_deleted(uid));
             let inside = contents_of(connection, &found.id, live, &asking, &self.changes).await?;
             facts.survey.contents = inside.contents;
         }

@@ -46,7 +46,7 @@ pub struct Removal {
     pub is_cluster_leaving: bool,
     /// A user has told the removal to run no hooks.
     pub skips_delete_hooks: bool,
-    /// A person has named the placement's data for deletion, so what it has left earlier goes, too.
+    /// A command has listed the placement's data for deletion, also what it has left earlier.
     pub deletes_data: bool,
     /// The `pre-delete` hooks of a deleted Addon, if the cluster's version lacks them.
     pub late_hooks: Option<LateHooks>,

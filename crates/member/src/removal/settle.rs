@@ -10,7 +10,7 @@ use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, Propagation};
 use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_crd};
+use windlass_render::deletion::{Cause, Hold, Permit, Verdict, is_container, is_crd};
 use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::CLAIM;
 
@@ -212,9 +212,9 @@ impl StageRemover<'_> {
         }
         let mut is_current = freshness == Freshness::Current;
         let mut inside = ContainedObjects::default();
-        if let Some(assessment) = assessment.filter(|_| verdict == Verdict::Inspect) {
+        if verdict == Verdict::Inspect {
             let changes = DryRunChanges::default();
-            let asking = DeletingWork::new(self.examiner.task, self.hand_over.works, assessment);
+            let asking = DeletingWork::new(self.examiner.task, self.hand_over.works, &evidence);
             inside = contents_of(self.hand_over.connection, id, live, &asking, &changes).await?;
             evidence.contents = inside.contents.clone();
             let is_unused = is_crd(id) && inside.is_empty;
@@ -248,6 +248,15 @@ impl StageRemover<'_> {
                     false => evidence.has_bound_volumes() && has_controller_finalizer(live),
                 },
             },
+            // `delete-data` names only the placement's own data. The resources of others still need their operator.
+            Verdict::Release
+                if inside.needs_controller
+                    && assessment.is_some_and(|it| it.facts.cause == Cause::PlacementDeleted) =>
+            {
+                ObjectRemovalState::Left {
+                    needs_operator: true,
+                }
+            }
             _ if !is_current => self.schedule_reassessment(),
             Verdict::HandOver(new_owner) => return Ok(RemovalFollowUp::Transferred(new_owner)),
             Verdict::Delete(permit) => {

@@ -7,9 +7,7 @@ use windlass_api::collections::StableSort;
 use windlass_render::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
 use windlass_render::deletion::{is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{
-    CLAIM, DeletionCandidate, VolumeOrClaim, is_claim_of, is_volume, may_be_stateful_set_claim,
-};
+use windlass_render::volumes::{CLAIM, DeletionCandidate, VolumeOrClaim, is_claim_of, is_volume};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
@@ -21,14 +19,18 @@ use crate::watch::claims::{VolumeWatchScope, VolumeWatches};
 
 /// Whether the placement has applied a left object, or the StatefulSet that uses it.
 pub(crate) fn is_taken_back(id: &ManifestId, items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
-    facts.inventory.get(id).is_some_and(|it| it.uid.is_some()) || is_used_by_set(id, items)
+    is_applied(id, facts) || is_used_by_set(id, items, facts)
 }
 
-fn is_used_by_set(id: &ManifestId, items: &[SyncItem<'_>]) -> bool {
-    id.kind == CLAIM
-        && items
-            .iter()
-            .any(|it| is_claim_of(it.id(), &it.manifest.object, id))
+fn is_applied(id: &ManifestId, facts: &SyncContext) -> bool {
+    facts.inventory.get(id).is_some_and(|it| it.uid.is_some())
+}
+
+fn is_used_by_set(id: &ManifestId, items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
+    let uses = |it: &SyncItem<'_>| {
+        is_claim_of(it.id(), &it.manifest.object, id) && is_applied(it.id(), facts)
+    };
+    id.kind == CLAIM && items.iter().any(uses)
 }
 
 /// The claims and volumes that the placement's objects hold; none if they are unknown now. This sends a request only
@@ -80,16 +82,9 @@ pub(crate) async fn find_data_holdings(
             .extend((volumes != AffectedVolumes::None).then_some(VolumeHolder { id, volumes }));
     }
     let is_own = |volume: &&VolumeOrClaim| {
-        let (id, owners) = (&volume.id, &volume.owners);
-        let is_in_own_namespace = || {
-            let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
-            namespace.is_some_and(|it| facts.inventory.get(&it).is_some())
-        };
-        let is_of_set = is_used_by_set(id, items)
-            || may_be_stateful_set_claim(&id.kind, &id.name) && is_in_own_namespace();
         uids.contains(&*volume.uid)
-            || owners.iter().any(|it| uids.contains(&*it.uid))
-            || is_of_set && !is_of_another(volume)
+            || volume.owners.iter().any(|it| uids.contains(&*it.uid))
+            || is_used_by_set(&volume.id, items, facts) && !is_of_another(volume)
     };
     let own = volumes.iter().filter(|it| it.is_bound).filter(is_own);
     holdings.claims = own.map(|it| it.id.clone()).collect();

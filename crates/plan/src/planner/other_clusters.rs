@@ -109,7 +109,6 @@ fn may_need_cluster(observed: &ObservedState) -> bool {
         .any(|copies| copies.iter().all(|it| may_fail(it)))
 }
 
-/// A cluster that only retains objects is not among these, or each plan would read the whole fleet for a day.
 fn bound_clusters(observed: &ObservedState) -> BTreeSet<&str> {
     observed
         .bindings

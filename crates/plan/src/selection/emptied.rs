@@ -95,7 +95,7 @@ impl EmptySelectionEdit<'_> {
         format!(
             "no object on the hub is selected any more{why}. This edit is held, and the clusters keep their version \
              of {}. Correct the selectors, or the labels on the hub. Or, to delete these objects on the clusters, \
-             with all their data once its retention ends, {unprotect}annotate the placement {LASTING_HINT} with \
+             {unprotect}annotate the placement {LASTING_HINT} with \
              {DELETE_HELD}={}",
             format_first_names(stored.iter().map(|manifest| &manifest.id)),
             self.confirmation_code()

@@ -14,6 +14,7 @@ pub(super) fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-named", &[MEMBER]) };
         disposable_data_goes_with_its_objects,
         protection_wins_over_disposable_data,
+        a_disposable_app_spares_what_an_earlier_one_of_its_name_has_left,
         a_named_removal_deletes_the_claims_of_a_stateful_set_and_their_volume,
         a_named_removal_deletes_what_the_app_has_left_earlier,
         a_named_removal_spares_the_data_of_others,
@@ -92,10 +93,11 @@ fn a_named_removal_deletes_what_the_app_has_left_earlier(fleet: &Fleet) {
 fn a_named_removal_spares_the_data_of_others(fleet: &Fleet) {
     place(fleet, "host", &[running("host", "web")]);
     is_ready(fleet, "host");
-    fleet.apply(MEMBER, &claim("host", "theirs").to_string());
-    let theirs = bind(fleet, "host", "theirs");
+    fleet.apply(MEMBER, &claim("host", "pg-backup-2025").to_string());
+    let theirs = bind(fleet, "host", "pg-backup-2025");
+    fleet.kubectl(MEMBER, "annotate ns host windlass.dev/allow-cascade=true");
     delete_with_data(fleet, "host");
-    assert_eq!(uid(fleet, "pvc theirs", "host"), theirs);
+    assert_eq!(uid(fleet, "pvc pg-backup-2025", "host"), theirs);
 
     let left = place_with_stateful_set(fleet, "former");
     delete(fleet, "former");
@@ -134,4 +136,14 @@ fn orphans_delete_lists_and_deletes_the_claims_of_a_stateful_set(fleet: &Fleet) 
         ["ns rest", "pv rest-data-db-0"].map(|it| uid(fleet, it, "rest")) == ["", ""]
     });
     shows_left_data(fleet, MEMBER, "rest", "");
+}
+
+fn a_disposable_app_spares_what_an_earlier_one_of_its_name_has_left(fleet: &Fleet) {
+    let data = place_with_claim(fleet, "name");
+    delete(fleet, "name");
+    place(fleet, "name", &[running("name", "preview")]);
+    annotate(fleet, "name", "windlass.dev/disposable-data=true");
+    is_ready(fleet, "name");
+    delete(fleet, "name");
+    assert_eq!(uid(fleet, "pvc data", "name"), data);
 }

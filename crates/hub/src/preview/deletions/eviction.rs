@@ -85,6 +85,8 @@ pub struct PlacedObjects {
     pub is_complete: bool,
     /// Whether its eviction deletes its data.
     pub deletes_data: bool,
+    /// Whether it also deletes what the placement has left earlier.
+    pub deletes_earlier_data: bool,
     objects: ObjectsById,
     record: DataRecord,
     has_version: bool,
@@ -133,10 +135,12 @@ impl PlacedObjects {
             let entry = objects.entry(id.any_version());
             entry.or_insert_with(|| placeholder_manifest(&id));
         }
+        let deletes_data = live.is_some_and(|it| request.deletes_data_of(it));
         Ok(Self {
             placement,
             is_complete,
-            deletes_data: live.is_some_and(|it| request.deletes_data_of(it)),
+            deletes_data,
+            deletes_earlier_data: deletes_data && request == DataRequest::Delete,
             objects,
             record,
             has_version,

@@ -38,7 +38,7 @@ pub struct AgentOrder {
     /// A removal runs no hooks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_delete_hooks: bool,
-    /// A person has named the data for the removal.
+    /// A command has listed the data for the removal, also what was left earlier.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deletes_data: bool,
     /// For a removal: the `pre-delete` hooks that the cluster's version lacks.

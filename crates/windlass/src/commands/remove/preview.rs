@@ -89,6 +89,7 @@ impl RemovalPreview {
             text += "Its deleteStrategy is Abandon, so all its objects keep running, without a placement.\n";
         }
         let deletes_data = request.deletes_data_of(placement) && !abandons(placement);
+        let deletes_earlier = deletes_data && request == DataRequest::Delete;
         let bindings = objects::owned_by::<Binding>(hub, key).await;
         let bindings = bindings.context("reading the bindings")?;
         let clusters = objects::visible_clusters(hub).await;
@@ -102,7 +103,7 @@ impl RemovalPreview {
         earlier.retain(|it| it.data.placement_key() == *key);
         for one in earlier {
             // A removal reaches only the clusters that have a binding.
-            if deletes_data
+            if deletes_earlier
                 && bindings
                     .iter()
                     .any(|it| it.spec.target_cluster == one.cluster)
@@ -116,7 +117,7 @@ impl RemovalPreview {
         text += &deleted_text(&deleted, &bindings);
         let mut aftermath = left_data::section(&left, suggest::flags());
         if let Some(condition) = left_data::condition(placement).filter(|_| clusters.is_empty()) {
-            let fate = if deletes_data {
+            let fate = if deletes_earlier {
                 "is deleted where the app runs now"
             } else {
                 "stays"
