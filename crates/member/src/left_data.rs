@@ -57,9 +57,15 @@ pub(crate) async fn find_left_data(
         .watch_volumes(LEFT_SUFFIX, scope_of(&objects))
         .await?;
     volumes.retain(|it| it.is_bound);
+    // The remembered owners of a left object may still include the AppliedWork that has released it.
+    let is_left = |uid: &str| {
+        objects
+            .iter()
+            .any(|it| it.left_by.is_some() && it.uid == uid)
+    };
     for volume in &mut volumes {
         let (depth, known) = (OwnerTraceDepth::Owners, connection.known_owners());
-        trace_volume_owners(connection, volume, depth, known, |_| false)
+        trace_volume_owners(connection, volume, depth, known, is_left)
             .await
             .ok()?;
     }
