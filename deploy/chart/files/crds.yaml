@@ -18989,6 +18989,33 @@ spec:
                   - type
                   type: object
                 type: array
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster,
+                  for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with
+                        data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim
+                        shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`.
+                        It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
+                  type: object
+                type: array
               namespaces:
                 additionalProperties:
                   type: string
@@ -19237,6 +19264,33 @@ spec:
                   - reason
                   - status
                   - type
+                  type: object
+                type: array
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster,
+                  for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with
+                        data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim
+                        shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`.
+                        It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
                   type: object
                 type: array
               namespaces:
@@ -19602,6 +19656,33 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster,
+                  for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with
+                        data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim
+                        shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`.
+                        It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
+                  type: object
+                type: array
               namespaces:
                 additionalProperties:
                   type: string
@@ -19947,6 +20028,33 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              leftData:
+                description: 'Extension: the data that apps have left on the cluster,
+                  for at most 200 apps.'
+                items:
+                  description: The data that one app has left on a cluster.
+                  properties:
+                    count:
+                      description: How many claims, volumes and other objects with
+                        data are left.
+                      format: int32
+                      type: integer
+                    objects:
+                      description: The first 20 of them, such as `PersistentVolumeClaim
+                        shop/data`.
+                      items:
+                        type: string
+                      type: array
+                    placement:
+                      description: The app's placement, as `NAME` or `NAMESPACE/NAME`.
+                        It may no longer exist.
+                      type: string
+                  required:
+                  - count
+                  - objects
+                  - placement
+                  type: object
+                type: array
               namespaces:
                 additionalProperties:
                   type: string

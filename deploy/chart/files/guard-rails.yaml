@@ -470,13 +470,13 @@ spec:
       windlass.dev/auto-run-record: only the hub does; '' + ''remove it from the manifest
       (docs/operations/security.md, guard rails)'''
     reason: Forbidden
-  - expression: '!variables.isCluster || [''delivery'', ''purge'', ''force-leave'',
-      ''migrate-to''].map(name, ''windlass.dev/'' + name).all(key, variables.annotations[?key]
-      == variables.annotationsBefore[?key])'
+  - expression: '!variables.isCluster || [''delivery'', ''purge'', ''delete-data'',
+      ''force-leave'', ''migrate-to''].map(name, ''windlass.dev/'' + name).all(key,
+      variables.annotations[?key] == variables.annotationsBefore[?key])'
     messageExpression: 'request.userInfo.username + '' may not set the annotations
-      windlass.dev/delivery, windlass.dev/purge, '' + ''windlass.dev/force-leave and
-      windlass.dev/migrate-to of a '' + ''MemberCluster: join, leave and migrate do
-      (docs/operations/security.md, guard rails)'''
+      windlass.dev/delivery, windlass.dev/purge, '' + ''windlass.dev/delete-data,
+      windlass.dev/force-leave and windlass.dev/migrate-to of a '' + ''MemberCluster:
+      join, leave and migrate do (docs/operations/security.md, guard rails)'''
     reason: Forbidden
   - expression: '!variables.isCluster || variables.annotations[?''windlass.dev/lost'']
       == variables.annotationsBefore[?''windlass.dev/lost'']'

@@ -65,6 +65,7 @@ const OTHER_STRINGS: &[&str] = &[
     "ValidateConfiguration",
     "runtimes.workloads.windlass.dev/web",
     // Actions in the log of a placement.
+    "windlass.dev/retained-since",
 ];
 
 /// The tokens before a condition type or a reason, separated by spaces.

@@ -120,7 +120,8 @@ fn spot_of_path(member: &str, path: &str) -> Spot {
 }
 
 /// The StatefulSet that has created a claim. The answer about the set also counts for that.
-fn set_of_claim((member, resource, namespace, name): &Spot) -> Option<Spot> {
+fn set_of_claim(claim: &Spot) -> Option<Spot> {
+    let (member, resource, namespace, name) = claim;
     let set = name.strip_prefix("volume-")?.strip_suffix("-0")?;
     let parts = [member, "statefulsets", namespace, set];
     (resource == "persistentvolumeclaims").then(|| parts.map(str::to_owned).into())
