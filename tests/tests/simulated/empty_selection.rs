@@ -318,7 +318,7 @@ fn removing_protection_does_not_confirm_the_edit(fleet: &Fleet) {
     app.select(&by_name("Namespace", "guardd"));
     app.until_held("remove the annotation windlass.dev/deletion-protection and annotate");
     app.annotate("windlass.dev/deletion-protection=false");
-    let annotation = app.until_held("once its retention ends, annotate");
+    let annotation = app.until_held("on the clusters, annotate");
     assert_eq!(app.uids(), before);
     app.annotate(&annotation);
     app.until_deleted();
