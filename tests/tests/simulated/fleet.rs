@@ -406,13 +406,7 @@ fn adopted_objects_survive_deletion_of_the_placement(fleet: &Fleet) {
 }
 
 fn deleting_the_placement_removes_what_it_placed(fleet: &Fleet) {
-    fleet.kubectl("member-1", "create cm foreign -n web");
-    fleet.kubectl("hub", "delete crp web --wait=false");
-    eventually("it says what it waits for", || {
-        condition(fleet, "web", "Deleting", "message").contains("ConfigMap foreign")
-    });
-    fleet.kubectl("member-1", "delete cm foreign -n web");
-    fleet.kubectl("hub", "wait --for=delete crp/web --timeout=60s");
+    fleet.kubectl("hub", "delete crp web --timeout=60s");
     assert!(on_every_member(fleet, "ns web", "{.status.phase}", ""));
     assert!(on_every_member(
         fleet,

@@ -166,7 +166,7 @@ fn automatic_runs_send_signed_events_for_approvals_and_rollbacks(fleet: &Fleet) 
     add_conflict(fleet, "web");
     let summary = data(&hook.wait_for("RunFailed"), "summary");
     assert!(
-        summary.contains("on member-1: ") && summary.contains("immutable"),
+        summary.contains("on member-1: ") && summary.contains("web/more"),
         "{summary}"
     );
     // The rollback can begin before the placement reports the problem.

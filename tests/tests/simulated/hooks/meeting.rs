@@ -81,6 +81,7 @@ pub(super) fn placement_that_returns_during_its_removal_runs_its_hooks_again(fle
     };
     finalizers(r#"["example.com/slow"]"#);
     select(json!([{"labelSelector": {"matchLabels": {"no": "cluster"}}}]));
+    fleet.confirm_empty_policy("returns");
     eventually("the removal waits", || {
         !app.get("configmap slow", "{.metadata.deletionTimestamp}")
             .is_empty()

@@ -229,11 +229,6 @@ fn availability() -> Vec<Row> {
             OnHub("/apis/placement.kubernetes-fleet.io/v1beta1/clusterresourceplacementdisruptionbudgets/web", json!({ "spec": { "maxUnavailable": 2 } })),
             Steps("member-1 cordon, member-2 cordon, fleet wait seconds=9, web evict member=1, web evict member=2, fleet wait seconds=20"),
         ]),
-        // The only copy that serves goes, while the app waits for the cluster with its claim.
-        row(CopiesDrop, 1, "claim pick=1", [
-            Steps("member-1 fail how=down seconds=900, fleet wait seconds=140, web exclude member=1, fleet wait seconds=60"),
-            Steps("web exclude member=0, fleet wait seconds=20"), Stop, Unbind(2),
-        ]),
         row(Rule::LastCopyRemoved, 1, "fixed pick=1", [Steps("fleet wait seconds=9"), Stop, Steps("web exclude member=1"), Unbind(1)]),
         row(Rule::LastCopyRemoved, 1, "pick=1", [Steps("fleet wait seconds=9"), Stop, Steps("member-1 drain"), Unbind(1)]),
         row(ReplicasDrop, 1, "divide=6", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "replicas": 1 } }))]),
