@@ -13,7 +13,8 @@ use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Cache, Unreadable};
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_views::left_data::{self, LeftOnCluster};
+use windlass_plan::planner::left_data::LeftOnCluster;
+use windlass_views::left_data;
 use windlass_views::table::line;
 
 use crate::Failure;

@@ -9,11 +9,10 @@ use std::time::Duration;
 use dashmap::DashMap;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
-use windlass_api::member::LeftData;
 use windlass_cluster::{Change, Queue, clock};
 use windlass_plan::log::{Fact, MOST_ENTRIES, Sighting, placement};
 use windlass_plan::move_plan::Step;
-use windlass_plan::planner::left_data;
+use windlass_plan::planner::left_data::{self, LeftOnCluster};
 
 /// How long moves and left data are collected for one entry, because many clusters report them together.
 const BATCH_DELAY: Duration = Duration::from_secs(2);
@@ -24,7 +23,7 @@ struct UnwrittenFacts {
     /// The steps of moves.
     moves: Vec<Step>,
     /// The data that clusters have left, by cluster.
-    left: BTreeMap<String, LeftData>,
+    left: BTreeMap<String, LeftOnCluster>,
     /// When the first of these steps and clusters came.
     first: Option<(Timestamp, clock::Instant)>,
 }
@@ -100,10 +99,10 @@ impl LogInbox {
     }
 
     /// Collects the data that a cluster has begun to report as left.
-    pub(crate) fn add_left_data(&self, cluster: &str, left: LeftData) {
+    pub(crate) fn add_left_data(&self, left: LeftOnCluster) {
         if self.is_open.load(Ordering::Relaxed) {
-            self.add_to_batch(&left.placement_key(), |it| {
-                it.left.insert(cluster.to_owned(), left);
+            self.add_to_batch(&left.data.placement_key(), |it| {
+                it.left.insert(left.cluster.clone(), left);
             });
         }
     }

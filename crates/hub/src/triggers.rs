@@ -60,6 +60,7 @@ use windlass_member::watches::Wake;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
+use windlass_plan::planner::left_data::LeftOnCluster;
 use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::tool_objects::ToolMarks;
@@ -440,14 +441,14 @@ impl Triggers {
             if let Some(before) = old.iter().find(|it| it.placement == left.placement) {
                 left.objects.retain(|it| !before.objects.contains(it));
             }
-            if left.objects.is_empty() {
+            let Some(cluster) = change.new.as_ref().filter(|_| !left.objects.is_empty()) else {
                 continue;
+            };
+            let left = LeftOnCluster::new(cluster, left);
+            if let Some(placement) = placements.get(&left.data.placement_key()) {
+                self.observer.report_left_data(&placement, &left);
             }
-            if let Some(placement) = placements.get(&left.placement_key()) {
-                self.observer
-                    .report_left_data(&placement, &change.key.name, &left);
-            }
-            self.queues.log.add_left_data(&change.key.name, left);
+            self.queues.log.add_left_data(left);
         }
     }
 

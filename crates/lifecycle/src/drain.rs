@@ -28,11 +28,11 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::deletions::eviction::DataRequest;
+use windlass_plan::planner::left_data::Cleanup;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
-use windlass_views::left_data::Cleanup;
 use windlass_views::table::line;
 
 use self::survey::{
@@ -465,10 +465,8 @@ impl Drain {
         if let Some(first) = with_data.first() {
             let advice =
                 Cleanup::on(&self.member).advice(&first.to_string(), cluster, suggest::flags());
-            print_line(&format!(
-                "Data of {} stays on {cluster}. {advice}",
-                text::list(&with_data)
-            ));
+            let apps = text::list(&with_data);
+            print_line(&line(&format!("Data of {apps} stays on {cluster}. {advice}")));
         }
         if remaining.is_empty() {
             let left = if with_data.is_empty() {

@@ -22,12 +22,13 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text::natural;
+use windlass_plan::planner::left_data::LeftOnCluster;
 
 use self::cluster::ClusterSummary;
 use self::copies::AppCopy;
 use self::problems::UnhealthyApp;
 pub use self::text::{TextStyle, held_clusters_note};
-use crate::left_data::{self, LeftOnCluster};
+use crate::left_data;
 use crate::naming::AppNames;
 use crate::overview::ClusterContext;
 

@@ -1,83 +1,15 @@
 //! The data that apps have left on clusters. It makes nothing unhealthy, but volumes cost money, so every view has it.
 
-use std::collections::BTreeSet;
-
-use kube_core::ResourceExt;
-use serde::Serialize;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::member::{LeftData, MemberCluster};
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{Condition, ObjectKey, text};
-use windlass_plan::works::agent::DeliveryKind;
+use windlass_api::{Condition, text};
+use windlass_plan::planner::left_data::LeftOnCluster;
 use windlass_status::conditions::find;
 
 use crate::groups::{Group, group};
 use crate::table::{cells, line, table};
-
-/// What one app has left on one cluster.
-#[derive(Clone, Debug, Serialize)]
-pub struct LeftOnCluster {
-    pub cluster: String,
-    #[serde(flatten)]
-    pub data: LeftData,
-    #[serde(skip)]
-    pub cleanup: Cleanup,
-}
-
-/// How the user can delete left data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cleanup {
-    Orphans,
-    /// The cluster has KubeFleet's agent, or the user has rights only on the hub.
-    ThroughApp,
-}
-
-impl Cleanup {
-    #[must_use]
-    pub fn on(cluster: &MemberCluster) -> Self {
-        match DeliveryKind::of(cluster) {
-            DeliveryKind::KubeFleetAgent => Self::ThroughApp,
-            _ => Self::Orphans,
-        }
-    }
-
-    /// Says how to get an app's data back, and how to delete it.
-    #[must_use]
-    pub fn advice(self, app: &str, cluster: &str, flags: &str) -> String {
-        let deletion = match self {
-            Self::Orphans => format!(": windlass orphans delete {app} --cluster {cluster}"),
-            Self::ThroughApp => format!(", do that, and then: windlass remove {app} --delete-data"),
-        };
-        line(&format!(
-            "To use the data again, place the app there again. To delete it{deletion}{flags}"
-        ))
-    }
-}
-
-impl LeftOnCluster {
-    /// What a removal will leave. A cluster reports it only some time afterwards.
-    #[must_use]
-    pub fn expected(
-        placement: &ObjectKey,
-        cluster: &str,
-        objects: BTreeSet<String>,
-        cleanup: Cleanup,
-    ) -> Option<Self> {
-        let data = LeftData::list([(placement.to_string(), objects)].into()).pop()?;
-        Some(Self {
-            cluster: cluster.to_owned(),
-            data,
-            cleanup,
-        })
-    }
-
-    #[must_use]
-    pub fn advice(&self, flags: &str) -> String {
-        self.cleanup
-            .advice(&self.data.placement, &self.cluster, flags)
-    }
-}
 
 /// The names of the left objects, and how many have none in the status.
 #[must_use]
@@ -92,11 +24,8 @@ pub fn objects(data: &LeftData) -> Vec<String> {
 pub fn reported<'a>(clusters: impl IntoIterator<Item = &'a MemberCluster>) -> Vec<LeftOnCluster> {
     let mut all = Vec::new();
     for cluster in clusters {
-        all.extend(LeftData::on(cluster).iter().map(|data| LeftOnCluster {
-            cluster: cluster.name_any(),
-            data: data.clone(),
-            cleanup: Cleanup::on(cluster),
-        }));
+        let left = LeftData::on(cluster).iter();
+        all.extend(left.map(|data| LeftOnCluster::new(cluster, data.clone())));
     }
     all.stable_sort_by_key(|it| (it.data.placement.clone(), text::natural(&it.cluster)));
     all
@@ -125,7 +54,7 @@ pub fn table_of(all: &[LeftOnCluster]) -> String {
 /// The table, and the advice for its first row.
 #[must_use]
 pub fn section(all: &[LeftOnCluster], flags: &str) -> String {
-    let advice = all.first().map(|it| it.advice(flags) + "\n");
+    let advice = all.first().map(|it| line(&it.advice(flags)) + "\n");
     table_of(all) + &advice.unwrap_or_default()
 }
 
@@ -138,6 +67,9 @@ pub fn condition(placement: &Placement) -> Option<&Condition> {
 
 #[cfg(test)]
 mod tests {
+    use windlass_api::ObjectKey;
+    use windlass_plan::planner::left_data::Cleanup;
+
     use super::*;
 
     #[test]

@@ -48,6 +48,7 @@ pub(crate) fn tests() -> Vec<Group> {
         hook_of_a_chart_version_that_waits_at_a_gate_does_not_run,
         hook_is_neither_named_nor_run_where_a_workload_is_kept,
         hook_can_be_turned_on_in_a_foreground_deletion,
+        policy_that_matches_no_cluster_removes_nothing_until_it_is_confirmed,
     };
     vec![scenarios.build()]
 }
@@ -372,4 +373,27 @@ fn hook_can_be_turned_on_in_a_foreground_deletion(bed: &Bed) {
     storage.delete_volumes();
     storage.finish_hook();
     storage.is_removed();
+}
+
+fn policy_that_matches_no_cluster_removes_nothing_until_it_is_confirmed(bed: &Bed) {
+    let storage = Storage::new(bed, "typo");
+    storage.addon.install("0.9.0", &json!({}));
+    let uids = || {
+        storage
+            .addon
+            .on_members("deployments", "{.items[*].metadata.uid}")
+    };
+    let before = uids();
+    assert!(!before.contains(&String::new()));
+
+    let terms = json!([{"labelSelector": {"matchLabels": {"env": "prd"}}}]);
+    let required =
+        json!({"requiredDuringSchedulingIgnoredDuringExecution": {"clusterSelectorTerms": terms}});
+    let policy = json!({"placementType": "PickAll", "affinity": {"clusterAffinity": required}});
+    storage.set(&json!({"placement": {"inline": {"policy": policy}}}));
+    storage.addon.says("Progressing", "Not all clusters");
+    assert_eq!(unchanged_for(QUIET, uids), before);
+
+    bed.fleet.confirm_empty_policy("addon-typo");
+    eventually("the workloads are gone", || uids() == ["", ""]);
 }

@@ -180,6 +180,11 @@ fn takeover_keeps_the_replicas_until_the_others_serve(fleet: &Fleet) {
     shop.make_room(&["member-1"]);
     shop.deploy("member-1", 6, "web:1", false);
     divide(&shop);
+    let overwrite = r#"{"spec":{"strategy":{"applyStrategy":{"whenToTakeOver":"Always"}}}}"#;
+    fleet.kubectl(
+        "hub",
+        &format!("patch crp taken --type=merge -p {overwrite}"),
+    );
     eventually("the status names the full cluster", || {
         assert_eq!(shop.field("member-1", "{.spec.replicas}"), "6");
         shop.wait_for("ReplicasDivided", "False")

@@ -2,7 +2,8 @@
 
 use maud::{Markup, html};
 use windlass_api::text::some_of;
-use windlass_views::left_data::{self, LeftOnCluster};
+use windlass_plan::planner::left_data::LeftOnCluster;
+use windlass_views::left_data;
 
 use super::names::{images_on_cluster, named, started, version_on_cluster};
 use super::parts::{

@@ -13,9 +13,10 @@ use windlass_api::placement::VersionStatus;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_member::properties::{NODE_COUNT, VERSION};
+use windlass_plan::planner::left_data::LeftOnCluster;
 use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
-use windlass_views::left_data::{self, LeftOnCluster};
+use windlass_views::left_data;
 use windlass_views::overview::{
     ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition,
 };

@@ -35,7 +35,6 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
 use windlass_api::decisions::Pause;
 use windlass_api::eviction::ClusterResourcePlacementEviction;
-use windlass_api::member::LeftData;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::reasons;
@@ -44,6 +43,7 @@ use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_cluster::events::{Severity, reference_to};
 use windlass_cluster::{Change, Events, KindOf, NewEvent, clock};
 use windlass_plan::owner::placement_of;
+use windlass_plan::planner::left_data::{LeftOnCluster, message};
 use windlass_render::deletion;
 use windlass_render::manifest::ManifestId;
 use windlass_rollout::{Outcome, Verdict};
@@ -308,13 +308,11 @@ impl Observer {
     }
 
     /// Reports that a cluster keeps data which the placement no longer places.
-    pub(crate) fn report_left_data(&self, placement: &Placement, cluster: &str, left: &LeftData) {
-        let note = windlass_plan::planner::left_data::message(
-            &[(cluster.to_owned(), left.clone())].into(),
-        );
+    pub(crate) fn report_left_data(&self, placement: &Placement, left: &LeftOnCluster) {
+        let note = message(&[(left.cluster.clone(), left.clone())].into());
         let transition = Transition {
-            cluster: Some(cluster.to_owned()),
-            index: left.objects.join(","),
+            cluster: Some(left.cluster.clone()),
+            index: left.data.objects.join(","),
             ..Transition::warning(reasons::DATA_RETAINED, "Keep", note.unwrap_or_default())
         };
         self.record_event(placement, transition);

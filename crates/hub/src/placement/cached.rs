@@ -10,10 +10,9 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
-use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
-use windlass_plan::planner::left_data;
+use windlass_plan::planner::left_data::{self, LeftOnCluster};
 use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
@@ -91,7 +90,7 @@ impl ObservedStateSource for CachedStateSource<'_> {
         self.actor.read_clusters(observed, self.fleet_changes)
     }
 
-    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData> {
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftOnCluster> {
         let clusters = &self.actor.world.clusters;
         left_data::of(
             placement,

@@ -14,7 +14,6 @@ use windlass_api::eviction::{
     ClusterResourcePlacementEviction as Eviction,
 };
 use windlass_api::labels::placement_selector;
-use windlass_api::member::LeftData;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::{
@@ -26,7 +25,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::left_data;
+use windlass_plan::planner::left_data::{self, LeftOnCluster};
 use windlass_plan::planner::observed_state::{ObservedState, OtherClusters};
 use windlass_plan::planner::reader::{ObservedStateSource, unfinished_runs};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
@@ -175,7 +174,7 @@ impl ObservedStateSource for ListedStateSource {
         (self.clusters.clone(), None)
     }
 
-    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData> {
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftOnCluster> {
         left_data::of(placement, &self.clusters)
     }
 

@@ -11,7 +11,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
-use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     ApplyStrategy, ImageSet, PlacementPolicy, PlacementStatus, RollingUpdateConfig,
@@ -31,6 +30,7 @@ use self::decided::Decided;
 pub(crate) use self::dependency::Dependency;
 pub use self::dependency::RolloutLag;
 pub use self::remembered::{ClusterShortage, Due, OtherClusters};
+use super::left_data::LeftOnCluster;
 use super::open::{OpenEvictions, OpenRun};
 use crate::binding_status::first_status::period_of;
 use crate::brake::Brake;
@@ -88,7 +88,7 @@ pub struct ObservedState {
     /// What the scheduler has found about the rest of the fleet.
     pub other_clusters: Option<Arc<OtherClusters>>,
     /// The data that the placement has left, by cluster.
-    pub left_data: BTreeMap<String, LeftData>,
+    pub left_data: BTreeMap<String, LeftOnCluster>,
     /// Names of clusters that exist but can't be read.
     pub unreadable: BTreeSet<String>,
     /// The last heartbeat of each cluster, if it is newer than the heartbeat in the cluster's status.

@@ -16,7 +16,6 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
     ClusterResourcePlacementEviction as Eviction,
 };
-use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_api::run::ClusterStatus;
@@ -25,6 +24,7 @@ use windlass_rollout::run::is_over;
 use windlass_status::conditions::is_true;
 use windlass_status::runs::{clusters, index_used, is};
 
+use super::left_data::LeftOnCluster;
 use super::observed_state::{ObservedState, OtherClusters};
 use super::open::{OpenEvictions, OpenRun};
 use crate::replaced::discard_outdated_reports;
@@ -56,7 +56,7 @@ pub trait ObservedStateSource {
         observed: &ObservedState,
     ) -> (Vec<Arc<MemberCluster>>, Option<Arc<OtherClusters>>);
     /// The value of [`ObservedState::left_data`].
-    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftData>;
+    fn left_data(&self, placement: &ObjectKey) -> BTreeMap<String, LeftOnCluster>;
     /// The value of [`ObservedState::unreadable`].
     fn unreadable(&self) -> BTreeSet<String>;
     /// The unreachable clusters, at least among those of these bindings.

@@ -17,6 +17,7 @@ use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_hub::preview::dependents::list_dependents;
 use windlass_plan::identifier::id_of;
+use windlass_plan::planner::left_data::{Cleanup, LeftOnCluster};
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::abandons;
 use windlass_plan::selection::rules::ApiFilter;
@@ -24,7 +25,7 @@ use windlass_render::data::{DataRecord, MAX_LISTED};
 use windlass_render::deletion::may_hold_data_without_claims;
 use windlass_render::volumes::is_volume;
 use windlass_views::groups::group;
-use windlass_views::left_data::{self, Cleanup, LeftOnCluster};
+use windlass_views::left_data;
 use windlass_views::table::line;
 
 use super::AppToRemove;

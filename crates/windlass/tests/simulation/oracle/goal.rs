@@ -8,7 +8,7 @@ use super::rest::has_latest;
 use super::view::{self, Bound, condition, find, items};
 use super::watched::Memory;
 use super::{STRANGER, Scene};
-use crate::fleet::{Delivery, HUB};
+use crate::fleet::HUB;
 use crate::script::{Feature, OnReturn};
 
 /// Describes how an app differs from its desired state, if it does.
@@ -52,6 +52,7 @@ fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
         // Data stays, and so does a Namespace for what is in it.
         let claim = memory.objects.seen.get(&(*cluster, Part::Claim));
         let is_data = claim.is_some_and(|it| it.bound.is_some());
+        let namespace = memory.objects.seen.get(&(*cluster, Part::Namespace));
         let holds_more = [Part::Workload, Part::Config, Part::Claim]
             .into_iter()
             .any(has)
@@ -62,7 +63,7 @@ fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
                 STRANGER,
             )
             .is_some()
-            || scene.fleet.delivery(cluster) == Delivery::KubeFleet && wish.has(Feature::Claim);
+            || namespace.is_some_and(|it| it.was_hidden) && wish.has(Feature::Claim);
         let parts = [
             (Part::Workload, false),
             (Part::Config, false),

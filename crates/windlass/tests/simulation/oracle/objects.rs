@@ -81,6 +81,8 @@ pub(super) struct Seen {
     pub is_owned: bool,
     /// Whether the hub has forgotten it at some time, or it was there before its placement.
     pub is_released: bool,
+    /// Whether it was there while the cluster had KubeFleet's agent, behind which the hub sees nothing.
+    pub was_hidden: bool,
     /// Whether it may have what its placement has no record of ([`lacks_record`]).
     is_unrecorded: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
@@ -305,6 +307,8 @@ impl Objects {
                     is_accepted: old.is_some_and(|it| it.is_accepted),
                     created: old.map_or_else(clock::monotonic, |it| it.created),
                     is_released: is_forgotten || old.map_or(!is_owned, |it| it.is_released),
+                    was_hidden: scene.fleet.delivery(cluster) == Delivery::KubeFleet
+                        || old.is_some_and(|it| it.was_hidden),
                     is_unrecorded: lacks_record(scene, cluster, &object, part)
                         || old.is_some_and(|it| it.is_unrecorded)
                             && !is_recorded_again(scene, cluster, &object, part),

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::member::LeftData;
+use windlass_api::ObjectKey;
 use windlass_api::moves::Route;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::{MOVES_TO, REBALANCE};
 
 use super::world::{RETURN_AFTER, World, pick};
+use crate::planner::left_data::{Cleanup, LeftOnCluster};
 use crate::planner::moves::rebalance;
 
 const RETAINED: &str = "ClusterResourcePlacementDataRetained";
@@ -105,12 +106,28 @@ fn a_rebalance_of_a_reported_claim_needs_consent() {
 }
 
 fn leave_data(world: &mut World, cluster: &str) {
-    let left = LeftData {
-        placement: "web".to_owned(),
-        count: 1,
-        objects: vec!["PersistentVolumeClaim n/data".to_owned()],
-    };
-    world.observed.left_data.insert(cluster.to_owned(), left);
+    leave_data_with(world, cluster, Cleanup::Orphans);
+}
+
+fn leave_data_with(world: &mut World, cluster: &str, cleanup: Cleanup) {
+    let objects = ["PersistentVolumeClaim n/data".to_owned()].into();
+    let left = LeftOnCluster::expected(&ObjectKey::cluster("web"), cluster, objects, cleanup);
+    let all = &mut world.observed.left_data;
+    all.insert(cluster.to_owned(), left.unwrap());
+}
+
+#[test]
+fn advice_names_a_command_that_works_on_the_cluster() {
+    for (cleanup, command) in [
+        (Cleanup::Orphans, "orphans delete web --cluster a"),
+        (Cleanup::ThroughApp, "remove web --delete-data"),
+    ] {
+        let mut world = World::running(1, json!({}));
+        leave_data_with(&mut world, "a", cleanup);
+        world.settle();
+        let (_, text) = world.condition(RETAINED);
+        assert!(text.ends_with(command), "{text}");
+    }
 }
 
 #[test]
