@@ -466,7 +466,9 @@ impl Drain {
             let advice =
                 Cleanup::on(&self.member).advice(&first.to_string(), cluster, suggest::flags());
             let apps = text::list(&with_data);
-            print_line(&line(&format!("Data of {apps} stays on {cluster}. {advice}")));
+            print_line(&line(&format!(
+                "Data of {apps} stays on {cluster}. {advice}"
+            )));
         }
         if remaining.is_empty() {
             let left = if with_data.is_empty() {

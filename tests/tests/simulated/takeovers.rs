@@ -104,7 +104,10 @@ fn each_cluster_keeps_its_password_until_the_takeover_is_allowed(fleet: &Fleet) 
         shown.push(preview);
     }
     place_in_vain(app, &files, "");
-    shown.push(app.run("windlass wait $NS --timeout 2s").unwrap_err());
+    let waited = app.run("windlass wait $NS --timeout 90s 2>&1; echo code $?");
+    let waited = waited.unwrap();
+    has_all(&waited, &[refusal, "code 4\n"]);
+    shown.push(waited);
     shown.push(app.status());
     has_all(&app.status(), &[refusal]);
     assert_eq!(passwords(), own);

@@ -10,6 +10,7 @@
 //! | room in a `maxUnavailable` of 0 | yes |
 //! | a cluster for which the latest version can't be built | yes, unless an Addon may still render its variant |
 //! | a cluster that finds an object of the latest version invalid | yes |
+//! | a takeover that would overwrite a value | yes, unless `IfNoDiff` asks to wait for that |
 //! | a dependency that doesn't exist | no: it may have a pipeline of its own |
 //! | anything, while a change has no version yet | no: that may be the fix |
 
@@ -48,7 +49,9 @@ pub(super) fn is_reached(
             Some(Cause::OverrideFailed | Cause::SyncFailed) => {
                 is_refused(it) && !awaits_variant(observed, it)
             }
-            Some(Cause::ApplyFailed) => failed_objects(it).any(is_invalid),
+            Some(Cause::ApplyFailed) => {
+                failed_objects(it).any(is_invalid) || would_overwrite(observed, it)
+            }
             _ => false,
         };
         return is_on_latest_version(observed, plan, &is_refusal);
@@ -91,6 +94,19 @@ fn is_on_latest_version(
 fn failed_objects(binding: &Binding) -> impl Iterator<Item = &FailedResourcePlacement> {
     let status = binding.status.iter();
     status.flat_map(|it| it.failed_placements.iter().flatten())
+}
+
+/// Whether an object is not taken over because of its values, and nobody has set `whenToTakeOver`.
+fn would_overwrite(observed: &ObservedState, binding: &Binding) -> bool {
+    let strategy = observed.placement.spec.strategy.as_ref();
+    let apply = strategy.and_then(|it| it.apply_strategy.as_ref());
+    let differs = |object: &FailedResourcePlacement| {
+        let status = binding.status.iter();
+        let mut diffed = status.flat_map(|it| it.diffed_placements.iter().flatten());
+        object.condition.reason == ManifestReason::FailedToTakeOver.as_str()
+            && diffed.any(|it| it.identifier == object.identifier)
+    };
+    apply.is_none_or(|it| it.when_to_take_over.is_none()) && failed_objects(binding).any(differs)
 }
 
 /// Whether another attempt gets the same answer. Agents pass on only the text of the API server's answer.

@@ -88,6 +88,8 @@ impl RemovalPreview {
             text += "The app is protected, so all its objects keep running, without a placement.\n";
         } else if abandons(placement) {
             text += "Its deleteStrategy is Abandon, so all its objects keep running, without a placement.\n";
+        } else if !view.deletions.is_empty() {
+            text += "Objects that existed before the app stay. Only the clusters know which.\n";
         }
         let deletes_data = request.deletes_data_of(placement) && !abandons(placement);
         let deletes_earlier = deletes_data && request == DataRequest::Delete;
