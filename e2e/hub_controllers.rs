@@ -160,6 +160,14 @@ fn unusual_characters_reach_the_member_unchanged(fleet: &Fleet) {
 
 /// The PVC holds the member's own data.
 fn namespace_with_a_pvc_created_on_the_member_is_kept(fleet: &Fleet) {
+    fleet.apply(
+        MEMBER,
+        "{apiVersion: v1, kind: PersistentVolume, metadata: {name: own},
+          spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: /data}}}",
+    );
+    eventually("the claim is bound", || {
+        fleet.get(MEMBER, "pvc data-db-0 -n own", "{.status.phase}") == "Bound"
+    });
     fleet.kubectl("hub", "delete crp own --timeout=60s");
     let path = "{.metadata.name}{.metadata.deletionTimestamp}";
     assert_eq!(fleet.get(MEMBER, "pvc data-db-0 -n own", path), "data-db-0");

@@ -101,7 +101,7 @@ fn role_is_enough_for_the_life_of_an_app(fleet: &Fleet) {
             "nginx:1.28",
         ),
         ("windlass history quiz -n blue", "alice", "nginx:1.28"),
-        (examples[4].script.as_str(), "deleted", ""),
+        (examples[4].script.as_str(), "was removed", ""),
     ] {
         let printed = succeed(fleet, TEAM, script);
         assert!(printed.contains(part), "{script}: {printed}");

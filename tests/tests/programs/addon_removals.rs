@@ -391,7 +391,9 @@ fn policy_that_matches_no_cluster_removes_nothing_until_it_is_confirmed(bed: &Be
         json!({"requiredDuringSchedulingIgnoredDuringExecution": {"clusterSelectorTerms": terms}});
     let policy = json!({"placementType": "PickAll", "affinity": {"clusterAffinity": required}});
     storage.set(&json!({"placement": {"inline": {"policy": policy}}}));
-    storage.addon.says("Progressing", "Not all clusters");
+    storage
+        .addon
+        .says("PlacementFailed", "This edit of the policy is held");
     assert_eq!(unchanged_for(QUIET, uids), before);
 
     bed.fleet.confirm_empty_policy("addon-typo");

@@ -272,12 +272,10 @@ fn an_object_is_deleted_although_its_version_is_no_longer_served(fleet: &Fleet) 
     write(fleet, "old", &[kind(false), database("old", "old", "a")]);
     is_deleted(fleet, &in_v1("b"), "old");
     assert_eq!(uid(fleet, &in_v1("a"), "old"), kept);
-    let owners = fleet.get(
-        MEMBER,
-        &format!("{} -n old", in_v1("c")),
-        "{.metadata.name}{.metadata.ownerReferences}",
-    );
-    assert_eq!(owners, "c");
+    eventually("the kept object is released", || {
+        let what = format!("{} -n old", in_v1("c"));
+        fleet.get(MEMBER, &what, "{.metadata.name}{.metadata.ownerReferences}") == "c"
+    });
 }
 
 /// Renames a Deployment, although only one of the two can run.

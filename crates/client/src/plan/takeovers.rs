@@ -54,7 +54,7 @@ impl Additions {
             ids.extend(group.clusters.iter().map(|it| (it.clone(), added.clone())));
         }
         let mut served = BTreeSet::new();
-        for binding in state.picture.bindings.iter() {
+        for binding in &state.picture.bindings {
             let cluster = &binding.spec.target_cluster;
             served.extend((!binding.spec.resource_snapshot_name.is_empty()).then_some(cluster));
             ids.entry(cluster.clone())

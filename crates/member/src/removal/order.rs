@@ -14,6 +14,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_render::deletion::{can_block_other_objects, is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::VOLUME;
 
 use crate::rules::removal_delay::DependencyNeed;
 use crate::rules::waves::{LAST, WEBHOOKS, wave};
@@ -37,6 +38,8 @@ impl RemovalStage {
             LAST => Self::Resources,
             _ if is_crd(id) => Self::Definitions,
             WEBHOOKS => Self::Webhooks,
+            // A volume stays while its claim does, so the claims of its wave are deleted first.
+            number if id.kind == VOLUME => Self::Rest(Reverse(number - 1)),
             number => Self::Rest(Reverse(number)),
         }
     }
@@ -179,6 +182,17 @@ mod tests {
             name: name.to_owned(),
             ..id_for(api_version, kind)
         }
+    }
+
+    #[test]
+    fn a_volume_goes_after_its_claim_and_before_the_namespaces() {
+        let stages = [
+            id("v1", "PersistentVolumeClaim", "n", "data"),
+            id("v1", "PersistentVolume", "", "v"),
+            id("v1", "Namespace", "", "n"),
+        ]
+        .map(|it| RemovalStage::of_kind(&it));
+        assert!(stages.is_sorted_by(|a, b| a < b), "{stages:?}");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Clusters whose agents are dead, or refuse to leave.
 
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Group, condition, eventually, fleets, scenarios};
+use windlass_tests::{Group, eventually, fleets, scenarios};
 
 use super::{APP, Bed, PLACEMENT, cluster, entry, is_available_at};
 
@@ -25,7 +25,7 @@ pub(super) fn tests() -> Group {
         agent_clock_skew_does_not_affect_cluster_health,
         deleted_member_namespace_is_recreated_despite_a_dead_agent after [force_removed_cluster_can_rejoin],
         member_namespace_is_deleted_once_its_cluster_is_gone after [force_removed_cluster_can_rejoin],
-        blocked_deletion_names_the_unresponsive_cluster,
+        deletion_ends_and_the_unresponsive_cluster_catches_up,
     }
     .build()
 }
@@ -163,20 +163,19 @@ fn member_namespace_is_deleted_once_its_cluster_is_gone(Bed { agents, fleet }: &
     });
 }
 
-fn blocked_deletion_names_the_unresponsive_cluster(Bed { agents, fleet }: &Bed) {
+fn deletion_ends_and_the_unresponsive_cluster_catches_up(Bed { agents, fleet }: &Bed) {
     agents.behave("quiet", Behaviour::Silent);
     eventually("the hub has noticed the silence", || {
         let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
         fleet.get("hub", "cluster quiet", healthy) != "True"
     });
-    fleet.kubectl("hub", "delete crp web --wait=false");
-    eventually("what the deletion waits for is told", || {
-        condition(fleet, "web", "Deleting", "message")
-            .contains("waiting for cluster quiet to be reachable")
-    });
+    fleet.kubectl("hub", "delete crp web --timeout=60s");
+    let bindings = "crb -l kubernetes-fleet.io/parent-CRP=web";
+    let clusters = || fleet.get("hub", bindings, "{.items[*].spec.targetCluster}");
+    assert_eq!(clusters(), "quiet");
     agents.behave("quiet", Behaviour::Good);
-    eventually("the placement is gone", || {
+    eventually("the cluster has finished the removal", || {
         agents.beat("quiet");
-        fleet.get("hub", "crp web", "{.kind}").is_empty()
+        clusters().is_empty()
     });
 }

@@ -1,9 +1,11 @@
 //! Hooks where they meet other features.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use windlass_tests::agents::Agents;
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, QUIET, condition, eventually, unchanged_for};
+use windlass_tests::{Fleet, QUIET, condition, eventually, unchanged_for, within};
 
 use super::app::{API, App, MEMBER, core, deployment, job, slow, temporary, with};
 use super::{BEFORE, with_delete_hook};
@@ -13,7 +15,8 @@ pub(super) fn timeout_names_the_hook_that_hangs(fleet: &Fleet) {
     let app = App(fleet, "hangs");
     app.send(&[deployment("app:1"), slow(job("sidecar", BEFORE, "app:1"))]);
     app.set_strategy(&json!({"timeout": "1s"}));
-    eventually("the timeout names the hook", || {
+    // A timeout needs a sign of life after the deadline, and an agent sends one about once a minute.
+    within(Duration::from_mins(2), "the timeout names the hook", || {
         let all = fleet.get(
             "hub",
             "crp hangs",

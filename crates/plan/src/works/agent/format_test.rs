@@ -84,7 +84,30 @@ fn stored_messages_are_read_and_written_unchanged() {
             "report" => again::<AgentReport>(&stored),
             _ => again::<Answer>(&stored),
         };
-        assert_eq!(written, stored);
+        // Agents of this protocol may read a missing `retention` as a permit to delete data, so it is always written.
+        let written = written.to_string();
+        assert_eq!(
+            written.replace(r#","retention":"Unlimited""#, ""),
+            stored.to_string()
+        );
+    }
+}
+
+#[test]
+fn only_an_explicit_word_lets_data_go() {
+    for (stored, deletes_data, written) in [
+        (None, false, "Unlimited"),
+        (Some(json!("Unlimited")), false, "Unlimited"),
+        (Some(json!({"Limited": {"seconds": 0}})), false, "Unlimited"),
+        (Some(json!("Off")), true, "Off"),
+    ] {
+        let mut message = json!(facts(Cause::Removed, &[]));
+        let fields = message.as_object_mut().unwrap();
+        fields.remove("retention");
+        fields.extend(stored.map(|it| ("retention".to_owned(), it)));
+        let read: HubFacts = serde_json::from_value(message).unwrap();
+        assert_eq!(read.deletes_data, deletes_data);
+        assert_eq!(json!(read)["retention"], written);
     }
 }
 

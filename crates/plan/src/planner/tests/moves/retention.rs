@@ -154,7 +154,9 @@ fn left_data_breaks_ties_between_new_picks_and_displaces_no_copy() {
     {
         let mut world = World::running(1, json!({}));
         leave_data(&mut world, "a");
-        world.set_health("a", is_healthy);
+        if !is_healthy {
+            world.lose("a");
+        }
         world.set_policy(pick(number));
         world.converge();
         assert_eq!(world.copies(), expected);
