@@ -204,10 +204,14 @@ impl View {
         // Drop the scheduling decisions, because they are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
+        let is_removal = live.picture.placement.metadata.deletion_timestamp.is_some();
         let mut view = Self::with_deletions(client, Arc::new(live), others, preview).await?;
         view.changes = changes::with_takeovers(view.changes, std::iter::empty());
         view.deletions.retain(|one| one.effect.cause != "override");
-        view.warnings.insert(0, outline::warning(refusal));
+        // A removal picks no cluster, and has no rollout.
+        if !is_removal {
+            view.warnings.insert(0, outline::warning(refusal));
+        }
         Ok(Self {
             outline,
             gates,

@@ -9,7 +9,7 @@ use windlass_api::moves::Route;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::{MOVES_TO, REBALANCE};
 
-use super::world::{RETURN_AFTER, World, pick};
+use super::world::{AFTER, RETURN_AFTER, World, pick};
 use crate::planner::left_data::{Cleanup, LeftOnCluster};
 use crate::planner::moves::rebalance;
 
@@ -155,7 +155,9 @@ fn left_data_breaks_ties_between_new_picks_and_displaces_no_copy() {
         let mut world = World::running(1, json!({}));
         leave_data(&mut world, "a");
         if !is_healthy {
+            // The scheduler still picks a cluster that has only just failed.
             world.lose("a");
+            world.pass(AFTER);
         }
         world.set_policy(pick(number));
         world.converge();
