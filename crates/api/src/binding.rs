@@ -173,4 +173,7 @@ pub struct BindingStatus {
     /// Extension: whether an available object is scaled to zero.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub scaled_to_zero: bool,
+    /// Extension: whether the workloads are known to want Pods, and to have none available.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub down: bool,
 }

@@ -98,7 +98,6 @@ pub mod overrides;
 pub mod owner;
 pub mod packing;
 pub mod planner;
-mod pod_templates;
 pub mod record;
 pub mod related;
 pub mod removal;

@@ -24,6 +24,9 @@ pub struct ReplicaReport {
     /// Some workloads lack at most half of their Pods, as while they scale up. Nothing else is wrong.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub only_lacks_pods: bool,
+    /// The workloads are known to want Pods, and to have none available.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_down: bool,
 }
 
 /// The replicas of a divided workload on a cluster.

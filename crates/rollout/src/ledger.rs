@@ -74,7 +74,7 @@ impl<'a> RollingUpdateBudget<'a> {
             target: view.target,
             refused,
             max_unavailable,
-            // At least one: an unavailable cluster loses nothing by an update. Otherwise, with maxUnavailable 0, a
+            // At least one: otherwise, with maxUnavailable 0, a
             // version that never becomes ready could never be replaced.
             slots: max_unavailable.max(1).saturating_sub(moving),
             additions: view.target.saturating_add(max_surge).saturating_sub(loads),
@@ -141,21 +141,25 @@ impl<'a> RollingUpdateBudget<'a> {
         self.available.len().saturating_sub(self.withheld.len())
     }
 
-    /// Counts a failed binding that gets another chance. It is in progress, and counts as load again. If it could not
-    /// get its earlier content, it may get this one, so its cluster counts again.
+    /// Counts a binding that is not ready, and gets other content. It is in progress, and counts as load again. If it
+    /// could not get its earlier content, it may get this one, so its cluster counts again.
     pub(crate) fn count_retried_binding(&mut self, was: Readiness) {
         if was == Refused {
             self.refused = self.refused.saturating_sub(1);
         }
         self.slots = self.slots.saturating_sub(1);
-        self.additions = self.additions.saturating_sub(1);
+        if was != Readiness::InProgress {
+            self.additions = self.additions.saturating_sub(1);
+        }
     }
 
-    /// Uses one of the slots for bindings that are not ready.
-    pub(crate) fn try_use_not_ready_budget(&mut self) -> bool {
-        let free = self.slots > 0;
-        self.slots = self.slots.saturating_sub(1);
-        free
+    /// As [`Self::count_retried_binding`], if a slot is free.
+    pub(crate) fn try_use_not_ready_budget(&mut self, was: Readiness) -> bool {
+        let is_free = self.slots > 0;
+        if is_free {
+            self.count_retried_binding(was);
+        }
+        is_free
     }
 
     /// Uses the surge budget for one more cluster. Returns whether the budget allows it.

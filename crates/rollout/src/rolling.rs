@@ -34,24 +34,25 @@ pub struct RollingPlan {
 /// | step | bindings | limit |
 /// |---|---|---|
 /// | 1 | Bound, off target only by settings that affect no object | none |
-/// | 2 | Bound, off target, failed | none; uses a slot |
+/// | 2 | Bound, off target, down, or refused with nothing that serves | none; uses a slot |
 /// | 3 | Unscheduled, never bound, or failed, drifted or in progress | none: no availability is lost |
 /// | 4 | Unscheduled, unreachable or in its waiting period | spare is not negative |
 /// | 5 | Unscheduled, ready | spare |
-/// | 6 | Bound, off target, in progress or drifted | slots |
-/// | 7 | Bound, off target, ready | spare |
-/// | 8 | Bound, off target, unreachable or in its waiting period | spare is not negative |
-/// | 9 | Scheduled; reachable clusters first | target + maxSurge − bindings that have or may have the resources |
+/// | 6 | Bound, off target, failed or in progress | slots |
+/// | 7 | Bound, off target, drifted | slots |
+/// | 8 | Bound, off target, ready | spare |
+/// | 9 | Bound, off target, unreachable or in its waiting period | spare is not negative |
+/// | 10 | Scheduled; reachable clusters first | target + maxSurge − bindings that have or may have the resources |
 ///
-/// In steps 4 and 8, the binding may be serving although it does not count as available. So the others must be
+/// In steps 4 and 9, the binding may be serving although it does not count as available. So the others must be
 /// sufficient without it: even if it serves, no more than maxUnavailable clusters are affected.
 ///
 /// A Bound or Scheduled binding waits while another binding of its cluster is being deleted.
 ///
-/// KubeFleet treats bindings in progress as failed, and updates them without a limit. Here the slots limit them. A
-/// first version that never becomes ready can still be replaced, but at most maxUnavailable clusters get the next
-/// version before one of them has shown that it works. If half a fleet reconnects, this updates no more clusters than
-/// the budget allows, because unreachable clusters never count as available.
+/// KubeFleet updates all bindings that are not ready without a limit. Here the slots limit them, because their Pods may
+/// serve. A version that never becomes ready can still be replaced, but at most maxUnavailable clusters get the next
+/// one before one of them has shown that it works. If half a fleet reconnects, this updates no more clusters than the
+/// budget allows, because unreachable clusters never count as available.
 ///
 /// If the desired content of a cluster is not known yet, the cluster does not change. It uses no slot, and otherwise
 /// counts with its current state. If it has no content yet, it is not available, like an unreachable one.
@@ -81,8 +82,9 @@ pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
         .iter()
         .copied()
         .filter(|b| b.state == BindingState::Bound && !b.on_target && !b.waits)
+        .filter(|b| !ledger.has_deleting_binding(b.cluster))
         .collect();
-    update_budget_exempt(&update, &mut ledger, &mut plan);
+    let update = update_budget_exempt(update, &mut ledger, &mut plan);
     let removals_wait = remove_unscheduled(&bindings, &mut ledger, &mut plan);
     update_within_budget(&update, &mut ledger, &mut plan);
     bind_scheduled(&bindings, &mut ledger, &mut plan);
@@ -118,27 +120,29 @@ pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
     plan
 }
 
-/// Updates the bindings that no budget limits (steps 1 and 2 of [`plan_rolling`]).
-fn update_budget_exempt<'a>(
-    candidates: &[&RolloutBinding<'a>],
+/// Updates the bindings that no budget limits (steps 1 and 2 of [`plan_rolling`]). Returns the others.
+fn update_budget_exempt<'a, 'b>(
+    candidates: Vec<&'b RolloutBinding<'a>>,
     ledger: &mut RollingUpdateBudget<'a>,
     plan: &mut RollingPlan,
-) {
-    for binding in candidates
-        .iter()
-        .filter(|b| !ledger.has_deleting_binding(b.cluster))
-    {
-        if binding.settings_only {
-            plan.update.push(binding.name.to_owned());
+) -> Vec<&'b RolloutBinding<'a>> {
+    let (exempt, others): (Vec<_>, Vec<_>) = candidates
+        .into_iter()
+        .partition(|it| it.settings_only || has_nothing_to_lose(it));
+    for binding in exempt {
+        if !binding.settings_only {
+            ledger.count_retried_binding(binding.readiness);
         }
+        plan.update.push(binding.name.to_owned());
     }
-    for binding in candidates {
-        let was = ledger.readiness(binding);
-        let failed = matches!(was, Readiness::Failed | Readiness::Refused);
-        if failed && !binding.settings_only && !ledger.has_deleting_binding(binding.cluster) {
-            ledger.count_retried_binding(was);
-            plan.update.push(binding.name.to_owned());
-        }
+    others
+}
+
+const fn has_nothing_to_lose(binding: &RolloutBinding<'_>) -> bool {
+    match binding.readiness {
+        Readiness::Refused => true,
+        Readiness::Failed | Readiness::InProgress | Readiness::Drifted => binding.is_down,
+        _ => false,
     }
 }
 
@@ -183,25 +187,23 @@ fn remove_unscheduled<'a>(
     wait
 }
 
-/// Updates outdated bindings within the budget (steps 6 to 8 of [`plan_rolling`]).
+/// Updates outdated bindings within the budget (steps 6 to 9 of [`plan_rolling`]).
 fn update_within_budget<'a>(
     candidates: &[&RolloutBinding<'a>],
     ledger: &mut RollingUpdateBudget<'a>,
     plan: &mut RollingPlan,
 ) {
-    for step in 6..=8 {
+    for step in 6..=9 {
         for binding in candidates {
-            if binding.settings_only || ledger.has_deleting_binding(binding.cluster) {
-                continue;
-            }
-            let may_go = match (step, ledger.readiness(binding)) {
-                (6, Readiness::InProgress | Readiness::Drifted) => {
-                    ledger.try_use_not_ready_budget()
+            let readiness = ledger.readiness(binding);
+            let may_go = match (step, readiness) {
+                (6, Readiness::Failed | Readiness::InProgress) | (7, Readiness::Drifted) => {
+                    ledger.try_use_not_ready_budget(readiness)
                 }
-                (7, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
+                (8, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
                     ledger.try_update_available(binding.cluster)
                 }
-                (8, Readiness::Unreachable | Readiness::ReadyAt(_)) => {
+                (9, Readiness::Unreachable | Readiness::ReadyAt(_)) => {
                     ledger.is_min_available_met()
                 }
                 _ => false,
@@ -213,7 +215,7 @@ fn update_within_budget<'a>(
     }
 }
 
-/// Binds scheduled bindings within maxSurge (step 9 of [`plan_rolling`]).
+/// Binds scheduled bindings within maxSurge (step 10 of [`plan_rolling`]).
 fn bind_scheduled<'a>(
     bindings: &[&RolloutBinding<'a>],
     ledger: &mut RollingUpdateBudget<'a>,

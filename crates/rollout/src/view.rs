@@ -41,6 +41,8 @@ pub struct RolloutBinding<'a> {
     pub waits: bool,
     /// The binding's readiness with the last content that it was given, not with the desired content.
     pub readiness: Readiness,
+    /// The app is known to have no available Pod on the cluster, so an update risks nothing.
+    pub is_down: bool,
     /// The binding is Unscheduled, and was Bound before, so its cluster may still have the resources.
     pub previously_bound: bool,
 }
@@ -69,7 +71,8 @@ pub enum Readiness {
     Withheld,
     /// The member does not report.
     Unreachable,
-    /// Some objects have drifted, and the rest are available. The binding is unavailable, but uses no update slot.
+    /// Some objects have drifted or had failed before this content, and the rest are available. The binding is
+    /// unavailable, but uses no update slot.
     Drifted,
 }
 

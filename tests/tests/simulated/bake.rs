@@ -21,7 +21,12 @@ pub(crate) fn tests() -> Vec<Group> {
         crash_after_start_stays_on_the_first_cluster_and_its_fix_bakes_there,
         place_and_its_preview_name_the_wait,
         new_pods_wait_once_for_at_most_a_minute_and_going_back_does_not,
-        changes_that_keep_the_pods_do_not_wait,
+        every_change_waits_except_scaling,
+        app_without_pods_does_not_wait,
+        clusters_that_serve_beside_a_refused_object_take_their_turns,
+        clusters_that_serve_beside_an_unready_object_take_their_turns,
+        clusters_that_are_down_get_the_fix_at_once,
+        app_that_takes_over_goes_in_batches,
         override_that_replaces_pods_waits,
         clusters_that_do_not_run_the_new_pods_prove_nothing,
         cluster_without_a_share_of_the_replicas_proves_nothing,
@@ -164,8 +169,7 @@ fn place_and_its_preview_name_the_wait(fleet: &Fleet) {
         app.run(&format!("windlass place $NS -f $NS.yaml {flags}"))
     };
     place(&[NAMESPACE, &web("app:1")], "").unwrap();
-    let unused = config_map("unused", "1");
-    let preview = place(&[NAMESPACE, &web("app:1"), &unused], "--dry-run").unwrap();
+    let preview = place(&[NAMESPACE, &four_pods("app:1")], "--dry-run").unwrap();
     assert!(!preview.contains("stay available"), "{preview}");
     let preview = place(&[NAMESPACE, &web("app:2")], "--dry-run").unwrap();
     has_all(&preview, &["3-4. ", "must stay available for 60 s"]);
@@ -187,18 +191,104 @@ fn new_pods_wait_once_for_at_most_a_minute_and_going_back_does_not(fleet: &Fleet
     reaches(app, "1111", NO_WAIT);
 }
 
-fn changes_that_keep_the_pods_do_not_wait(fleet: &Fleet) {
+fn every_change_waits_except_scaling(fleet: &Fleet) {
     let app = install(fleet, "kept", 1);
-    let (scaled, added) = (
-        deployment("web", "replicas: 3,", ""),
-        deployment("more", "", ""),
-    );
-    for change in [scaled, added, config_map("unused", "1")] {
+    for (change, seconds) in [
+        (deployment("web", "replicas: 3,", ""), NO_WAIT),
+        (deployment("more", "", ""), ONE_WAIT),
+        (config_map("unused", "1"), ONE_WAIT),
+    ] {
         let before = app.index();
         apply(app, &[&change]);
         eventually("there is a new version", || app.index() != before);
-        finishes(app, "1111", NO_WAIT);
+        finishes(app, "1111", seconds);
     }
+}
+
+fn app_without_pods_does_not_wait(fleet: &Fleet) {
+    let app = App::new(fleet, "plain");
+    let placement = rolling("plain", 1).yaml();
+    apply(app, &[NAMESPACE, &config_map("a", "1"), &placement]);
+    app.wait();
+    let before = app.index();
+    apply(app, &[&config_map("a", "2")]);
+    eventually("there is a new version", || app.index() != before);
+    finishes(app, "----", NO_WAIT);
+}
+
+/// Places files with default settings.
+fn place(app: App<'_>, name: &str, objects: &[&str]) {
+    app.write(&[&[NAMESPACE], objects].concat());
+    app.run(&format!("windlass place {name} -f $NS.yaml --no-wait"))
+        .unwrap();
+}
+
+fn unschedulable(image: &str) -> String {
+    deployment(
+        "web",
+        "strategy: {type: Recreate},",
+        "nodeSelector: {disk: none},",
+    )
+    .replace("app:1", image)
+}
+
+/// A broken version stays on the first cluster. Its fix bakes there, and then reaches all.
+fn goes_in_batches_beside(app: App<'_>, side_object: &str) {
+    place(app, "$NS", &[&unschedulable("app:2"), side_object]);
+    stays(app, "2111", 700);
+    place(
+        app,
+        "$NS",
+        &[&web(&CRASHING.replace(":2", ":3")), side_object],
+    );
+    stays(app, "3111", 200);
+    place(app, "$NS", &[&web("app:4"), side_object]);
+    reaches(app, "4111", NO_WAIT);
+    reaches(app, "4444", ONE_WAIT);
+    assert_eq!(ready(app, "status"), "False");
+}
+
+fn clusters_that_serve_beside_a_refused_object_take_their_turns(fleet: &Fleet) {
+    let app = App::new(fleet, "refused");
+    let monitor = "{apiVersion: monitoring.example.com/v1, kind: Monitor, metadata: {name: web, namespace: $NS},
+        spec: {port: 8080}}";
+    place(app, "$NS", &[&web("app:1"), monitor]);
+    stays(app, "1111", 20);
+    goes_in_batches_beside(app, monitor);
+    place(
+        app,
+        "$NS",
+        &[&web("app:5"), &monitor.replace("8080", "9090")],
+    );
+    stays(app, "5444", 100);
+}
+
+fn clusters_that_serve_beside_an_unready_object_take_their_turns(fleet: &Fleet) {
+    let app = App::new(fleet, "unready");
+    let worker = deployment("worker", "", "nodeSelector: {disk: none},");
+    place(app, "$NS", &[&web("app:1"), &worker]);
+    stays(app, "1111", 620);
+    goes_in_batches_beside(app, &worker);
+}
+
+fn clusters_that_are_down_get_the_fix_at_once(fleet: &Fleet) {
+    let app = App::new(fleet, "down");
+    place(app, "$NS", &[&unschedulable("app:1")]);
+    stays(app, "1111", 20);
+    place(app, "$NS", &[&unschedulable("app:2")]);
+    reaches(app, "2222", NO_WAIT);
+}
+
+fn app_that_takes_over_goes_in_batches(fleet: &Fleet) {
+    let app = App::new(fleet, "heir");
+    place(app, "ancestor", &[&web("app:1")]);
+    stays(app, "1111", 20);
+    place(app, "$NS", &[&web(CRASHING)]);
+    app.says("another placement also places");
+    app.kubectl("hub", "delete crp ancestor");
+    stays(app, "2111", 200);
+    place(app, "$NS", &[&web("app:3")]);
+    finishes(app, "3333", ONE_WAIT);
 }
 
 fn override_that_replaces_pods_waits(fleet: &Fleet) {

@@ -282,7 +282,7 @@ pub fn end(rollout: &Rollout, gates: Option<&Gates>) -> String {
 
 pub(super) fn bake_sentence(rollout: &Rollout) -> Option<String> {
     Some(format!(
-        "The first clusters with new Pods must stay available for {} s before the others follow \
+        "The first clusters must stay available for {} s before the others follow \
          (unavailablePeriodSeconds).",
         rollout.bake_seconds?
     ))

@@ -16,11 +16,14 @@ use windlass_plan::binding_status::found::{is_provisional, status_with_copy};
 use windlass_plan::demand::Selected;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::DesiredWorks;
+use windlass_render::deletion::is_workload;
 use windlass_render::found::{FoundCopy, shows_running_app};
 use windlass_render::revision::{Record, Revision};
 use windlass_status::conditions::is_true;
+use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, PreparedDelivery, placement_key_of};
+use crate::caches::BY_CLUSTER;
 use crate::members::DeliveryKind;
 
 /// How long a deleted binding stays for a successor that is late. None can be created while the CRD is being deleted.
@@ -70,8 +73,11 @@ impl Delivery {
                     copy.is_available = reported.is_available;
                 }
             }
-            Some(DeliveryKind::KubeFleetAgent) => copy.is_available = are_available(&works),
-            None => {}
+            // The copy of another app has no Works of this one.
+            Some(DeliveryKind::KubeFleetAgent) if !works.is_empty() => {
+                copy.is_available = are_available(&works);
+            }
+            Some(DeliveryKind::KubeFleetAgent) | None => {}
         }
         self.report_found_copy(binding, &copy).await.map(|_| next)
     }
@@ -165,6 +171,9 @@ impl Delivery {
         }
         let cluster = &binding.spec.target_cluster;
         let works = self.world.pull.works_of(cluster, &desired.placement);
+        if works.is_empty() {
+            return self.find_copy_of_other_app(sending).await;
+        }
         let index = works
             .iter()
             .filter(|it| it.metadata.creation_timestamp < binding.metadata.creation_timestamp)
@@ -198,6 +207,37 @@ impl Delivery {
                 .unwrap_or_default(),
             is_available: are_available(&works),
         }))
+    }
+
+    /// A workload that another app has, and that this version would change when all clusters hand it over.
+    async fn find_copy_of_other_app(
+        &self,
+        sending: &PreparedDelivery<'_>,
+    ) -> Result<Option<FoundCopy>, ApiError> {
+        let (spec, world) = (&sending.binding.spec, &self.world);
+        if EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff() {
+            return Ok(None);
+        }
+        let ids = sending.manifests.iter().map(|it| &it.id);
+        let workloads = Vec::from_iter(ids.filter(|it| is_workload(it)));
+        for other in world.bindings.by_index(BY_CLUSTER, &spec.target_cluster) {
+            let key = placement_key_of(&other);
+            let works = world.pull.works_of(&spec.target_cluster, &key);
+            let snapshot = &other.spec.resource_snapshot_name;
+            if works.is_empty() || snapshot.is_empty() {
+                continue;
+            }
+            let theirs = self.contents.catalog(&key, snapshot).await?;
+            if workloads.iter().any(|it| theirs.places(it))
+                && !self.places_same(&other, sending).await?
+            {
+                return Ok(Some(FoundCopy {
+                    record: String::new(),
+                    is_available: are_available(&works),
+                }));
+            }
+        }
+        Ok(None)
     }
 
     /// Whether the planner may still need a binding that was deleted by mistake, to pass its record to a successor.

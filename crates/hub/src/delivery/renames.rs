@@ -119,13 +119,14 @@ impl Delivery {
         Ok(None)
     }
 
-    async fn places_same(
+    /// Whether another binding places all objects of a version as they are.
+    pub(super) async fn places_same(
         &self,
         other: &Binding,
         sending: &PreparedDelivery<'_>,
     ) -> Result<bool, ApiError> {
-        let namespace = &sending.content.placement.namespace;
-        let master = ObjectKey::namespaced(namespace, &other.spec.resource_snapshot_name);
+        let namespace = placement_key_of(other).namespace;
+        let master = ObjectKey::namespaced(&namespace, &other.spec.resource_snapshot_name);
         let content = self.contents.get(&master).await?;
         let Some(Ok(theirs)) = content.map(|it| self.apply_overrides(other, &it).manifests) else {
             return Ok(false);

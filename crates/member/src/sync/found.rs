@@ -1,11 +1,13 @@
 //! Recognizes a copy of the app that the binding has not placed, from the objects that the sync has read anyway.
 
+use windlass_api::conditions::ManifestReason;
+use windlass_render::availability::{Availability, assess};
 use windlass_render::deletion::{is_container, is_job, is_workload};
 use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
 use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
 
 use crate::rules::inventory::{HANDED_OVER, id_of};
-use crate::rules::marks::is_going;
+use crate::rules::marks::{is_going, lacks_work};
 use crate::rules::reclaim::is_untouched;
 use crate::rules::released::ReleaseRecord;
 use crate::rules::subset::{differing_paths, metadata_difference};
@@ -30,7 +32,7 @@ pub(crate) fn judge_found_copy(
 ) -> Option<CopyVerdict> {
     let copy = FoundCopy {
         record: find_record(items, facts, known).filter(|_| !facts.is_taken)?,
-        is_available: !items.iter().any(SyncItem::is_unavailable),
+        is_available: !items.iter().any(|it| is_unavailable(it, facts)),
     };
     if known.accepted.as_ref() == Some(&copy.record)
         || is_desired_version(&Record::parse(&copy.record), items, facts, known)
@@ -89,16 +91,35 @@ fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Op
     let runs = signs.any(|(item, live)| {
         let is_adopted = matches!(item.todo, ItemAction::Apply(_)) && !facts.owns(item.id(), live);
         is_workload(item.id())
-            && (is_adopted || is_from_predecessor(item, facts))
-            && (!item.is_unavailable() || available_replicas(item) > Some(0))
+            && (is_adopted || is_handed_over(item, facts) || awaits_hand_over(item, facts))
+            && (!is_unavailable(item, facts) || available_replicas(item) > Some(0))
     });
     runs.then(String::new)
 }
 
-/// Whether an object still runs as it did under the placement's former name.
-fn is_from_predecessor(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
+/// Whether an object still runs as it did in another app.
+fn is_handed_over(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
     let entry = facts.inventory.get(item.id());
-    !facts.terms.predecessors.is_empty() && entry.is_some_and(|it| it.ordinal == HANDED_OVER)
+    entry.is_some_and(|it| it.ordinal == HANDED_OVER)
+}
+
+/// Whether another app has an object, and the cluster has not had its turn. All clusters hand it over at the same time,
+/// so the turn must come before the conflict is reported.
+fn awaits_hand_over(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
+    let reason = item.problem.as_ref().map(|it| it.reason);
+    facts.terms.may_replace == MayReplace::Nothing
+        && reason == Some(ManifestReason::FailedToTakeOver)
+        && item.live.as_deref().is_some_and(|it| !lacks_work(it))
+}
+
+fn is_unavailable(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
+    match item.live.as_deref() {
+        Some(live) if awaits_hand_over(item, facts) => matches!(
+            assess(item.id(), live),
+            Availability::NotYet(_) | Availability::Failed(_)
+        ),
+        _ => item.is_unavailable(),
+    }
 }
 
 fn is_desired_version(
@@ -117,7 +138,7 @@ fn is_desired_version(
         .revision
         .as_ref()
         .is_none_or(|it| facts.terms.counts.is_some() && known.wanted.hash.starts_with(&it.hash));
-    has_digest || needs_comparison && !items.iter().any(changes_content)
+    has_digest || needs_comparison && !items.iter().any(|it| changes_content(it, facts))
 }
 
 /// Whether somebody has changed a copy since the placement released it. Its old version would take their fields and
@@ -145,11 +166,11 @@ fn is_edited_since_release(items: &[SyncItem<'_>], facts: &SyncContext) -> bool 
 }
 
 /// Whether an apply would do more than to mark or scale an object.
-fn changes_content(item: &SyncItem<'_>) -> bool {
+fn changes_content(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
     let is_content = |path: &str| {
         !path.starts_with("/metadata/") && Some(path) != item.divided_replicas_pointer()
     };
-    matches!(item.todo, ItemAction::Apply(_))
+    (matches!(item.todo, ItemAction::Apply(_)) || awaits_hand_over(item, facts))
         && !item.is_namespace()
         && item.live.as_deref().is_none_or(|live| {
             let paths = differing_paths(&item.manifest_with_live_values(live), live);

@@ -6,6 +6,7 @@ mod data;
 pub(crate) mod delete_hooks;
 mod deletion;
 pub(crate) mod deliver;
+mod down;
 mod dry_run;
 mod facts;
 mod fights;

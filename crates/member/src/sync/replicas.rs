@@ -10,6 +10,7 @@ use windlass_api::registry::keys::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
 use windlass_render::replicas::{ReplicaReport, RunningReplicas};
 
+use crate::sync::down::is_down;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::prune::is_cut_off;
@@ -70,6 +71,7 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> Rep
     let mut unready = items.iter().filter(|it| is_short(it)).peekable();
     ReplicaReport {
         only_lacks_pods: unready.peek().is_some() && unready.all(only_lacks_pods),
+        is_down: is_down(items, facts),
         divided: Vec::from_iter(
             divided
                 .into_iter()

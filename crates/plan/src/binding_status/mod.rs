@@ -12,6 +12,7 @@ mod hooks;
 pub mod incomplete;
 pub mod kept;
 mod missing;
+pub(crate) mod old_failures;
 pub mod proven;
 pub mod refused;
 pub mod replicas;

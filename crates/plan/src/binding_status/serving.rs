@@ -21,6 +21,7 @@ pub(crate) fn serving_condition(all: &[Condition]) -> Option<&Condition> {
 impl Report<'_> {
     /// Keeps the time if the cluster still serves. Call it after the objects' results.
     pub fn set_serving(&mut self, replicas: &ReplicaReport) {
+        self.status.down = replicas.is_down;
         let all = conditions_in(&self.status);
         if is_true(all, Stage::Available.as_str())
             || replicas.only_lacks_pods && !is_true(all, WORKLOAD_FAILING)

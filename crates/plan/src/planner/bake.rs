@@ -2,34 +2,32 @@
 //! (docs/reference/rolling-updates.md#bake-time).
 //!
 //! The budget chooses the clusters, and this holds some of them back. A binding gets its [`BakeRecord`] in the same
-//! write as its version. The first matching row applies to a cluster whose running Pods the version replaces:
+//! write as its version. The first matching row applies to a cluster with Pods that the version does more than scale:
 //!
 //! | situation | the cluster |
 //! |---|---|
 //! | a binding is a follower of this version, or all canaries have lasted | is a follower |
 //! | it is a canary of an earlier version, and has not lasted yet | is a canary |
-//! | a canary has been available, or one of an earlier version still bakes | waits, unless it is broken or goes back |
-//! | a canary of an earlier version has lasted with the same Pods | is a follower |
+//! | a canary has been available, or one of an earlier version still bakes | waits, unless it is down or goes back |
 //! | otherwise | is a canary |
 //!
 //! A canary that is unreachable, paused or has failed doesn't count. It still uses the budget. If all clusters get a
 //! version at once, only one of them is a canary.
 
-mod pods;
+mod change;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
 use windlass_rollout::run::MAX_BAKE_TIME;
-use windlass_status::conditions::{find, is_true, time};
-use windlass_status::ready::{Readiness, only_drifted};
+use windlass_status::conditions::{find, time};
+use windlass_status::ready::Readiness;
 
-use self::pods::PodComparison;
+use self::change::{VersionComparison, has_pods};
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::gates::hold::RolloutChange;
@@ -38,10 +36,8 @@ use super::output::sooner;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::binding_status::first_status::period_of;
-use crate::binding_status::replicas::Reported;
+use crate::binding_status::proven;
 use crate::binding_status::serving::serving_condition;
-use crate::binding_status::{kept, proven};
-use crate::pod_templates::has_pod_template;
 use crate::record::{BakeRecord, BakeRole};
 
 /// How long a hub that has just started needs to connect to its clusters, and to list their Pods.
@@ -61,10 +57,10 @@ pub fn bake_time(observed: &ObservedState) -> Option<SignedDuration> {
 fn configured_bake_time(observed: &ObservedState) -> Option<SignedDuration> {
     let length = period_of(&observed.placement).min(MAX_BAKE_TIME);
     let is_on = length.is_positive() && !observed.is_external();
-    (is_on && has_pod_template(&observed.manifests)).then_some(length)
+    (is_on && observed.manifests.iter().any(|it| has_pods(it))).then_some(length)
 }
 
-/// The two snapshots whose Pods the next plan probably compares. Reading them first saves two plans.
+/// The two snapshots that the next plan probably compares. Reading them first saves two plans.
 #[must_use]
 pub fn contents_compared(observed: &ObservedState) -> Vec<String> {
     let bindings = observed.bindings.iter();
@@ -114,11 +110,14 @@ pub(super) fn hold_for_bake_time<'a>(
     }
 }
 
-/// If all clusters get a version at once, none waits. But a cluster may join a moment later with the old Pods, and it
+/// If all clusters get a version at once, none waits. But a cluster may join a moment later with an old copy, and it
 /// needs a canary to wait for. Only one cluster is recorded, because a canary that still bakes gets the next version
 /// without a wait.
 fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate<'a>]) -> BakePlan {
-    let (pods, unreachable) = (PodComparison::new(context), &context.observed.unreachable);
+    let (comparison, unreachable) = (
+        VersionComparison::new(context),
+        &context.observed.unreachable,
+    );
     let mut changed = Vec::from_iter(clusters.iter().filter_map(|it| {
         let has_copy = it.cluster.stored.is_some_and(StoredBinding::has_copy);
         let counts = has_copy && !it.is_updated && !unreachable.contains(&it.cluster.name);
@@ -127,7 +126,7 @@ fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate
     changed.stable_sort_by_key(|(.., role)| *role == BakeRole::Repair);
     let first = changed
         .iter()
-        .find(|(cluster, next, _)| pods.replaces_pods(cluster, next));
+        .find(|(cluster, next, _)| comparison.must_bake(cluster, next));
     let records = first.map(|&(cluster, _, role)| {
         let version = context.latest_version().digest.clone();
         (cluster.binding_name.clone(), BakeRecord { role, version })
@@ -135,7 +134,7 @@ fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate
     BakePlan {
         records: records.into_iter().collect(),
         message: None,
-        missing: pods.missing.into_inner(),
+        missing: comparison.missing.into_inner(),
     }
 }
 
@@ -165,9 +164,7 @@ struct Bake<'a> {
     awaited: Vec<(&'a str, CanaryState)>,
     /// Whether the first batch takes further clusters.
     is_open: bool,
-    /// A canary of an earlier version that has lasted, and whose Pods the latest version has kept.
-    earlier_canary: Option<&'a ClusterPlan<'a>>,
-    pods: PodComparison<'a>,
+    comparison: VersionComparison<'a>,
 }
 
 impl<'a> Bake<'a> {
@@ -185,8 +182,7 @@ impl<'a> Bake<'a> {
             baked: followers.map(|it| it.version.as_str()).collect(),
             awaited: Vec::new(),
             is_open: true,
-            earlier_canary: None,
-            pods: PodComparison::new(context),
+            comparison: VersionComparison::new(context),
         };
         let mut has_lasted = false;
         for it in clusters {
@@ -196,7 +192,6 @@ impl<'a> Bake<'a> {
             let is_current = it.is_updated && record.version == bake.version;
             match state {
                 CanaryState::Lasted if is_current => has_lasted = true,
-                CanaryState::Lasted if it.is_updated => bake.earlier_canary = Some(it.cluster),
                 // It may be broken with any version.
                 CanaryState::Starting if record.role == BakeRole::Repair => {}
                 _ if is_current || matches!(state, CanaryState::BakesUntil(_)) => {
@@ -225,13 +220,15 @@ impl<'a> Bake<'a> {
         {
             return None;
         }
+        let is_available = match stored.served.readiness {
+            Readiness::Ready | Readiness::ReadyAt(_) => stored.is_status_current(),
+            _ => stored.has_only_old_failures_since().is_some() && !stored.is_down(),
+        };
         let state = match stored.served.readiness {
-            Readiness::Ready | Readiness::ReadyAt(_) if stored.is_status_current() => {
-                match self.deadline(stored)? {
-                    until if until > observed.now => CanaryState::BakesUntil(until),
-                    _ => CanaryState::Lasted,
-                }
-            }
+            _ if is_available => match self.deadline(stored)? {
+                until if until > observed.now => CanaryState::BakesUntil(until),
+                _ => CanaryState::Lasted,
+            },
             Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => return None,
             Readiness::InProgress if !proven::was_available(stored.binding) => {
                 CanaryState::Starting
@@ -292,7 +289,7 @@ impl<'a> Bake<'a> {
         BakePlan {
             records,
             message: is_waiting.then(|| self.message()),
-            missing: self.pods.missing.into_inner(),
+            missing: self.comparison.missing.into_inner(),
         }
     }
 
@@ -317,23 +314,19 @@ impl<'a> Bake<'a> {
         let unfinished = self.canary(cluster);
         let unfinished = unfinished.filter(|it| it.1 != CanaryState::Lasted);
         if !self.is_open && unfinished.is_none() {
-            let is_exempt = cluster.stored.is_some_and(is_broken) || self.goes_back(cluster, next);
+            let is_exempt =
+                cluster.stored.is_some_and(StoredBinding::is_down) || self.goes_back(cluster, next);
             let is_untried =
-                || self.pods.replaces_pods(cluster, next) && !self.has_spread_before(next);
+                || self.comparison.must_bake(cluster, next) && !self.has_spread_before(next);
             return match !is_exempt && (is_waiting || is_untried()) {
                 true => BakeVerdict::Wait,
                 false => BakeVerdict::Update(None),
             };
         }
-        if !self.pods.replaces_pods(cluster, next) {
+        if !self.comparison.must_bake(cluster, next) {
             return BakeVerdict::Update(unfinished.map(|it| it.0.clone()));
         }
-        let earlier = self.earlier_canary.filter(|_| self.awaited.is_empty());
-        if earlier.is_some_and(|it| self.pods.runs_pods_of(it, cluster, next)) {
-            update_as(BakeRole::Follower)
-        } else {
-            update_as(first_batch_role(cluster))
-        }
+        update_as(first_batch_role(cluster))
     }
 
     fn goes_back(&self, cluster: &ClusterPlan<'_>, next: &ResolvedVersion) -> bool {
@@ -378,29 +371,12 @@ impl<'a> Bake<'a> {
 }
 
 fn first_batch_role(cluster: &ClusterPlan<'_>) -> BakeRole {
-    match cluster.stored.is_some_and(is_broken) {
-        true => BakeRole::Repair,
-        false => BakeRole::Canary,
-    }
-}
-
-/// Whether a cluster has nothing to lose. One that has drifted, or only starts more Pods, does.
-fn is_broken(stored: &StoredBinding<'_>) -> bool {
-    if let Some(found) = &stored.found {
-        return !found.is_available;
-    }
-    let (binding, conditions) = (stored.binding, stored.conditions());
-    let has_pods = stored
-        .reported
-        .as_ref()
-        .and_then(Reported::has_available_pods);
-    match kept::readiness(binding, stored.served.readiness) {
-        Readiness::Failed(_) => only_drifted(binding) != Some(0),
-        Readiness::InProgress if serving_condition(conditions).is_none() => {
-            has_pods != Some(true)
-                || is_true(conditions, WORKLOAD_FAILING)
-                || !proven::was_available(binding)
-        }
-        _ => false,
+    let serves = |stored: &StoredBinding<'_>| match &stored.found {
+        Some(found) => found.is_available,
+        None => serving_condition(stored.conditions()).is_some(),
+    };
+    match cluster.stored.is_none_or(serves) {
+        true => BakeRole::Canary,
+        false => BakeRole::Repair,
     }
 }

@@ -115,13 +115,14 @@ impl<'a> PlanContext<'a> {
 
     /// Since when a cluster has been available and reachable, by the hub's clock. Scaling doesn't interrupt that.
     pub(super) fn available_since(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
-        let available = serving_condition(stored.conditions())?;
+        let available = serving_condition(stored.conditions()).map(|it| it.last_transition_time.0);
+        let available = available.or_else(|| stored.has_only_old_failures_since())?;
         let member = self.member(stored.cluster);
         // After the hub's start, the report of an agent may be from before an outage. Other clusters are asked again.
         let has_agent = member.is_some_and(|it| !it.is_push());
         let started = self.observed.brake.since.filter(|_| has_agent);
         let heard = member.and_then(reachable_since).max(started);
-        heard.max(Some(available.last_transition_time.0))
+        heard.max(Some(available))
     }
 
     /// Whether a cluster is in the fleet, and not unhealthy.

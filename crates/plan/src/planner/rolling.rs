@@ -114,6 +114,7 @@ impl<'a> DrainingClusters<'a> {
                 on_target: false,
                 settings_only: false,
                 readiness: readiness(cluster),
+                is_down: false,
                 previously_bound: true,
             })
         };
@@ -224,6 +225,22 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         }
     }
 
+    /// Objects that had failed before don't stop the version, but they put the cluster ahead of others for the next one.
+    fn readiness(&self) -> Readiness {
+        let stored = self.cluster.stored;
+        match readiness(self.cluster) {
+            Readiness::Failed | Readiness::InProgress | Readiness::Drifted
+                if stored.is_some_and(|it| it.has_only_old_failures_since().is_some()) =>
+            {
+                match self.gap {
+                    VersionDifference::Objects => Readiness::Drifted,
+                    VersionDifference::None | VersionDifference::Settings => Readiness::Ready,
+                }
+            }
+            readiness => readiness,
+        }
+    }
+
     fn to_bake_candidate(&self) -> BakeCandidate<'_> {
         BakeCandidate {
             cluster: &*self.cluster,
@@ -236,7 +253,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         let stored = self.cluster.stored;
         TurnCandidate {
             name: &self.cluster.name,
-            readiness: readiness(self.cluster),
+            readiness: self.readiness(),
             is_due: self.permit.is_some() && self.gap == VersionDifference::Objects,
             waits_for: &self.cluster.waits_for,
             conditions: stored.map(StoredBinding::conditions).unwrap_or_default(),
@@ -257,7 +274,8 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             waits: self.waits != UpdateWaitReason::No,
             on_target: self.gap == VersionDifference::None,
             settings_only: self.gap == VersionDifference::Settings,
-            readiness: readiness(cluster),
+            readiness: self.readiness(),
+            is_down: cluster.stored.is_some_and(StoredBinding::is_down),
             previously_bound: has_app(cluster),
         }
     }
@@ -393,8 +411,7 @@ fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
         Readiness::Failed if stored.digest.is_none() && is_refused(stored.binding) => {
             Readiness::InProgress
         }
-        // A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its
-        // turn.
+        // Drift says nothing against the version.
         Readiness::Failed => match ready::only_drifted(stored.binding) {
             Some(0) => Readiness::Drifted,
             Some(_) => Readiness::InProgress,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::binding::ObservedWorkload;
 use windlass_api::conditions::Stage;
@@ -17,10 +17,10 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
-use crate::binding_status::found::waiting_copy;
+use crate::binding_status::found::{is_provisional, waiting_copy};
 use crate::binding_status::replicas::Reported;
 use crate::binding_status::report::is_blocked_by_pre_hook;
-use crate::binding_status::{proven, refused};
+use crate::binding_status::{old_failures, proven, refused};
 use crate::overrides::resolved::Lists;
 use crate::record::{BindingRecord, ContentHistory, LastGoodVersion, PinnedLabels};
 use crate::shares;
@@ -258,6 +258,28 @@ impl<'a> StoredBinding<'a> {
             Some(false) => false,
             None => self.served.snapshot.is_some() && !self.record.is_pending_replacement(),
         }
+    }
+
+    /// Whether the cluster is known to have no available Pod of the app. So it is if the first version has failed before
+    /// it got there: the cluster would still decline the next one for a copy that serves.
+    pub(crate) fn is_down(&self) -> bool {
+        let is_reported = self.binding.status.as_ref().is_some_and(|it| it.down);
+        match self.served.readiness {
+            _ if self.found.is_some() => false,
+            Readiness::Failed(_) if is_provisional(self.binding) => true,
+            Readiness::Failed(_) | Readiness::InProgress => is_reported && self.is_status_current(),
+            _ => false,
+        }
+    }
+
+    /// Since when all objects have been available, except some that had failed before, and that the version keeps.
+    pub(crate) fn has_only_old_failures_since(&self) -> Option<Timestamp> {
+        let counts = matches!(
+            self.served.readiness,
+            Readiness::Failed(_) | Readiness::InProgress
+        );
+        old_failures::has_only_old_failures_since(self.binding)
+            .filter(|_| counts && self.is_status_current())
     }
 
     /// The readiness in the last report, without a period for objects that can't be tracked.

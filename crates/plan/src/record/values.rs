@@ -295,7 +295,7 @@ pub struct BakeRecord {
 pub enum BakeRole {
     /// It is in the first batch.
     Canary,
-    /// The same, but it was broken before. Nothing waits for it to become available.
+    /// The same, but it was not available before. Nothing waits for it to become available.
     Repair,
     /// It got the version after the wait.
     Follower,

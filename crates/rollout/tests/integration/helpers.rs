@@ -26,6 +26,7 @@ fn binding(cluster: &str, state: BindingState, deleting: bool) -> RolloutBinding
         settings_only: false,
         waits: false,
         readiness: Readiness::Ready,
+        is_down: false,
     }
 }
 

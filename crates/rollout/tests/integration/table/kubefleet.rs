@@ -2,7 +2,9 @@
 
 use windlass_rollout::Readiness::{DiffReported, Failed, InProgress, Ready};
 
-use super::{current, deleting, limits, number, old, on, quarter, row, scheduled, unscheduled};
+use super::{
+    current, deleting, down, limits, number, old, on, quarter, row, scheduled, unscheduled,
+};
 
 #[test]
 fn rolling_plan_handles_kubefleets_test_cases() {
@@ -21,26 +23,26 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     // In KubeFleet, the ones in progress wait. Here, one of them uses the second slot, so that a first version that
     // never becomes ready can be replaced.
     row(
-        "1 failed and 4 in progress, out of date: the failed one and one more",
+        "1 down and 4 in progress, out of date: that one and one more",
         quarter(5),
         &[
             old("a", InProgress),
             old("b", InProgress),
-            old("c", Failed),
+            down(old("c", Failed)),
             old("d", InProgress),
             old("e", InProgress),
         ],
         [&["a", "c"], &[], &[], &["b", "d", "e"]],
     );
     row(
-        "3 failed and 2 ready out of date: the failed ones",
+        "3 down and 2 ready out of date: those that are down",
         quarter(5),
         &[
-            old("a", Failed),
+            down(old("a", Failed)),
             old("b", Ready),
-            old("c", Failed),
+            down(old("c", Failed)),
             old("d", Ready),
-            old("e", Failed),
+            down(old("e", Failed)),
         ],
         [&["a", "c", "e"], &[], &[], &["b", "d"]],
     );

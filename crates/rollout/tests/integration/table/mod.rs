@@ -26,6 +26,15 @@ fn binding(name: &str, state: BindingState, readiness: Readiness) -> RolloutBind
         settings_only: false,
         waits: false,
         readiness,
+        is_down: false,
+    }
+}
+
+/// Marks a binding whose cluster has no available Pod.
+fn down(binding: RolloutBinding<'_>) -> RolloutBinding<'_> {
+    RolloutBinding {
+        is_down: true,
+        ..binding
     }
 }
 

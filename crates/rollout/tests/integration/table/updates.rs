@@ -1,10 +1,10 @@
 //! Binding clusters, and updating them within `maxUnavailable`.
 
 use jiff::SignedDuration;
-use windlass_rollout::Readiness::{Failed, InProgress, Ready, ReadyAt, Unreachable};
+use windlass_rollout::Readiness::{Drifted, Failed, InProgress, Ready, ReadyAt, Unreachable};
 use windlass_rollout::{RollingPlan, RollingView, RolloutBinding, plan_rolling};
 
-use super::{LATER, NOW, current, limits, number, old, plan, quarter, row, scheduled};
+use super::{LATER, NOW, current, down, limits, number, old, plan, quarter, row, scheduled};
 
 #[test]
 fn first_rollout_binds_all_clusters_at_once() {
@@ -99,6 +99,49 @@ fn change_rolls_out_within_max_unavailable() {
             },
         ],
         [&["a", "b"], &[], &[], &[]],
+    );
+}
+
+#[test]
+fn only_clusters_that_are_down_skip_their_turn() {
+    let all = ["a", "b", "c", "d", "e"];
+    row(
+        "all have failed, but serve",
+        quarter(5),
+        &all.map(|n| old(n, Failed)),
+        [&["a", "b"], &[], &[], &["c", "d", "e"]],
+    );
+    for readiness in [Failed, InProgress] {
+        row(
+            "all are down",
+            quarter(5),
+            &all.map(|n| down(old(n, readiness))),
+            [&all, &[], &[], &[]],
+        );
+    }
+    row(
+        "the first batch has failed again",
+        limits(3, number(1), number(1)),
+        &[current("a", Failed), old("b", Failed), old("c", Failed)],
+        [&[], &[], &[], &["b", "c"]],
+    );
+    row(
+        "a report from before a silence doesn't count",
+        limits(3, number(1), number(1)),
+        &all.map(|n| down(old(n, Unreachable)))[..3],
+        [&[], &[], &[], &["a", "b", "c"]],
+    );
+    row(
+        "the clusters that the last version has broken come first",
+        quarter(5),
+        &[
+            old("a", Ready),
+            old("b", Drifted),
+            old("c", Drifted),
+            old("d", Failed),
+            old("e", InProgress),
+        ],
+        [&["d", "e"], &[], &[], &["a", "b", "c"]],
     );
 }
 

@@ -301,6 +301,7 @@ impl World {
                 settings_only: false,
                 waits: self.members[b.member].waits,
                 readiness: self.readiness(b),
+                is_down: self.readiness(b) == Failed,
                 previously_bound: b.state == Unscheduled && b.was_bound,
             })
             .collect();

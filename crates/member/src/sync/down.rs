@@ -1,0 +1,132 @@
+//! Whether an app is known to be down on the cluster. Only then does a rolling update skip the cluster's turn.
+
+use serde_json::Value;
+use windlass_api::conditions::ManifestReason;
+use windlass_render::availability::holds;
+use windlass_render::deletion::is_workload;
+
+use crate::rules::inventory::id_of;
+use crate::sync::facts::SyncContext;
+use crate::sync::item::SyncItem;
+
+/// What an object contributes to its app. The greatest value among the objects counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Pods {
+    NotWanted,
+    Missing,
+    /// Some are available, or that is unknown.
+    MayServe,
+}
+
+/// Whether the workloads want Pods, and have none available.
+pub(super) fn is_down(items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
+    // A workload that the version has dropped serves until its successor does.
+    let has_dropped_workload = || {
+        let dropped = facts.obsolete_entries(items.iter().map(SyncItem::id));
+        dropped.iter().any(|it| is_workload(&id_of(it)))
+    };
+    let workloads = items.iter().filter(|it| runs_for_good(it));
+    workloads.map(|it| pods_of(it, facts)).max() == Some(Pods::Missing) && !has_dropped_workload()
+}
+
+fn runs_for_good(item: &SyncItem<'_>) -> bool {
+    is_workload(item.id()) && item.id().group != "batch" && item.hook.is_none()
+}
+
+fn pods_of(item: &SyncItem<'_>, facts: &SyncContext) -> Pods {
+    let (id, manifest) = (item.id(), &item.manifest.object);
+    let is_built_in = ["", "apps"].contains(&id.group.as_str());
+    let Some(live) = item.live.as_deref() else {
+        let has_pods = is_built_in || manifest["spec"]["template"].is_object();
+        return match (has_pods, is_absent(item, facts)) {
+            (true, false) => Pods::MayServe,
+            (true, true) if manifest["spec"]["replicas"] != 0 => Pods::Missing,
+            _ => Pods::NotWanted,
+        };
+    };
+    let pods = match (is_built_in, id.kind.as_str()) {
+        (true, "Pod") if holds(live, "Ready") => Pods::MayServe,
+        (true, "Pod") => Pods::Missing,
+        (true, kind) => built_in_pods(kind, &live.data),
+        (false, _) => custom_pods(&live.data),
+    };
+    // A container in a crash loop is available now and then.
+    match item.crashes.as_ref().and_then(|it| it.outside_loop) {
+        Some(0) => pods.min(Pods::Missing),
+        _ => pods,
+    }
+}
+
+/// Whether an object that the sync hasn't seen is known not to exist.
+fn is_absent(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
+    let reason = item.problem.as_ref().map(|it| it.reason);
+    let was_read = item.kind.is_some()
+        && !item.outage
+        && reason != Some(ManifestReason::FailedToFindObjInMemberCluster);
+    let entry = facts.inventory.get(item.id());
+    was_read && entry.is_none_or(|it| it.uid.is_none())
+}
+
+/// These kinds omit a count of zero from their status.
+fn built_in_pods(kind: &str, object: &Value) -> Pods {
+    let (spec, status) = (&object["spec"], &object["status"]);
+    let (wanted, available) = match kind {
+        "DaemonSet" => (
+            &status["desiredNumberScheduled"],
+            &status["numberAvailable"],
+        ),
+        _ => (&spec["replicas"], &status["availableReplicas"]),
+    };
+    from_counts(wanted.as_u64(), available.as_u64().unwrap_or(0))
+}
+
+fn custom_pods(object: &Value) -> Pods {
+    let (spec, status) = (&object["spec"], &object["status"]);
+    let available = status["availableReplicas"].as_u64();
+    match available.or_else(|| status["readyReplicas"].as_u64()) {
+        Some(available) => from_counts(spec["replicas"].as_u64(), available),
+        None if spec["template"].is_object() || spec["replicas"].is_u64() => Pods::MayServe,
+        None => Pods::NotWanted,
+    }
+}
+
+fn from_counts(wanted: Option<u64>, available: u64) -> Pods {
+    match (wanted, available) {
+        (_, 1..) => Pods::MayServe,
+        (Some(1..), 0) => Pods::Missing,
+        _ => Pods::NotWanted,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    #[rustfmt::skip]
+    fn pods_are_missing_only_if_some_are_wanted_and_none_is_available() {
+        use Pods::{MayServe, Missing, NotWanted};
+        for (kind, spec, status, expected) in [
+            ("Deployment", json!({"replicas": 3}), json!({}), Missing),
+            ("Deployment", json!({"replicas": 3}), json!({"availableReplicas": 1}), MayServe),
+            ("Deployment", json!({"replicas": 0}), json!({}), NotWanted),
+            ("StatefulSet", json!({"replicas": 0}), json!({"availableReplicas": 1}), MayServe),
+            ("DaemonSet", json!({}), json!({"desiredNumberScheduled": 2}), Missing),
+            ("DaemonSet", json!({}), json!({"desiredNumberScheduled": 2, "numberAvailable": 1}), MayServe),
+            ("DaemonSet", json!({}), json!({"desiredNumberScheduled": 0}), NotWanted),
+            ("Custom", json!({"replicas": 2}), json!({"readyReplicas": 0}), Missing),
+            ("Custom", json!({"replicas": 2}), json!({"availableReplicas": 2}), MayServe),
+            ("Custom", json!({"template": {}}), json!({}), MayServe),
+            ("Custom", json!({"port": 8080}), json!({}), NotWanted),
+        ] {
+            let object = json!({"spec": spec, "status": status});
+            let found = match kind {
+                "Custom" => custom_pods(&object),
+                _ => built_in_pods(kind, &object),
+            };
+            assert_eq!(found, expected, "{kind} {object}");
+        }
+    }
+}
