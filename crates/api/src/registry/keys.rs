@@ -377,7 +377,7 @@ entries! {
             /// `Failover` or `Return`, while its divided replicas move to the other clusters or back.
             MOVING_REPLICAS = "windlass.dev/moving-replicas", Annotation(Enum);
             /// Its part in the [bake time](rolling-updates.md#bake-time) of a version, as `ROLE/DIGEST`. `Canary`: it
-            /// is in the first batch. `Repair`: the same, but it was broken. `Follower`: the wait was over.
+            /// is in the first batch. `Repair`: the same, but it wasn't available. `Follower`: the wait was over.
             BAKE = "windlass.dev/bake", Annotation(Text);
             /// `true`: a rollback has given it its version, so its cluster runs [rollback hooks](hooks.md#events).
             ROLLED_BACK = "windlass.dev/rolled-back", Annotation(Boolean);

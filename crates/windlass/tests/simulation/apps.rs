@@ -220,6 +220,13 @@ impl Wish {
                 envelope("fault", stray),
             ),
             when(
+                image.quality == Quality::Refused,
+                envelope(
+                    "refused",
+                    self.object("unknown.example.com/v1", "Monitor", "app", json!({})),
+                ),
+            ),
+            when(
                 self.has(Feature::Envelope),
                 envelope("parcel", config("packed")),
             ),

@@ -55,6 +55,7 @@ mod status;
 pub(crate) mod synced;
 mod takeovers;
 mod terms;
+mod turns;
 pub(crate) mod verdicts;
 mod versions;
 pub(crate) mod view;

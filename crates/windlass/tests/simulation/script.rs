@@ -354,6 +354,8 @@ pub(crate) enum Quality {
     BadOverride,
     /// The version comes with an invalid envelope.
     BadEnvelope,
+    /// The version comes with an object of a kind that no cluster has.
+    Refused,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

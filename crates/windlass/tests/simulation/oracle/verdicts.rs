@@ -35,7 +35,7 @@ rules! {
     SyncHangs KeepMarkIgnored TrackingMarkPlaced ToolObjectPlaced
     // No step of the hub lowers what is available below what the user asked for.
     TooManyUnavailable TooManyCopies CopiesDrop ReplicasDrop PlacedOnDeadCluster PlacedOnCordonedCluster SilenceMoves
-    ChosenBeforeReport LastCopyRemoved
+    ChosenBeforeReport LastCopyRemoved TurnSkipped
     // A failover has a cause, keeps its timers, and works.
     FailoverWithoutCause LockedOutFailsOver BrakeIgnored ReturnsTooEarly WrongCopyStays ReturnsOutdated
     MeasuresLostCluster FailoverServesNothing BrokenVersionCopied CandidateOverlooked NoOverflow
@@ -67,7 +67,7 @@ situations! {
         WentOnWithoutPausedCluster CaughtUpAfterRun WentBackAfterPause
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
-        ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart
+        ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart ServingClusterHadFailed
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed

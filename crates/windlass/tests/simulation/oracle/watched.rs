@@ -19,6 +19,7 @@ use super::restarts::PodValues;
 use super::rules::Rules;
 use super::services::ServiceRoutes;
 use super::status::Statuses;
+use super::turns::Turns;
 use super::verdicts::{Rule, Verdicts};
 use super::versions::Offers;
 use super::view::{self, Bound, Copies, Role};
@@ -66,6 +67,7 @@ pub(super) struct Memory {
     pub objects: Objects,
     pub availability: Availability,
     bake: Bake,
+    turns: Turns,
     hooks: Hooks,
     pub statuses: Statuses,
     readiness: Readiness,
@@ -177,6 +179,7 @@ impl Watched {
         );
         it.hooks.judge(scene, &before, &it.offers, verdicts);
         it.bake.judge(scene, verdicts);
+        it.turns.judge(scene, verdicts);
         charts::judge_variants(scene, verdicts);
         it.availability
             .judge_copies(scene, &before, &it.departures, verdicts);
@@ -272,6 +275,7 @@ impl Watched {
         let (it, bindings) = (&mut self.memory, view::bindings(fleet, self.wish.name));
         it.statuses.forget();
         it.bake.forget_bindings();
+        it.turns.forget_bindings();
         it.availability
             .hub_is(replaced, bindings, &self.found.copies);
         if replaced == Replaced::Rebuilt {

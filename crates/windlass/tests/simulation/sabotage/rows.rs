@@ -216,6 +216,9 @@ fn availability() -> Vec<Row> {
         row(Rule::BakeSkipped, 2, "", [
             Placement(rolling(&json!({ "unavailablePeriodSeconds": 0 }))), Steps("web publish quality=good, fleet wait seconds=30"),
         ]),
+        row(Rule::TurnSkipped, 2, "", [
+            loose(), Steps("web publish quality=refused, fleet wait seconds=120"), break_it(),
+        ]),
         row(TooManyUnavailable, 2, "", [loose(), break_it()]),
         row(TooManyUnavailable, 3, "", [Steps("web exclude member=4"), loose(), break_it()]),
         // A copy with a new binding changes without a run.
