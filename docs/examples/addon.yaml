@@ -10,7 +10,6 @@ apiVersion: addons.windlass.dev/v1alpha1
 kind: Addon
 metadata:
   name: web
-  annotations: {windlass.dev/restart-on-config-change: "true"}
 spec:
   chart:
     repository: stable

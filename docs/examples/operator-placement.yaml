@@ -2,7 +2,6 @@ apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourcePlacement
 metadata:
   name: runtime-operator
-  annotations: {windlass.dev/restart-on-config-change: "true"}
 spec:
   resourceSelectors:
     - {group: "", version: v1, kind: Namespace, name: runtime-operator}

@@ -30,7 +30,6 @@ kind: ClusterResourcePlacement
 metadata:
   name: cart
   annotations:
-    windlass.dev/restart-on-config-change: "true"
     argocd.argoproj.io/sync-wave: "1"
 spec:
   resourceSelectors:

@@ -65,11 +65,6 @@ impl<'a> App<'a> {
 
     pub(super) fn install(&self, flags: &str) -> Played {
         self.place(Version::Good(1), flags)?;
-        let setting = format!(
-            "annotate crp {} windlass.dev/restart-on-config-change=true",
-            self.name
-        );
-        self.bed.fleet.try_kubectl("hub", &setting, None)?;
         self.until_ready(Version::Good(1))
     }
 

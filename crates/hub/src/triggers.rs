@@ -158,7 +158,6 @@ impl Triggers {
                 keys::SKIP_DELETE_HOOKS,
                 keys::DISPOSABLE_DATA,
                 keys::ALLOW_RECREATE,
-                keys::RESTART_ON_CONFIG_CHANGE,
             ]
             .iter()
             .chain(&SIGNATURE_KEYS)

@@ -38,8 +38,8 @@
 //!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
 //! - **Data that stays:** `removal/leave.rs` and `client/left_objects.rs`; its report: `left_data.rs`.
 //! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
-//! - **Restarts for a changed ConfigMap or Secret:** the tables in `sync/restarts.rs` and
-//!   `crates/render/src/config.rs`; with KubeFleet's agent: `crates/plan/src/works/restarts.rs`.
+//! - **Restarts for a changed ConfigMap or Secret:** the checksum: `crates/render/src/config.rs`; who gets it:
+//!   `crates/plan/src/planner/checksums.rs`; when: `sync/restarts.rs` and `crates/plan/src/works/restarts.rs`.
 //! - **When a crash counts; which Pod of a StatefulSet is deleted:** the tables in `crates/render/src/cause/crash.rs` and
 //!   `stuck.rs`; `sync/pods.rs`.
 //! - **When the tracking marks of Argo CD and Flux are removed:** the table in `sync/tracking.rs`.

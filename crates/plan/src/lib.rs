@@ -105,7 +105,6 @@ pub mod renames;
 pub mod render;
 pub mod replaced;
 pub mod report_back;
-pub mod restarts;
 pub mod selection;
 pub mod shares;
 pub mod snapshots;

@@ -21,7 +21,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{division, labels};
 
 pub use self::values::Choice;
-pub use self::values::{AbandonMarker, ParsedShares};
+pub use self::values::{AbandonMarker, ChecksumMarker, ParsedShares};
 pub(crate) use self::values::{
     AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion, PinnedLabels,
     ReportingCluster, UnreadableShares,
@@ -90,6 +90,8 @@ schema! {
     BAKE, bake: BakeRecord = keys::BAKE;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
+    /// The workloads of its version have checksums of their ConfigMaps and Secrets.
+    CONFIG_CHECKSUMS, config_checksums: ChecksumMarker = keys::CONFIG_CHECKSUMS;
     /// Its cluster has not had its turn, so its version must not change a copy that runs there.
     PROVISIONAL, provisional: Provisional = keys::PROVISIONAL;
     /// The content of its resource snapshot; see [`snapshot_hash_of`].

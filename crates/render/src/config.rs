@@ -1,73 +1,41 @@
-//! Which values of ConfigMaps and Secrets a workload uses, and the annotation that restarts it.
+//! Which values of ConfigMaps and Secrets a workload uses, and their checksum in its Pod template.
 //!
-//! | a container | uses | a running Pod |
-//! |---|---|---|
-//! | has `env` | that key | keeps the old value |
-//! | has `envFrom` | all keys | keeps the old value |
-//! | mounts a volume, also a projected one | its `items`, or all keys | gets the new file |
-//! | mounts it with `subPath` | the keys at that path | keeps the old value |
-//! | mounts it, and is an init container that ends | as above | keeps the old value |
+//! | a container | uses |
+//! |---|---|
+//! | has `env` | that key |
+//! | has `envFrom` | all keys |
+//! | mounts a volume, also a projected one | its `items`, or all keys |
+//! | mounts it with `subPath` | the keys at that path |
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
-use windlass_api::registry::keys::{CONFIG_RESTART, RESTART_ON_CONFIG_CHANGE};
+use windlass_api::registry::keys::{CONFIG_CHECKSUM, RESTART_ON_CONFIG_CHANGE};
+use windlass_migrate::placed_object::RESTART_MARK;
 use windlass_status::digest::Digest;
 
-use crate::fields::{annotate, annotation, encode_base64};
+use crate::fields::{annotate, annotation, encode_base64, unannotate};
 use crate::manifest::{Manifest, ManifestId};
 use crate::pods::items;
 
-/// Which uses count.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reads {
-    All,
-    /// Those whose value a running Pod keeps.
-    AtStart,
-}
-
-/// A digest that is short enough to store one for each workload in an annotation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fingerprint(String);
-
-impl Fingerprint {
-    #[must_use]
-    pub fn of(value: &Value) -> Self {
-        Self(Digest::of_json(value).to_string()[..12].to_owned())
-    }
-
-    #[must_use]
-    pub fn of_template(workload: &Value) -> Self {
-        Self::of(&workload["spec"]["template"])
-    }
-
-    #[must_use]
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
 /// What a workload uses of one ConfigMap or Secret.
-#[derive(Clone, Debug)]
-pub struct ConfigUse {
-    pub id: ManifestId,
+struct ConfigUse {
+    id: ManifestId,
     /// None stands for all keys.
-    pub keys: Option<BTreeSet<String>>,
+    keys: Option<BTreeSet<String>>,
     /// Pods start without the object.
-    pub is_optional: bool,
+    is_optional: bool,
 }
 
 impl ConfigUse {
-    /// The used values of a manifest or a live object, as the API server stores them. A missing object has none.
-    #[must_use]
-    pub fn values(&self, config: Option<&Value>) -> Value {
+    /// The used values of a manifest or a live object, as the API server stores them.
+    fn values(&self, config: &Value) -> Map<String, Value> {
         let mut values = Map::new();
         for field in ["data", "binaryData", "stringData"] {
-            let entries = config.and_then(|it| it[field].as_object());
-            for (key, value) in entries.into_iter().flatten() {
+            for (key, value) in config[field].as_object().into_iter().flatten() {
                 if self.keys.as_ref().is_none_or(|it| it.contains(key)) {
                     let text = value.as_str().unwrap_or_default();
                     let stored = match field {
@@ -79,15 +47,7 @@ impl ConfigUse {
                 }
             }
         }
-        Value::Object(values)
-    }
-
-    /// Whether running Pods would get other values. A required object that a version adds or drops comes from
-    /// elsewhere in the other version, or else no Pod runs.
-    #[must_use]
-    pub fn differs(&self, before: Option<&Value>, after: Option<&Value>) -> bool {
-        (self.is_optional || before.is_some() && after.is_some())
-            && self.values(before) != self.values(after)
+        values
     }
 }
 
@@ -103,26 +63,22 @@ pub fn is_restartable(id: &ManifestId) -> bool {
 }
 
 /// The ConfigMaps and Secrets that a workload uses. Empty for any other object.
-#[must_use]
-pub fn uses(id: &ManifestId, workload: &Value, reads: Reads) -> Vec<ConfigUse> {
-    if !is_restartable(id) {
+fn uses(workload: &Manifest) -> Vec<ConfigUse> {
+    if !is_restartable(&workload.id) {
         return Vec::new();
     }
-    let spec = &workload["spec"]["template"]["spec"];
+    let spec = &workload.object["spec"]["template"]["spec"];
     let mut found = UseCollector {
-        workload: id,
+        workload: &workload.id,
         all: Vec::new(),
     };
     for list in ["initContainers", "containers"] {
         for container in items(&spec[list]) {
             found.add_environment(container);
-            let ends = list == "initContainers" && container["restartPolicy"] != "Always";
             for mount in items(&container["volumeMounts"]) {
-                let text = |field: &str| mount[field].as_str().filter(|it| !it.is_empty());
-                let is_fixed = ends || text("subPath").or(text("subPathExpr")).is_some();
-                let volume = items(&spec["volumes"]).find(|it| it["name"] == mount["name"]);
-                if let Some(volume) = volume.filter(|_| is_fixed || reads == Reads::All) {
-                    found.add_volume(volume, text("subPath"));
+                if let Some(volume) = items(&spec["volumes"]).find(|it| it["name"] == mount["name"])
+                {
+                    found.add_volume(volume, mount["subPath"].as_str());
                 }
             }
         }
@@ -207,98 +163,136 @@ fn mounted_keys(source: &Value, sub_path: Option<&str>) -> Option<BTreeSet<Strin
     )
 }
 
-/// Whether a workload would go on without this ConfigMap or Secret, and with other values.
+/// Whether an object is a workload that uses any ConfigMap or Secret.
 #[must_use]
-pub fn is_optional_for(workload: &Manifest, config: &ManifestId) -> bool {
-    let used = || uses(&workload.id, &workload.object, Reads::All);
-    is_config(config) && used().iter().any(|it| it.is_optional && it.id == *config)
+pub fn uses_config(workload: &Manifest) -> bool {
+    !uses(workload).is_empty()
 }
 
-/// The ConfigMaps, Secrets and restartable workloads of a version.
+/// The ConfigMaps and Secrets that a workload uses.
+pub fn used_objects(workload: &Manifest) -> impl Iterator<Item = ManifestId> + use<> {
+    uses(workload).into_iter().map(|it| it.id)
+}
+
+/// Those of them without which its Pods start, and then have other values.
+pub fn optional_objects(workload: &Manifest) -> impl Iterator<Item = ManifestId> + use<> {
+    let optional = uses(workload).into_iter().filter(|it| it.is_optional);
+    optional.map(|it| it.id)
+}
+
+#[must_use]
+pub fn is_optional_for(workload: &Manifest, config: &ManifestId) -> bool {
+    is_config(config) && optional_objects(workload).any(|it| it == *config)
+}
+
+/// Whether a workload, a ConfigMap or a Secret takes no part in restarts.
+fn is_turned_off(object: &Value) -> bool {
+    annotation(object, RESTART_ON_CONFIG_CHANGE) == Some("false")
+}
+
+/// The ConfigMaps and Secrets among some manifests.
 pub struct ConfigIndex<'a>(BTreeMap<&'a ManifestId, &'a Value>);
 
 impl<'a> ConfigIndex<'a> {
-    #[must_use]
-    pub fn of(manifests: &'a [Arc<Manifest>]) -> Self {
-        // Of two manifests for one object, the first counts.
-        let all = manifests.iter().rev();
-        let all = all.filter(|it| is_config(&it.id) || is_restartable(&it.id));
-        Self(all.map(|it| (&it.id, &it.object)).collect_map())
+    /// Of two manifests for one object, the first counts.
+    pub fn of(manifests: impl DoubleEndedIterator<Item = &'a Arc<Manifest>>) -> Self {
+        let configs = manifests.rev().filter(|it| is_config(&it.id));
+        Self(configs.map(|it| (&it.id, &it.object)).collect_map())
     }
 
     #[must_use]
-    pub fn get(&self, id: &ManifestId) -> Option<&'a Value> {
-        self.0.get(id).copied()
+    pub fn contains(&self, id: &ManifestId) -> bool {
+        self.0.contains_key(id)
     }
 
-    /// Identifies the values that a workload uses in this version.
+    /// The checksum of the values that a workload uses; none if nothing here can restart it. A missing optional object
+    /// counts as empty. A missing required one comes from elsewhere, or else no Pod runs.
+    ///
+    /// Pod templates store the result, so a change of this function restarts Pods on all clusters at once.
     #[must_use]
-    pub fn used_values(&self, workload: &Manifest, reads: Reads) -> Fingerprint {
-        let used = uses(&workload.id, &workload.object, reads);
-        let values = used.iter().map(|it| it.values(self.get(&it.id)));
-        Fingerprint::of(&Value::from_iter(values.filter(|it| *it != json!({}))))
+    pub fn checksum(&self, workload: &Manifest) -> Option<String> {
+        let values_of = |used: ConfigUse| match self.0.get(&used.id) {
+            Some(config) if is_turned_off(config) => None,
+            Some(config) => Some((used.id.to_string(), used.values(config))),
+            None => used.is_optional.then(|| (used.id.to_string(), Map::new())),
+        };
+        let mut all: BTreeMap<_, _> = uses(workload)
+            .into_iter()
+            .filter_map(values_of)
+            .collect_map();
+        if all.is_empty() || is_turned_off(&workload.object) {
+            return None;
+        }
+        all.retain(|_, values| !values.is_empty());
+        Some(Digest::of_json(&json!(all)).short(16))
+    }
+
+    /// The workload with its checksum, if it gets one.
+    #[must_use]
+    pub fn with_checksum(&self, workload: &Arc<Manifest>) -> Arc<Manifest> {
+        match self.checksum(workload) {
+            Some(sum) if checksum_in(&workload.object) != Some(&sum) => {
+                let mut object = workload.object.clone();
+                set_checksum(&mut object, Some(&sum));
+                Arc::new(workload.with_object(object))
+            }
+            _ => Arc::clone(workload),
+        }
     }
 }
 
-/// The workloads that keep their Pod template from one version to the next, while a value that they use changes.
+/// Gives the workloads of a version their checksums.
 #[must_use]
-pub fn workloads_with_new_values<'a>(
-    before: &[Arc<Manifest>],
-    after: &'a [Arc<Manifest>],
-    reads: Reads,
-) -> Vec<&'a Manifest> {
-    let (old, new) = (ConfigIndex::of(before), ConfigIndex::of(after));
-    let is_affected = |workload: &&Manifest| {
-        let (id, spec) = (&workload.id, &workload.object["spec"]);
-        let keeps_pods = old.get(id).is_some_and(|old| {
-            let old = &old["spec"];
-            old["template"] == spec["template"] && old["replicas"] != 0 && spec["replicas"] != 0
-        });
-        let differs = |it: &ConfigUse| it.differs(old.get(&it.id), new.get(&it.id));
-        keeps_pods && uses(id, &workload.object, reads).iter().any(differs)
+pub fn with_checksums(manifests: Arc<[Arc<Manifest>]>) -> Arc<[Arc<Manifest>]> {
+    if !manifests.iter().any(|it| uses_config(it)) {
+        return manifests;
+    }
+    let index = ConfigIndex::of(manifests.iter());
+    manifests.iter().map(|it| index.with_checksum(it)).collect()
+}
+
+#[must_use]
+pub fn checksum_in(workload: &Value) -> Option<&str> {
+    annotation(&workload["spec"]["template"], CONFIG_CHECKSUM)
+}
+
+/// Sets or removes the checksum.
+pub fn set_checksum(workload: &mut Value, checksum: Option<&str>) {
+    set_in_template(workload, CONFIG_CHECKSUM, checksum);
+}
+
+/// Removes what Windlass has added to a Pod template.
+pub fn remove_marks(workload: &mut Value) {
+    for key in [CONFIG_CHECKSUM, RESTART_MARK] {
+        set_in_template(workload, key, None);
+    }
+}
+
+/// Gives a manifest what it lacks of the marks in the running Pod template, because their removal would restart the
+/// Pods. So turning restarts off restarts nothing.
+pub fn keep_marks(manifest: &mut Cow<'_, Manifest>, running: &Value) {
+    let template = &running["spec"]["template"];
+    let checksum = checksum_in(running)
+        .filter(|_| checksum_in(&manifest.object).is_none() && uses_config(manifest));
+    for (key, mark) in [
+        (CONFIG_CHECKSUM, checksum),
+        (RESTART_MARK, annotation(template, RESTART_MARK)),
+    ] {
+        if mark.is_some() {
+            set_in_template(&mut manifest.to_mut().object, key, mark);
+        }
+    }
+}
+
+fn set_in_template(workload: &mut Value, key: &str, text: Option<&str>) {
+    let Some(template) = workload.pointer_mut("/spec/template") else {
+        return;
     };
-    after.iter().map(|it| &**it).filter(is_affected).collect()
-}
-
-/// The mark of a workload's last restart.
-#[must_use]
-pub fn restart_mark(workload: &Value) -> Option<&str> {
-    annotation(&workload["spec"]["template"], CONFIG_RESTART)
-}
-
-pub fn set_restart_mark(workload: &mut Value, mark: &str) {
-    if let Some(template) = workload.pointer_mut("/spec/template") {
-        annotate(template, CONFIG_RESTART, mark);
+    match text {
+        Some(text) => annotate(template, key, text),
+        None if annotation(template, key).is_some() => unannotate(template, key),
+        None => {}
     }
-}
-
-/// Workloads by name, as the value of an annotation. All annotations of an object share 256 KiB, so this leaves out
-/// the entries beyond a part of that.
-#[must_use]
-pub fn bounded_record<T: Serialize>(workloads: &BTreeMap<String, T>) -> Value {
-    const MAX_BYTES: usize = 96 * 1024;
-    let mut size = 0;
-    let entries = workloads.iter().map(|(name, it)| (name.clone(), json!(it)));
-    let fitting = entries.take_while(|(name, it)| {
-        size += name.len() + it.to_string().len();
-        size <= MAX_BYTES
-    });
-    Value::Object(fitting.collect_map())
-}
-
-/// Why a version must not be applied, if [`bounded_record`] would leave out workloads and so lose their restarts.
-#[must_use]
-pub fn overflow_message<T: Serialize>(workloads: &BTreeMap<String, T>) -> Option<String> {
-    let (all, room) = (
-        workloads.len(),
-        bounded_record(workloads).as_object()?.len(),
-    );
-    (room < all).then(|| {
-        format!(
-            "an annotation has room for the restarts of only {room} of {all} workloads; split the placement, or set \
-             {RESTART_ON_CONFIG_CHANGE} to false"
-        )
-    })
 }
 
 #[cfg(test)]

@@ -42,9 +42,6 @@ pub struct ApplyTerms {
     /// A takeover may change or remove the values of an existing object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_overwrite: bool,
-    /// A workload restarts when a ConfigMap or Secret that it uses changes.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub restarts_on_config_change: bool,
     /// The objects that belong to the app, and that the version lacks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<ManifestId>,
@@ -162,9 +159,6 @@ pub struct Findings {
     /// Those of [`ApplyTerms::related`] that the cluster lacks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
-    /// The workloads whose Pods keep an old value of a ConfigMap or Secret.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub old_values: Vec<ManifestId>,
     /// The available workloads that keep Pods of an earlier version.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub outdated_pods: Vec<OutdatedPods>,
@@ -195,14 +189,12 @@ impl Findings {
             replicas: _,
             hooks: _,
             missing: _,
-            old_values,
             outdated_pods,
             tracked,
             kept_crds,
             without_status,
             found: _,
         } = self;
-        old_values.retain(&is_placed);
         outdated_pods.retain(|it| is_placed(&it.id));
         tracked.retain(&is_placed);
         kept_crds.retain(|it| is_placed(&it.id));

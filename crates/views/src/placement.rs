@@ -228,7 +228,6 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
                 Some(&*condition.message)
             }
             condition_types::RESOURCES_MISSING
-            | condition_types::RESTART_REQUIRED
             | condition_types::PODS_OUTDATED
             | condition_types::CRDS_KEPT => Some(&*condition.message),
             _ => None,

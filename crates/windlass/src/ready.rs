@@ -295,7 +295,6 @@ pub(crate) fn warn(key: &ObjectKey, message: &str) {
 fn warn_about_what_clusters_lack(placement: &Placement) {
     let types = [
         condition_types::RESOURCES_MISSING,
-        condition_types::RESTART_REQUIRED,
         condition_types::PODS_OUTDATED,
         condition_types::TRACKED_ON_CLUSTER,
         condition_types::CRDS_KEPT,

@@ -1,4 +1,4 @@
-//! Workloads whose ConfigMaps and Secrets change, with and without `restart-on-config-change`.
+//! Workloads whose ConfigMaps and Secrets change.
 
 use windlass_tests::agents::Behaviour;
 use windlass_tests::place::{App, NAMESPACE, config_map, has_all, workload};
@@ -9,8 +9,9 @@ use crate::deletions::agent::{Fixture, set_up_as};
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const SETTING: &str = "windlass.dev/restart-on-config-change";
 const ON: &str = r#"--set 'metadata.annotations["windlass.dev/restart-on-config-change"]=true'"#;
+const OFF: &str = r#"--set 'metadata.annotations["windlass.dev/restart-on-config-change"]=false'"#;
 const ENV: &str = "envFrom: [{configMapRef: {name: settings}}],";
-const NOTICE: &str = "keep an old value";
+const ONCE: &str = "restart once";
 
 pub(crate) fn tests() -> Vec<Group> {
     let engine = scenarios! { || fleets::in_virtual_time::joined("config-changes", &MEMBERS);
@@ -19,8 +20,11 @@ pub(crate) fn tests() -> Vec<Group> {
         an_override_restarts_only_its_cluster,
         a_restart_waits_for_a_rejected_config_map,
         an_optional_object_restarts_even_a_broken_workload_when_it_comes_and_goes,
-        commands_name_old_values_until_a_revert_or_a_new_template,
-        the_notice_ends_when_the_last_old_pod_is_replaced,
+        a_return_to_an_earlier_image_does_not_bring_back_its_value,
+        the_app_the_workload_or_the_object_turns_restarts_off,
+        a_running_workload_gets_its_checksum_with_the_next_version,
+        a_takeover_restarts_a_workload_once_and_is_not_refused_for_that,
+        ignored_annotations_stop_no_restart,
     };
     vec![engine.build()]
 }
@@ -66,18 +70,16 @@ fn a_new_value_bakes_on_one_cluster_and_a_rollback_undoes_it(fleet: &Fleet) {
     place(
         app,
         "bad",
-        &format!("{ON} --no-wait --set spec.strategy.rollingUpdate.unavailablePeriodSeconds=60"),
+        "--no-wait --set spec.strategy.rollingUpdate.unavailablePeriodSeconds=60",
     );
     app.says("Baking");
     assert_eq!(values(app), ["bad", "good"]);
     assert_eq!(changed(app, "deploy", &good), [true, false]);
-    let bad = templates(app, "deploy");
     app.run("windlass rollback $NS").unwrap();
     eventually("the first cluster restarts again", || {
-        changed(app, "deploy", &bad) == [true, false]
+        templates(app, "deploy") == good
     });
     assert_eq!(values(app), ["good", "good"]);
-    assert!(!app.status().contains(NOTICE));
 }
 
 fn only_a_used_value_restarts_a_workload_and_that_is_no_drift(fleet: &Fleet) {
@@ -100,25 +102,13 @@ fn only_a_used_value_restarts_a_workload_and_that_is_no_drift(fleet: &Fleet) {
         "--set 'spec.strategy.applyStrategy={type: ServerSideApply, whenToApply: IfNotDrifted}'",
     );
     let first = templates(app, "sts");
-    send("a: one, b: two", &set, ON);
+    send("a: one, b: two", &set, "");
     assert_eq!(templates(app, "sts"), first);
     send("a: two, b: two", &set, "");
     assert_eq!(changed(app, "sts", &first), [true, true]);
 
-    let newer = templates(app, "sts").map(|it| it.replace("app:1", "app:2"));
-    let set = set.replace("app:1", "app:2");
-    send("a: three", &set, "");
-    assert_eq!(
-        templates(app, "sts"),
-        newer,
-        "a new image is restart enough"
-    );
-    let set = set.replace("selector:", "replicas: 2, selector:");
-    send("a: four", &set, &ON.replace("true", "false"));
-    assert_eq!(templates(app, "sts"), newer);
-    assert!(!app.status().contains(NOTICE), "mounted files are updated");
     send(
-        "a: four",
+        "a: two, b: two",
         &set,
         "--set spec.strategy.applyStrategy.type=ReportDiff",
     );
@@ -134,7 +124,6 @@ fn an_override_restarts_only_its_cluster(fleet: &Fleet) {
     app.select(&[&config_map("settings", "one"), &user("DaemonSet", ENV, "")]);
     app.wait();
     let first = templates(app, "ds");
-    fleet.kubectl("hub", &format!("annotate crp overridden {SETTING}=true"));
     fleet.kubectl("hub", "label cluster member-2 special=true");
     let change = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride, metadata: {name: o, namespace: $NS},
         spec: {resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: settings}], policy: {overrideRules: [{
@@ -149,7 +138,7 @@ fn a_restart_waits_for_a_rejected_config_map(fleet: &Fleet) {
     let app = App::new(fleet, "rejected");
     let web = user("Deployment", ENV, "");
     let fixed = |value| config_map("settings", value).replace(" data:", " immutable: true, data:");
-    app.place(&[&fixed("one"), &web], ON);
+    app.place(&[&fixed("one"), &web], "");
     let first = templates(app, "deploy");
     app.place(&[&fixed("two"), &web], "--no-wait");
     app.says("immutable");
@@ -172,7 +161,7 @@ fn an_optional_object_restarts_even_a_broken_workload_when_it_comes_and_goes(fle
         "",
     );
     let settings = config_map("settings", "one");
-    app.place(&[&web], ON);
+    app.place(&[&web], "");
     for objects in [&[&*web, &*settings][..], &[&*web]] {
         let before = templates(app, "deploy");
         app.place(objects, "--prune");
@@ -190,79 +179,106 @@ fn an_optional_object_restarts_even_a_broken_workload_when_it_comes_and_goes(fle
     fleet.kubectl("hub", "delete crp optional");
 }
 
-fn commands_name_old_values_until_a_revert_or_a_new_template(fleet: &Fleet) {
-    let app = App::new(fleet, "named");
-    let words = [
-        NOTICE,
-        "Deployment named/web (on member-1, member-2)",
-        SETTING,
-    ];
-    assert!(!place(app, "good", "").contains(NOTICE));
+fn a_return_to_an_earlier_image_does_not_bring_back_its_value(fleet: &Fleet) {
+    let app = App::new(fleet, "returned");
+    place(app, "soup", "");
     let first = templates(app, "deploy");
-    assert!(!place(app, "bad", &format!("--dry-run {ON}")).contains(NOTICE));
-    has_all(&place(app, "bad", "--dry-run"), &words);
-    has_all(&place(app, "bad", ""), &words);
-    for command in ["windlass status $NS", "windlass plan $NS"] {
-        has_all(&app.run(command).unwrap(), &words);
-    }
-    has_all(
-        &place(app, "good", "--dry-run"),
-        &["unless this change restores"],
-    );
-    assert!(!place(app, "good", "").contains(NOTICE));
-    place(app, "bad", "");
-    has_all(&place(app, "bad", ON), &words);
-    assert_eq!(templates(app, "deploy"), first);
-    let restart = r#"patch deploy web --type=merge -p {"spec":{"template":{"metadata":{"annotations":{"restartedAt":"now"}}}}}"#;
-    app.kubectl(MEMBERS[0], restart);
-    app.says("Deployment named/web (on member-2)");
+    let broken = user("Deployment", ENV, "").replace("app:1", "crash-after-1:1");
+    app.place(&[&config_map("settings", "soup"), &broken], "--no-wait");
+    app.says("CrashLoop");
+    place(app, "salad", "");
+    assert_eq!(changed(app, "deploy", &first), [true, true]);
 }
 
-fn the_notice_ends_when_the_last_old_pod_is_replaced(fleet: &mut Fleet) {
-    // Simulated workloads have no Pods, and their status doesn't follow these.
-    let start = |app: App<'_>, pod: &str, year: u32| {
-        let uid = app.on(MEMBERS[0], "sts web", "{.metadata.uid}");
-        let manifest = format!(
-            "{{apiVersion: v1, kind: Pod, metadata: {{name: {pod}, namespace: $NS, labels: {{app: web}}, ownerReferences:
-              [{{apiVersion: apps/v1, kind: StatefulSet, name: web, controller: true, uid: {uid}}}]}}, spec: {{containers: [{{name: c, image: i}}]}}}}"
-        );
-        app.fleet.apply(MEMBERS[0], &app.text(&[&manifest]));
-        let state =
-            serde_json::json!({"running": {"startedAt": format!("{year}-01-01T00:00:00Z")}});
-        let status =
-            serde_json::json!({"status": {"containerStatuses": [{"name": "c", "state": state}]}});
-        app.kubectl(
-            MEMBERS[0],
-            &format!("patch pod {pod} --subresource=status --type=merge -p {status}"),
-        );
-        app.kubectl(
-            MEMBERS[0],
-            &format!("annotate sts web {pod}-{year}=started"),
-        );
+fn the_app_the_workload_or_the_object_turns_restarts_off(fleet: &Fleet) {
+    let off = |object: String, is_off: bool| match is_off {
+        true => object.replacen(
+            "metadata: {",
+            &format!("metadata: {{annotations: {{{SETTING}: 'false'}}, "),
+            1,
+        ),
+        false => object,
     };
-    let (app, web) = (App::new(fleet, "pods"), user("StatefulSet", ENV, ""));
-    app.place(
-        &[&config_map("settings", "one"), &web],
-        "--cluster-names member-1",
+    for name in ["off-app", "off-workload", "off-object"] {
+        let app = App::new(fleet, name);
+        place(app, "one", "");
+        let first = templates(app, "deploy");
+        let settings = off(config_map("settings", "two"), name == "off-object");
+        let web = off(user("Deployment", ENV, ""), name == "off-workload");
+        app.place(&[&settings, &web], if name == "off-app" { OFF } else { "" });
+        assert_eq!(values(app), ["two", "two"]);
+        assert_eq!(templates(app, "deploy"), first, "{name}");
+        place(app, "three", ON);
+        assert_eq!(changed(app, "deploy", &first), [true, true], "{name}");
+    }
+}
+
+/// An earlier release has left such a binding, and such a Pod template.
+fn a_running_workload_gets_its_checksum_with_the_next_version(fleet: &mut Fleet) {
+    let app = App::new(fleet, "later");
+    place(app, "one", OFF);
+    let mark =
+        r#"{"spec":{"template":{"metadata":{"annotations":{"windlass.dev/config-restart":"a"}}}}}"#;
+    app.kubectl(
+        MEMBERS[0],
+        &format!("patch deploy web --field-manager=work-api-agent --type=merge -p {mark}"),
     );
-    start(app, "a", 2001);
-    start(app, "b", 2002);
-    app.place(&[&config_map("settings", "two"), &web], "");
-    start(app, "a", 2003);
+    let first = templates(app, "deploy");
+    fleet.kubectl("hub", &format!("annotate crp later {SETTING}-"));
     fleet.kill_hub();
     fleet.start_hub();
-    let app = App::new(fleet, "pods");
-    app.place(
-        &[
-            &config_map("settings", "two"),
-            &config_map("other", "one"),
-            &web,
-        ],
-        "",
+    let app = App::new(fleet, "later");
+    assert!(!place(app, "one", &format!("{ON} --dry-run")).contains(ONCE));
+    place(app, "one", ON);
+    assert_eq!(templates(app, "deploy"), first);
+
+    let (settings, web) = (config_map("settings", "one"), user("Deployment", ENV, ""));
+    let next = [NAMESPACE, &settings, &web, &config_map("unused", "one")];
+    has_all(
+        &app.try_place(&next, "--dry-run").unwrap(),
+        &["Deployment later/web", ONCE, "member-1, member-2"],
     );
-    has_all(&app.status(), &[NOTICE]);
-    start(app, "b", 2003);
-    eventually("the notice ends", || !app.status().contains(NOTICE));
+    app.try_place(&next, "").unwrap();
+    assert_eq!(changed(app, "deploy", &first), [true, true]);
+    assert!(!place(app, "two", "--dry-run --prune").contains(ONCE));
+}
+
+fn a_takeover_restarts_a_workload_once_and_is_not_refused_for_that(fleet: &Fleet) {
+    for (name, flags) in [
+        ("taken", ""),
+        (
+            "equal",
+            "--set spec.strategy.applyStrategy.whenToTakeOver=IfNoDiff",
+        ),
+    ] {
+        let app = App::new(fleet, name);
+        let (settings, web) = (config_map("settings", "one"), user("Deployment", ENV, ""));
+        for member in MEMBERS {
+            fleet.apply(member, &app.text(&[NAMESPACE, &settings, &web]));
+        }
+        let first = templates(app, "deploy");
+        has_all(
+            &place(app, "one", &format!("{flags} --dry-run")),
+            &["config-checksum; restarts Pods"],
+        );
+        place(app, "one", flags);
+        assert_eq!(changed(app, "deploy", &first), [true, true]);
+        app.run("windlass diff $NS").unwrap();
+    }
+}
+
+fn ignored_annotations_stop_no_restart(fleet: &Fleet) {
+    let app = App::new(fleet, "ignoring");
+    let rule =
+        "{group: apps, kind: Deployment, jsonPointers: [/spec/template/metadata/annotations]}";
+    place(
+        app,
+        "one",
+        &format!("--set 'spec.strategy.ignoreDifferences=[{rule}]'"),
+    );
+    let first = templates(app, "deploy");
+    place(app, "two", "");
+    assert_eq!(changed(app, "deploy", &first), [true, true]);
 }
 
 fn kubefleets_agent_restarts_only_after_it_has_applied_the_value(
@@ -279,20 +295,8 @@ fn kubefleets_agent_restarts_only_after_it_has_applied_the_value(
     };
     place(app, "one", "");
     let first = template();
-    // As an earlier release has written it.
-    for name in fleet
-        .get("hub", works, "{.items[*].metadata.name}")
-        .split(' ')
-    {
-        fleet.kubectl(
-            "hub",
-            &format!("annotate {works} {name} windlass.dev/used-config-"),
-        );
-    }
-    has_all(&place(app, "two", ""), &[NOTICE, "Deployment pulled/web"]);
-    assert!(!place(app, "one", "").contains(NOTICE));
     agents.behave("agent-1", Behaviour::Silent);
-    place(app, "two", &format!("{ON} --no-wait"));
+    place(app, "two", "--no-wait");
     app.says("not reported by the agent");
     assert_eq!(template(), first);
     assert_ne!(condition(fleet, "pulled", "Available", "status"), "True");
@@ -301,8 +305,7 @@ fn kubefleets_agent_restarts_only_after_it_has_applied_the_value(
     let second = template();
     assert_ne!(second, first);
     place(app, "one", "");
-    let third = template();
-    assert_ne!(third, second);
-    place(app, "three", &ON.replace("true", "false"));
-    assert_eq!(template(), third);
+    assert_eq!(template(), first);
+    place(app, "three", OFF);
+    assert_eq!(template(), first);
 }

@@ -78,9 +78,6 @@ entries! {
             /// True while a cluster [lacks objects that belong to the app](selection.md#what-an-app-lacks). It doesn't
             /// affect `Ready`. Absent otherwise.
             RESOURCES_MISSING = "ResourcesMissing", Condition;
-            /// True while Pods [keep an old value](config-changes.md#without-the-setting) of a ConfigMap or Secret. It
-            /// doesn't affect `Ready`. Absent otherwise.
-            RESTART_REQUIRED = "RestartRequired", Condition;
             /// True while an available workload [keeps Pods of an earlier version](versions.md#what-each-cluster-runs).
             /// It doesn't affect `Ready`. Absent otherwise.
             PODS_OUTDATED = "PodsOutdated", Condition;
@@ -192,7 +189,7 @@ entries! {
             RUNS_HOOKS = "RunsHooks", Condition;
             /// Our agent reads [packs](agent.md#large-apps).
             READS_PACKS = "ReadsPacks", Condition;
-            /// Our agent restarts workloads for [changed ConfigMaps and Secrets](config-changes.md).
+            /// Our agent applies a [changed ConfigMap or Secret](config-changes.md) before it restarts a workload.
             RESTARTS_WORKLOADS = "RestartsWorkloads", Condition;
         }
         on "a ClusterProfile" by "the hub" {

@@ -83,8 +83,6 @@ entries! {
             DEPENDS_ON = "windlass.dev/depends-on", Annotation(List);
             /// `true`: removals run no [`pre-delete` hooks](hooks.md#before-a-deletion).
             SKIP_DELETE_HOOKS = "windlass.dev/skip-delete-hooks", Annotation(Boolean);
-            /// `true`: a workload [restarts](config-changes.md) when a placed ConfigMap or Secret that it uses changes.
-            RESTART_ON_CONFIG_CHANGE = "windlass.dev/restart-on-config-change", Annotation(Boolean);
         }
         on "a placement" by "`rebalance`" {
             /// The moves that [`windlass rebalance`](failover.md#rebalance) has requested. The hub removes it when they
@@ -133,6 +131,10 @@ entries! {
             /// `true`: an object without data is [recreated when an immutable field
             /// changes](drift.md#immutable-fields).
             ALLOW_RECREATE = "windlass.dev/allow-recreate", Annotation(Boolean);
+        }
+        on "a placement, an Addon, or a placed workload, ConfigMap or Secret" by "you" {
+            /// `false`: a changed ConfigMap or Secret [restarts no Pod](config-changes.md#turn-it-off).
+            RESTART_ON_CONFIG_CHANGE = "windlass.dev/restart-on-config-change", Annotation(Boolean);
         }
         on "a placed DaemonSet or Service" by "you" {
             /// `true`: it is available even if [a version takes all its
@@ -381,6 +383,8 @@ entries! {
             BAKE = "windlass.dev/bake", Annotation(Text);
             /// `true`: a rollback has given it its version, so its cluster runs [rollback hooks](hooks.md#events).
             ROLLED_BACK = "windlass.dev/rolled-back", Annotation(Boolean);
+            /// `true`: the workloads of its version have [checksums](config-changes.md).
+            CONFIG_CHECKSUMS = "windlass.dev/config-checksums", Annotation(Boolean);
             /// Its version must not change [a copy that already runs](restores.md#copies-without-a-record). `Install`: the
             /// hub takes the cluster for empty. `Recover`: it expects that very version there.
             PROVISIONAL = "windlass.dev/provisional", Annotation(Enum);
@@ -470,9 +474,6 @@ entries! {
             NAMESPACES = "windlass.dev/namespaces", Annotation(List);
             /// The namespaces that its objects are in, separated by commas.
             IN_NAMESPACES = "windlass.dev/in-namespaces", Annotation(List);
-            /// With KubeFleet's agent: digests of [the values that each workload uses](config-changes.md), and its
-            /// last restart. Among a placement's Works, the highest `serial` counts.
-            USED_CONFIG = "windlass.dev/used-config", Annotation(Json);
             /// On a placement's first Work: what our agent must do.
             ORDER = "windlass.dev/order", Annotation(Json);
             /// On a placement's first Work: which placements want the objects that our agent has asked about.
@@ -509,9 +510,9 @@ entries! {
             /// added](drift.md#keys-that-a-controller-adds-to-an-atomic-map) to atomic maps.
             KEPT_KEYS = "windlass.dev/kept-keys", Annotation(List);
         }
-        on "a Pod template" by "the hub or our agent" {
-            /// Gets a new value for each [restart](config-changes.md). It is not derived from any ConfigMap or Secret.
-            CONFIG_RESTART = "windlass.dev/config-restart", Annotation(Text);
+        on "a Pod template" by "the hub" {
+            /// Digest of the values that the workload uses of [placed ConfigMaps and Secrets](config-changes.md).
+            CONFIG_CHECKSUM = "windlass.dev/config-checksum", Annotation(Digest);
         }
         on "a DaemonSet" by "the hub or our agent" {
             /// Its number of Pods before a version chose its nodes differently. Removed once that choice finds a node.
@@ -530,8 +531,6 @@ entries! {
             /// The placement that has [left](deletion.md#what-stays) the listed objects. Such
             /// an AppliedWork owns none of them.
             LEFT_BY = "windlass.dev/left-by", Annotation(Text);
-            /// The workloads whose Pods are older than [a value that they use](config-changes.md).
-            CONFIG_CHANGES = "windlass.dev/config-changes", Annotation(Json);
             /// The [fights](drift.md#fights) that have not ended.
             FIGHTS = "windlass.dev/fights", Annotation(Json);
             /// The hub must release its objects first.

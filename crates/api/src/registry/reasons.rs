@@ -70,10 +70,6 @@ entries! {
             /// The placement doesn't select the missing objects.
             NOT_SELECTED = "NotSelected", Reason;
         }
-        on "`RestartRequired`" by "the hub" {
-            /// A ConfigMap or Secret has changed since the Pods started.
-            CONFIG_CHANGED = "ConfigChanged", Reason;
-        }
         on "`PodsOutdated`" by "the hub" {
             /// A StatefulSet or DaemonSet has the strategy `OnDelete`, or a partition.
             UPDATE_STRATEGY_KEEPS_PODS = "UpdateStrategyKeepsPods", Reason;

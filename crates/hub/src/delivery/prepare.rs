@@ -16,11 +16,11 @@ use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
 use windlass_plan::planner::protection::is_protected;
-use windlass_plan::record::{ROLLED_BACK, snapshot_hash_of};
+use windlass_plan::record::{CONFIG_CHECKSUMS, ROLLED_BACK, snapshot_hash_of};
 use windlass_plan::related::recorded_related_objects;
 use windlass_plan::removal::allows_recreation;
 use windlass_plan::render::Refusal;
-use windlass_plan::restarts::restarts_on_config_change;
+use windlass_render::config::with_checksums;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::Manifest;
 use windlass_render::sync::ApplyTerms;
@@ -143,6 +143,7 @@ impl Delivery {
         let effect = permission::granted(binding).unwrap_or(overridden.effect);
         let digest = desired_digest(binding, &content.hash, effect);
         let manifests = match overridden.manifests {
+            Ok(manifests) if CONFIG_CHECKSUMS.get(binding).is_some() => with_checksums(manifests),
             Ok(manifests) => manifests,
             Err(refusal) => {
                 let about = About::Refused(digest, &content);
@@ -202,7 +203,6 @@ impl Delivery {
             direction: Some(direction),
             allows_recreation: allows_recreation(placement),
             allows_overwrite: allows_overwrite(placement.spec.strategy.as_ref()),
-            restarts_on_config_change: restarts_on_config_change(placement),
             related: master
                 .map(|it| recorded_related_objects(&it))
                 .unwrap_or_default(),

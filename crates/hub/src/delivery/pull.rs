@@ -16,7 +16,6 @@ use windlass_plan::binding_status::first_status::{AwaitedStatus, defines_status}
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
 use windlass_plan::works::plan::{DesiredWorks, Group};
-use windlass_plan::works::restarts::UsedConfig;
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back, shares};
 use windlass_render::data::DataReport;
@@ -65,8 +64,7 @@ impl Delivery {
         desired.strategy = strategy_for_kubefleet(sending);
         desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
-        let used = UsedConfig::of(&self.world.pull.works_of(cluster, &content.placement));
-        used.iter().for_each(|it| it.mark(&mut desired));
+        let restarts = Box::pin(self.pull.stage_restarts(cluster, &mut desired)).await?;
         if let Some(copy) = self.find_copy_in_works(sending, &desired).await? {
             return self.report_found_copy(binding, &copy).await;
         }
@@ -75,20 +73,15 @@ impl Delivery {
         }
         let key = ObjectKey::of(&**binding);
         let wants = self.wants_for_version(sending);
-        let (mut desired, verdicts) = self
+        let (desired, verdicts) = self
             .add_undeletable_objects(cluster, desired, &wants)
             .await?;
         let services = Box::pin(self.check_services(sending, &desired)).await?;
         let binding = &*services.binding;
-        let used = self
+        let delivered = self
             .pull
-            .advance_restarts(cluster, placement, used, &mut desired)
-            .await?;
-        let used = match used {
-            Ok(used) => used,
-            Err(why) => return self.report_withheld_version(sending, why).await,
-        };
-        let delivered = self.pull.write_works(&key, cluster, &desired, &used).await;
+            .write_works(&key, cluster, &desired, &restarts)
+            .await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
             report_deletions(&wants, &verdicts.permits);
         }
@@ -130,7 +123,6 @@ impl Delivery {
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
                     report.set_sent(self.record_images(sending));
-                    report.set_restart_required(&used.workloads_with_old_values(manifests));
                     pending =
                         report.await_status(awaited.map(AwaitedStatus::Unreported), placement);
                     sending.rules.add_pull_condition(report, manifests);

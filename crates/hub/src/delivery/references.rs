@@ -27,7 +27,6 @@ use windlass_plan::planner::protection::level;
 use windlass_plan::removal::{
     causes, deleted_placement, deletes_data, is_data_deletion_requested, skips_delete_hooks,
 };
-use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -94,11 +93,6 @@ impl Delivery {
 }
 
 impl HubWants {
-    pub(super) fn restarts_on_config_change(&self) -> bool {
-        self.own_placement()
-            .is_some_and(|it| restarts_on_config_change(&it))
-    }
-
     pub(super) fn skips_delete_hooks(&self) -> bool {
         self.own_placement()
             .is_some_and(|it| skips_delete_hooks(&it))

@@ -136,7 +136,6 @@ impl Delivery {
             replicas,
             hooks,
             missing,
-            old_values,
             outdated_pods,
             tracked,
             kept_crds,
@@ -155,7 +154,6 @@ impl Delivery {
         hooks.iter().for_each(|it| status.set_hook_status(it));
         status.set_resources_missing(missing);
         status.set_serving(replicas);
-        status.set_restart_required(old_values);
         status.set_outdated_pods(outdated_pods);
         status.set_sent(self.record_images(sending));
         status.set_tracked(tracked);

@@ -100,8 +100,7 @@ impl Delivery {
                 rollout,
                 may_go_first: rollout == Rollout::Applied
                     && (retain::may_block_desired_workload(manifest, desired)
-                        || wants.restarts_on_config_change()
-                            && desired.iter().any(|it| is_optional_for(it, id))),
+                        || desired.iter().any(|it| is_optional_for(it, id))),
                 has_dependents: is_container(id) && !verdicts.holds.is_empty(),
                 serves_left,
             });

@@ -45,6 +45,7 @@ use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::planner::DesiredPlacement;
+use windlass_plan::planner::checksums::ChecksumForecast;
 use windlass_plan::planner::forecast::Forecast;
 use windlass_plan::planner::observed_state::{HeldEdit, ObservedState};
 use windlass_plan::planner::policy::verdict;
@@ -54,6 +55,7 @@ use windlass_plan::render::Refusal;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::config::with_checksums;
 use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::{Obstacle, Schedule};
 use windlass_status::freshness::lag;
@@ -346,8 +348,15 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
         .map(|binding| (&binding.spec.target_cluster, binding))
         .collect_map();
     let records = division::current_replica_counts(&observed.bindings);
+    let bindings: BTreeMap<_, _> = selected(&observed.bindings)
+        .map(|binding| (&binding.spec.target_cluster, &**binding))
+        .collect_map();
+    let checksums = ChecksumForecast::new(observed, &goal.latest);
     let all = variants::render_per_cluster(live, &goal.schedule, &content, &records).map(
-        |(cluster, manifests)| {
+        |(cluster, mut manifests)| {
+            if checksums.has_checksums(bindings.get(cluster).copied()) {
+                manifests = manifests.map(with_checksums);
+            }
             let status = current
                 .get(cluster)
                 .and_then(|binding| binding.status.clone());

@@ -16,7 +16,7 @@ use windlass_plan::works::meta::{WorkMeta, is_current};
 use windlass_plan::works::packs::objects_of;
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
-use windlass_plan::works::restarts::{UsedConfig, keep_record};
+use windlass_plan::works::restarts::{PendingRestarts, SentWorks, needs_staging, stage_checksums};
 use windlass_plan::works::retain::Carried;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
@@ -28,8 +28,8 @@ use crate::caches::works::PullCaches;
 
 /// Minimum time that an agent gets before the placement reports that the hub waits for it.
 const ANSWER: Duration = Duration::from_secs(5);
-/// The delay of a restart that has become due during a delivery.
-const BEFORE_RESTART: Duration = Duration::from_millis(100);
+/// When to look again whether a restart is due. The agent's report usually triggers that earlier.
+const BEFORE_RESTART: Duration = Duration::from_secs(1);
 /// Maximum time that an agent gets before the placement reports the wait. The hub waits longer while answers are slow,
 /// because more writes would not help a busy API server.
 const LATE_ANSWER: Duration = Duration::from_secs(20);
@@ -86,6 +86,24 @@ impl Pull {
         }
     }
 
+    /// Keeps new checksums out of the desired Works until the agent has applied their values.
+    pub(crate) async fn stage_restarts(
+        &self,
+        cluster: &str,
+        desired: &mut DesiredWorks,
+    ) -> Result<PendingRestarts, ApiError> {
+        let works = self.caches.works_of(cluster, &desired.placement);
+        let is_written = |plan: Plan| plan.is_written() && plan.delete.is_empty();
+        if !needs_staging(desired, &works) || is_written(self.plan(cluster, desired)) {
+            return Ok(PendingRestarts::default());
+        }
+        let is_deleting = works
+            .iter()
+            .any(|it| it.metadata.deletion_timestamp.is_some());
+        let sent = SentWorks::of(self.read_works(&works).await?, is_deleting);
+        Ok(stage_checksums(desired, &sent))
+    }
+
     /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
     /// The caller must have kept in `desired` each object of the existing Works that has no permit for its deletion.
     pub(crate) async fn write_works(
@@ -93,7 +111,7 @@ impl Pull {
         key: &ObjectKey,
         cluster: &str,
         desired: &DesiredWorks,
-        used: &UsedConfig,
+        restarts: &PendingRestarts,
     ) -> Result<Delivered, ApiError> {
         if self.caches.agent(cluster).is_none() {
             return Ok(Delivered::NotPrepared);
@@ -103,17 +121,13 @@ impl Pull {
             return Ok(Delivered::Kept(kept));
         }
         if !plan.is_empty() {
-            keep_record(
-                &mut plan,
-                &self.caches.works_of(cluster, &desired.placement),
-            );
-            self.execute_plan(desired, &plan, used).await?;
+            self.execute_plan(desired, &plan).await?;
             self.expect_report(key);
         }
         // Reads the cache again, because the agent may have been faster than the answers to the hub's writes.
         let reading = self.read_work_statuses(desired, &plan);
         // Such a report is about the earlier Pods, so it must not let the rollout go on.
-        if !is_report_diff(desired) && used.is_restart_due(&reading) {
+        if restarts.follow(desired) && reading.is_applied() {
             return Ok(Delivered::Waits(BEFORE_RESTART));
         }
         if reading.is_complete {
@@ -184,20 +198,8 @@ impl Pull {
     }
 
     /// Carries out a plan. It writes the desired Works before it deletes others.
-    async fn execute_plan(
-        &self,
-        desired: &DesiredWorks,
-        plan: &Plan,
-        used: &UsedConfig,
-    ) -> Result<(), ApiError> {
-        let work = |item: &Item| {
-            let mut work = build(desired, item);
-            let record = used
-                .annotation()
-                .map(|it| (keys::USED_CONFIG.to_owned(), it));
-            work.annotations_mut().extend(record);
-            work
-        };
+    async fn execute_plan(&self, desired: &DesiredWorks, plan: &Plan) -> Result<(), ApiError> {
+        let work = |item: &Item| build(desired, item);
         for item in &plan.items {
             match item.act {
                 Act::Keep | Act::Wait => {}

@@ -11,5 +11,4 @@ pub(crate) mod desired_state;
 pub(crate) mod end;
 pub(crate) mod left;
 pub(crate) mod packs;
-mod restarts;
 mod withheld;

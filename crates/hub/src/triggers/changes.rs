@@ -15,7 +15,6 @@ use windlass_plan::planner::protection::level;
 use windlass_plan::removal::has_disposable_data;
 use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
-use windlass_plan::restarts::restarts_on_config_change;
 use windlass_status::defaults::allows_overwrite;
 use windlass_status::freshness::is_unreported;
 use windlass_status::ready::pending_status;
@@ -49,7 +48,6 @@ pub(super) fn affected_bindings(
         || allows_recreation(old) != allows_recreation(new)
         || allows_overwrite(old.spec.strategy.as_ref())
             != allows_overwrite(new.spec.strategy.as_ref())
-        || restarts_on_config_change(old) != restarts_on_config_change(new)
         || skips_delete_hooks(old) != skips_delete_hooks(new)
         || has_disposable_data(old) != has_disposable_data(new)
         || report_back::mode_of(old) != report_back::mode_of(new)

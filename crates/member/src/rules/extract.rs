@@ -14,8 +14,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_render::config::restart_mark;
-use windlass_render::fields::unannotate;
+use windlass_render::config;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::marks::{
@@ -36,9 +35,7 @@ pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
     let mut whole = as_json(live);
     restore_failure_policies(&mut whole);
     let mut manifest = extract_owned_fields(&ours, &theirs, &whole);
-    if restart_mark(&manifest).is_some() {
-        unannotate(&mut manifest["spec"]["template"], keys::CONFIG_RESTART);
-    }
+    config::remove_marks(&mut manifest);
     let map = manifest.as_object_mut()?;
     map.remove("status");
     for field in ["apiVersion", "kind"] {

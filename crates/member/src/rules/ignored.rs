@@ -14,7 +14,7 @@ use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::{autoscaler_target, covers, divided_field};
-use windlass_render::{ObjectId, ignore_rules};
+use windlass_render::{ObjectId, config, ignore_rules};
 use windlass_status::digest::Digest;
 
 use crate::rules::field_path::{self, FieldSelection};
@@ -22,7 +22,6 @@ use crate::rules::filled::omit_cluster_filled_fields;
 use crate::rules::kept_keys;
 use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
-use crate::rules::restarts::keep_restart_mark;
 use crate::rules::schema::Schema;
 
 /// The field that an autoscaler changes.
@@ -126,7 +125,7 @@ impl IgnoredFields {
         extent: FieldSelection,
     ) -> Cow<'a, Manifest> {
         let mut changed = omit_cluster_filled_fields(manifest, Some(live), extent);
-        keep_restart_mark(&mut changed, live);
+        config::keep_marks(&mut changed, &live.data);
         if extent == FieldSelection::InManifest {
             let kept = kept_keys::pointers_to_keep(manifest, live, self.has_rules());
             kept_keys::copy_into_manifest(&kept, &mut changed, live);
@@ -171,6 +170,10 @@ impl IgnoredFields {
         let schema = Schema::of(&manifest.id);
         for path in paths {
             field_path::copy_live_value(schema, "", &path, &mut changed.object, &values);
+        }
+        // A rule for the annotations of a Pod template must not stop its restarts.
+        if let Some(checksum) = config::checksum_in(&manifest.object) {
+            config::set_checksum(&mut changed.object, Some(checksum));
         }
         Cow::Owned(changed)
     }

@@ -26,7 +26,6 @@ pub(crate) mod pods;
 pub(crate) mod reclaim;
 pub(crate) mod released;
 pub(crate) mod removal_delay;
-pub(crate) mod restarts;
 pub mod schema;
 pub(crate) mod stamps;
 pub mod subset;

@@ -24,6 +24,7 @@ use crate::sync::item::{COMPARE_INTERVAL, ItemAction, SyncItem};
 use crate::sync::new_namespaces::{SyncInterruption, UNUSED_VERSION, retract_namespace_assumption};
 use crate::sync::overwrite::overwrite;
 use crate::sync::recreate::{ApplyFailure, RejectedUpdate};
+use crate::sync::restarts::hold_restarts;
 use crate::sync::update::{PendingUpdate, malformed_metadata_error};
 use crate::watch::placed::trim_crd;
 use crate::watch::watchers::Watchers;
@@ -43,7 +44,7 @@ pub(crate) struct WaveApplier<'a> {
 }
 
 impl WaveApplier<'_> {
-    /// Applies the objects that need it. If one fails, the others are still applied.
+    /// Applies the objects that need it. If one fails, the others are still applied, unless they use its values.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials, or did not create a Namespace that was presumed to be new.
@@ -57,6 +58,7 @@ impl WaveApplier<'_> {
         waves.sort_unstable();
         waves.dedup();
         for number in waves {
+            hold_restarts(items, |item| wave(item.id()) == number);
             let batch: Vec<&mut SyncItem<'_>> = items
                 .iter_mut()
                 .filter(|item| is_due(item) && wave(item.id()) == number)

@@ -24,7 +24,6 @@ use crate::removal::release::ensure_work;
 use crate::removal::remover::{RemovalProgress, Remover, failure_report};
 use crate::removal::wants::Wants;
 use crate::rules::released::Lineage;
-use crate::rules::restarts::recorded_changes;
 use crate::sync::apply::WaveApplier;
 use crate::sync::autoscalers::watch_autoscalers;
 use crate::sync::data::{find_data_holdings, is_taken_back};
@@ -53,7 +52,7 @@ use crate::sync::related::UnplacedObject;
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
 use crate::sync::resolve::resolve_scopes;
-use crate::sync::restarts::{Restarter, workloads_with_old_values};
+use crate::sync::restarts::{await_restarts, count_dropped_config};
 use crate::sync::services::ServiceChecker;
 use crate::sync::share::SharedNamespaceUpdater;
 use crate::sync::tracking::Untracker;
@@ -187,6 +186,7 @@ impl WorkSync<'_> {
                 Ok(manifests) => manifests,
                 Err(why) => return Ok(unsupported(why, Some(UNPREPARED))),
             };
+        let manifests = Box::pin(count_dropped_config(self.connection, &work, manifests)).await?;
         let items = build_sync_items(self.desired, &manifests);
         let (known, wants) = (&self.desired.known, Arc::clone(self.wants));
         let mut facts = SyncContext::new(self.desired, Some(known.wanted.clone()), work, wants);
@@ -303,16 +303,8 @@ impl WorkSync<'_> {
             watchers: self.watchers,
         };
         Box::pin(services.record_endangered(items, facts)).await?;
-        let mut restarter = Restarter {
-            connection: self.connection,
-            works: self.works,
-            watchers: self.watchers,
-            changes: recorded_changes(&facts.work),
-        };
-        Box::pin(restarter.before_applies(items, facts)).await?;
         write_ahead(self.works, items, facts).await?;
         self.write_objects(items, facts).await?;
-        Box::pin(restarter.settle(items, facts)).await?;
         rule_out_outage(self.connection, items).await?;
         if let Some(hooks) = &mut hooks {
             if hooks.awaits_workloads() {
@@ -325,12 +317,12 @@ impl WorkSync<'_> {
         evaluate_health_rules(placed, &self.desired.work_name, items);
         judge_crashes(self.watchers, &self.desired.work_name, items).await;
         Box::pin(services.judge(items, facts)).await?;
-        Box::pin(restarter.before_pruning(items, facts)).await?;
+        let dropped = facts.obsolete_entries(items.iter().map(SyncItem::id));
         let mut pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
             true => RemovalProgress::undecided(),
             false => prune(&self.remover, self.watchers, items, facts).await?,
         };
-        Box::pin(restarter.after_pruning(items, facts, &pruned)).await?;
+        await_restarts(items, &dropped, &pruned);
         if has_reclaimed && !pruned.waits.is_empty() {
             // The next sync watches their kinds.
             pruned.retry = Some(WAIT);
@@ -391,7 +383,6 @@ impl WorkSync<'_> {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }
         findings.replicas = replicas;
-        findings.old_values = workloads_with_old_values(&items, facts);
         findings.outdated_pods = outdated_pods(&items);
         findings.tracked = self.untracker(facts).tracked_objects(&items).await;
         if let Some(hooks) = hooks {

@@ -22,6 +22,7 @@ use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::retry::ConflictRetry;
+use windlass_render::config::set_checksum;
 use windlass_render::differences::{DiffKind, FieldDiffs};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
@@ -69,6 +70,15 @@ pub(crate) struct ComparisonSides {
     pub member: Value,
     /// Why the cluster rejected the dry run.
     pub rejection: Option<ApiError>,
+}
+
+impl ComparisonSides {
+    /// A checksum is neither drift nor a difference: it only repeats what other objects have.
+    pub(crate) fn without_checksums(mut self) -> Self {
+        set_checksum(&mut self.hub, None);
+        set_checksum(&mut self.member, None);
+        self
+    }
 }
 
 /// Compares the objects of one sync with their manifests.
@@ -139,6 +149,7 @@ impl DriftComparer<'_> {
         option: ComparisonOption,
     ) -> Result<FieldDiffs, ApiError> {
         let sides = self.comparison_sides(item, live, option.into()).await?;
+        let sides = sides.without_checksums();
         Ok(FieldDiffs {
             is_degraded: sides.rejection.is_some(),
             ..between(item.id(), &sides.hub, &sides.member)
@@ -152,7 +163,8 @@ impl DriftComparer<'_> {
     ) -> Result<FieldDiffs, ApiError> {
         let sides = self
             .comparison_sides(item, live, self.real_apply(live))
-            .await?;
+            .await?
+            .without_checksums();
         let mut fields = overwritten(item.id(), &sides.hub, &sides.member, live);
         // Whoever divides replicas asks the hub to choose the count.
         let divided = item.divided_replicas_pointer();

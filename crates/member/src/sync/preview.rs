@@ -221,6 +221,10 @@ async fn preview_item(
     };
     let error = match comparer.comparison_sides(item, live, against).await {
         Ok(sides) => {
+            let sides = match question {
+                Question::Differences => sides.without_checksums(),
+                Question::Delivery => sides,
+            };
             (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
             object.warning = match &sides.rejection {
                 Some(error) => Some(format!(

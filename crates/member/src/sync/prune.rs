@@ -143,13 +143,11 @@ fn new_version_state(
     if successor.rollout != Rollout::Applied {
         return (successor, None);
     }
-    if facts.terms.restarts_on_config_change {
-        // Its value may be why the workload is not available.
-        let is_optional = |id: &ManifestId| workloads().any(|it| is_optional_for(it.manifest, id));
-        successor
-            .first
-            .extend(surplus.iter().map(id_of).filter(is_optional));
-    }
+    // Its value may be why the workload is not available.
+    let is_optional = |id: &ManifestId| workloads().any(|it| is_optional_for(it.manifest, id));
+    successor
+        .first
+        .extend(surplus.iter().map(id_of).filter(is_optional));
     // A workload that keeps its drift may not have the version yet.
     let is_behind =
         |item: &&SyncItem<'_>| item.is_unavailable() || item.outcome().problem.is_some();

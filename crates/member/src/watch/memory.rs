@@ -42,8 +42,6 @@ struct SyncMemoryState {
     placers: HashMap<String, BTreeSet<String>>,
     scaled: HashSet<ManifestId>,
     tracking: HashMap<ManifestId, TrackingState>,
-    /// The resourceVersion of each workload with old values when its Pods were last listed.
-    listed_pods: HashMap<ManifestId, String>,
     /// From when on an object that is being deleted counts as stuck.
     stuck_from: HashMap<ManifestId, Instant>,
     /// UID and last state of Jobs whose deletion a watch has reported.
@@ -136,19 +134,6 @@ impl Memory {
 
     pub(crate) fn update_tracking(&self, id: &ManifestId, change: impl FnOnce(&mut TrackingState)) {
         change(self.lock().tracking.entry(id.any_version()).or_default());
-    }
-
-    /// Whether the Pods of a workload were listed in this state of it.
-    pub(crate) fn has_listed_pods(&self, id: &ManifestId, state: &ObjectMeta) -> bool {
-        self.lock().listed_pods.get(&id.any_version()) == state.resource_version.as_ref()
-    }
-
-    pub(crate) fn set_listed_pods(&self, id: &ManifestId, state: Option<&ObjectMeta>) {
-        let mut memory = self.lock();
-        match state.and_then(|it| it.resource_version.clone()) {
-            Some(version) => memory.listed_pods.insert(id.any_version(), version),
-            None => memory.listed_pods.remove(&id.any_version()),
-        };
     }
 
     /// Records that the cluster has refused a Namespace that was presumed to be new.
@@ -398,7 +383,6 @@ impl Memory {
         memory.failures.remove(&id);
         memory.clean.remove(&id_digest(&id));
         memory.covered.remove(&id);
-        memory.listed_pods.remove(&id);
         memory.tracking.remove(&id);
         memory.scaled.remove(&id);
         memory.stuck_from.remove(&id);

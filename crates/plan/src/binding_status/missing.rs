@@ -1,5 +1,5 @@
-//! Puts warnings into a binding's status: missing objects, restarts for new values, outdated Pods, objects that a tool
-//! tracks, and CRDs that stay.
+//! Puts warnings into a binding's status: missing objects, outdated Pods, objects that a tool tracks, and CRDs that
+//! stay.
 
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
@@ -10,7 +10,6 @@ use windlass_render::outdated_pods::OutdatedPods;
 
 use super::report::Report;
 use crate::related::missing_objects_message;
-use crate::restarts::workloads_text;
 use crate::{kept_crds, outdated_pods, tracked};
 
 impl Report<'_> {
@@ -32,17 +31,6 @@ impl Report<'_> {
                 Status::True,
                 reasons::CHART_CRD_NOT_APPLIED,
                 message,
-            );
-        }
-    }
-
-    pub fn set_restart_required(&mut self, workloads: &[ManifestId]) {
-        if !workloads.is_empty() {
-            self.add_condition(
-                condition_types::RESTART_REQUIRED,
-                Status::True,
-                reasons::CONFIG_CHANGED,
-                workloads_text(workloads),
             );
         }
     }

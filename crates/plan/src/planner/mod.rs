@@ -6,6 +6,7 @@
 mod auto_run;
 pub mod bake;
 pub mod bindings;
+pub mod checksums;
 mod choice;
 pub(crate) mod cluster;
 pub(crate) mod context;

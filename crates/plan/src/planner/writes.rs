@@ -11,6 +11,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::bindings::{BindingPlan, apply_strategy, on};
+use super::checksums;
 use super::cluster::{
     ClusterPlan, RoleInPlacement, RunDirection, RunOrigin, VersionOrigin, VersionUpdate,
 };
@@ -121,6 +122,7 @@ impl<'a> NextBinding<'a> {
             (self.record.previous_version, self.record.rolled_back) = (None, None);
         }
         self.record.lost_snapshot = None;
+        self.record.config_checksums = None;
     }
 
     /// Whether a version is meant for an empty cluster. A move must not wait.
@@ -189,6 +191,10 @@ impl<'a> NextBinding<'a> {
         if is_new {
             self.record_available_content(update);
             self.record.rolled_back = self.is_rollback(update).then_some(RollbackMarker);
+        }
+        if is_new || self.cluster.has_found_copy() {
+            self.record.config_checksums =
+                checksums::for_new_version(self.context.observed, version.apply);
         }
         let is_rolling = !self.context.observed.is_external();
         self.record.overrides_may = version.effect.filter(|_| is_rolling);

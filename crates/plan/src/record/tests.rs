@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 32] = [
+const STORED: [(&str, &str); 33] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -38,6 +38,7 @@ const STORED: [(&str, &str); 32] = [
     ("windlass.dev/previous-digest", DIGEST),
     ("windlass.dev/bake", "Canary/5feceb66ffc86f38"),
     ("windlass.dev/rolled-back", "true"),
+    ("windlass.dev/config-checksums", "true"),
     ("windlass.dev/provisional", "Recover"),
     (
         "windlass.dev/snapshot-hash",

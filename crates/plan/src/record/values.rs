@@ -269,6 +269,20 @@ impl AnnotationValue for AbandonMarker {
     }
 }
 
+/// That the workloads of a binding's version have checksums.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ChecksumMarker;
+
+impl AnnotationValue for ChecksumMarker {
+    fn parse(text: &str) -> Option<Self> {
+        (text == "true").then_some(Self)
+    }
+
+    fn text(&self) -> String {
+        "true".to_owned()
+    }
+}
+
 /// That a rollback has given a binding its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RollbackMarker;

@@ -10,6 +10,7 @@ use windlass_api::conditions::Status;
 use windlass_api::pull::{ManifestCondition, Work, WorkResourceIdentifier, WorkStatus};
 use windlass_api::registry::keys;
 use windlass_api::{Condition, ObjectKey, labels};
+use windlass_migrate::placed_object::HAS_RESTART_MARKS;
 use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::status;
 use windlass_status::digest::Digest;
@@ -68,7 +69,7 @@ impl From<RawWork> for WorkMeta {
 
 /// Labels and annotations by which the hub recognizes a Work.
 const READ: [&str; 16] = [
-    keys::USED_CONFIG,
+    HAS_RESTART_MARKS,
     keys::PACKED,
     keys::ANSWER,
     keys::PAUSED,

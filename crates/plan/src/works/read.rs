@@ -91,6 +91,15 @@ pub struct Reading {
     pub is_complete: bool,
 }
 
+impl Reading {
+    /// Whether the agent has applied all Works.
+    #[must_use]
+    pub fn is_applied(&self) -> bool {
+        let mut conditions = self.conditions.iter();
+        conditions.any(|it| it.0 == Stage::Applied && it.1 == Status::True)
+    }
+}
+
 /// The state of a Work for one condition.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum WorkState {

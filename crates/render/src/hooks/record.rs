@@ -19,6 +19,7 @@ use windlass_api::work::AppliedWork;
 use windlass_status::digest::Digest;
 
 use super::{HookEvent, HookPhase, HookTrigger};
+use crate::config::{checksum_in, set_checksum};
 use crate::fields::unannotate;
 use crate::manifest::{Manifest, ManifestId};
 use crate::replicas::divided_field;
@@ -85,13 +86,18 @@ impl RolloutDirection {
 #[must_use]
 pub fn manifests_digest(manifests: &[Arc<Manifest>]) -> String {
     let undivided = |manifest: &Arc<Manifest>| {
-        let Some(field) = divided_field(&manifest.object) else {
+        let divided = divided_field(&manifest.object);
+        if divided.is_none() && checksum_in(&manifest.object).is_none() {
             return manifest.digest;
-        };
+        }
         let mut object = manifest.object.clone();
-        object.pointer_mut(field).map(Value::take);
-        unannotate(&mut object, keys::COUNT_OVERRIDDEN);
-        unannotate(&mut object, DIVIDED_FIELD);
+        // A checksum adds nothing to the other manifests, and a recovered binding lacks it.
+        set_checksum(&mut object, None);
+        if let Some(field) = divided {
+            object.pointer_mut(field).map(Value::take);
+            unannotate(&mut object, keys::COUNT_OVERRIDDEN);
+            unannotate(&mut object, DIVIDED_FIELD);
+        }
         Digest::of_json(&object)
     };
     // An agent doesn't get the content of a manifest that can't be delivered.

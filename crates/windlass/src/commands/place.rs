@@ -16,7 +16,6 @@ use std::path::PathBuf;
 use kube::{Client, ResourceExt};
 use prometheus::Registry;
 use serde_json::Value;
-use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 use windlass_api::version::Signature;
@@ -52,21 +51,20 @@ const FIELD_MANAGER: &str = "windlass-place";
 
 #[derive(clap::Args)]
 #[allow(clippy::struct_excessive_bools, reason = "they are flags")]
-#[command(after_help = format!("Examples:
+#[command(after_help = "Examples:
   windlass place -f apps/shop                      a folder with the app's placement
   windlass place metallb -f manifests/ --clusters env=prod
   kustomize build overlays/prod | windlass place metrics-server -f - --reserved-namespaces kube-system
   windlass place web -n team -f web.yaml           as a tenant, within one namespace
   windlass place web -f web.yaml --dry-run         preview the change
   windlass place web -f web.yaml --print           write the objects for Git
-  windlass place web -f web.yaml --set 'metadata.annotations[\"{RESTART_ON_CONFIG_CHANGE}\"]=true'
 
 Run it again to change the app. It keeps its flags for clusters and namespaces.
 To remove the app: windlass remove NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
 succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that
-data would be deleted."))]
+data would be deleted.")]
 pub(crate) struct PlaceArgs {
     /// The app: NAME, NAMESPACE/NAME, crp/NAME or rp/NAME. Default: the name of the placement among the files.
     #[arg(value_name = "APP")]

@@ -378,10 +378,6 @@ impl Wish {
                 keys::DISPOSABLE_DATA,
                 self.has(Feature::Disposable).then_some("true"),
             ),
-            (
-                keys::RESTART_ON_CONFIG_CHANGE,
-                self.has(Feature::Restarts).then_some("true"),
-            ),
         ] {
             if let Some(value) = value {
                 placement["metadata"]["annotations"][key] = json!(value);

@@ -144,9 +144,7 @@ pub(super) fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &B
     addon.install("1.0.0", &json!({}));
     for (host, restarts) in [("db", false), ("other", true), ("db", true)] {
         let before = templates();
-        let mut manifest = addon.manifest("2.0.0", &json!({"values": {"host": host}}));
-        manifest["metadata"]["annotations"] =
-            json!({"windlass.dev/restart-on-config-change": "true"});
+        let manifest = addon.manifest("2.0.0", &json!({"values": {"host": host}}));
         bed.fleet.apply("hub", &manifest.to_string());
         addon.says("Available", "");
         let after = templates();

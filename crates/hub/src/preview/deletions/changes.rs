@@ -7,16 +7,24 @@ use kube::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::gitops::has_tracking_marks;
 use windlass_api::text;
+use windlass_plan::planner::DesiredPlacement;
+use windlass_plan::planner::checksums::ChecksumForecast;
+use windlass_plan::record::CONFIG_CHECKSUMS;
 use windlass_plan::removal::selected;
-use windlass_plan::restarts::OldValuesNotice;
+use windlass_render::availability::has_on_delete_strategy;
+use windlass_render::config::ConfigIndex;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::services::{PodEvidence, RouteState, Topology, TopologyChange};
+use windlass_status::defaults::EffectiveApply;
 
 use super::super::HubState;
 use super::dropped::{
     DropDetectionInputs, RolloutEndState, delivered_manifests, has_delivered, reports_diff,
     snapshots_on_cluster,
 };
+
+/// How many workloads and clusters a warning names.
+const NAMED: usize = 10;
 
 /// Clusters on which the same objects change in the same way.
 pub struct ObjectChangeGroup {
@@ -72,26 +80,53 @@ fn visit_clusters(
     }
 }
 
-/// Names the workloads that would keep an old value of a ConfigMap or Secret, and the Services that would be cut off.
+/// Names the workloads that restart for their first checksum, and the Services that would be cut off.
 pub(super) fn change_warnings(live: &HubState, earlier: &DropDetectionInputs) -> Vec<String> {
-    let placement = &live.picture.placement;
-    let bindings: BTreeMap<_, _> = selected(&live.picture.bindings)
+    let unmarked = selected(&live.picture.bindings).filter(|it| !CONFIG_CHECKSUMS.is_set(it));
+    let unmarked: BTreeMap<_, _> = unmarked
         .map(|it| (&*it.spec.target_cluster, it))
         .collect_map();
-    let (mut notice, mut cut_off) = (OldValuesNotice::default(), BTreeSet::new());
+    let goal = DesiredPlacement::of(&live.picture);
+    let forecast = ChecksumForecast::new(&live.picture, &goal.latest);
+    let (mut workloads, mut clusters, mut cut_off) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
     visit_clusters(live, earlier, |cluster, before, after| {
-        if let Some(binding) = bindings.get(cluster) {
-            notice.add_change(placement, binding, before, after);
+        if let Some(binding) = unmarked
+            .get(cluster)
+            .filter(|it| forecast.has_checksums(Some(it)))
+        {
+            let is_takeover =
+                EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff();
+            let restarted = restarted_by_checksums(if is_takeover { after } else { before }, after);
+            clusters.extend((!restarted.is_empty()).then(|| cluster.to_owned()));
+            workloads.extend(restarted);
         }
         cut_off.extend(cut_off_warnings(
             &Topology::of(before),
             &Topology::of(after),
         ));
     });
-    notice
-        .message(placement)
-        .into_iter()
-        .chain(cut_off)
+    let restart = (!workloads.is_empty()).then(|| {
+        format!(
+            "the running Pods of {} restart once on {}, because their template gets a checksum of the ConfigMaps \
+             and Secrets that they use",
+            text::some_of(&workloads, NAMED),
+            text::some_of(&clusters, NAMED)
+        )
+    });
+    restart.into_iter().chain(cut_off).collect()
+}
+
+/// The running workloads that get a checksum in a version.
+fn restarted_by_checksums(running: &[Arc<Manifest>], next: &[Arc<Manifest>]) -> Vec<ManifestId> {
+    let index = ConfigIndex::of(next.iter());
+    let restarts = |workload: &&Arc<Manifest>| {
+        index.checksum(workload).is_some()
+            && !has_on_delete_strategy(&workload.object)
+            && running.iter().any(|it| it.id == workload.id)
+    };
+    next.iter()
+        .filter(restarts)
+        .map(|it| it.id.clone())
         .collect()
 }
 

@@ -6,7 +6,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::condition_types::{
-    CRDS_KEPT, PODS_OUTDATED, RESOURCES_MISSING, RESTART_REQUIRED, TRACKED_ON_CLUSTER,
+    CRDS_KEPT, PODS_OUTDATED, RESOURCES_MISSING, TRACKED_ON_CLUSTER,
 };
 use windlass_api::registry::reasons;
 use windlass_api::registry::reasons::{DATA_LEFT, DELETION_NOT_REQUESTED, DELETION_PROTECTED};
@@ -19,7 +19,7 @@ use crate::planner::observed_state::ObservedState;
 use crate::planner::protection::{held_clusters_message, is_protected};
 use crate::removal::selected;
 use crate::report_back::{self, ReportBackMode};
-use crate::{kept_crds, outdated_pods, related, restarts, tracked};
+use crate::{kept_crds, outdated_pods, related, tracked};
 
 /// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
 fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
@@ -78,8 +78,6 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
     list.notice(CRDS_KEPT, reasons::CHART_CRD_NOT_APPLIED, kept);
     let outdated = outdated_pods::placement_message(bindings);
     list.notice(PODS_OUTDATED, reasons::UPDATE_STRATEGY_KEEPS_PODS, outdated);
-    let restarts = restarts::placement_message(&observed.placement, bindings);
-    list.notice(RESTART_REQUIRED, reasons::CONFIG_CHANGED, restarts);
 }
 
 pub(super) fn set_left_data(observed: &ObservedState, status: &mut PlacementStatus) {

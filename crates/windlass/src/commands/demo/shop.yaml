@@ -52,7 +52,6 @@ kind: ClusterResourcePlacement
 metadata:
   name: shop
   annotations:
-    windlass.dev/restart-on-config-change: "true"
     windlass.dev/class: checked
 spec:
   resourceSelectors:

@@ -1,4 +1,4 @@
-//! With `restart-on-config-change`, a cluster is available only if its Pods have started with the version's Secret.
+//! A cluster is available only if its Pods have started with the version's Secret.
 
 use std::collections::BTreeMap;
 
@@ -18,6 +18,9 @@ struct StartedPods {
     /// The cluster has got another Secret before it was available with that. In the repair of a restored cluster, the
     /// report is older than the write.
     awaits_report: bool,
+    /// The last Pods that were available, with their Secret. They run until others are available, so a return to their
+    /// template starts no Pod.
+    serving: Option<(Value, u64)>,
 }
 
 #[derive(Default)]
@@ -46,7 +49,13 @@ impl PodValues {
                 .0
                 .get(cluster)
                 .filter(|it| it.identity == identity && workload["spec"]["replicas"] != 0);
-            let secret = running.and_then(|it| it.secret).or(there);
+            let serving = self.0.get(cluster).and_then(|it| it.serving.clone());
+            let serving = serving.filter(|_| workload["spec"]["replicas"] != 0);
+            let returned = serving
+                .as_ref()
+                .filter(|it| it.0 == identity)
+                .map(|it| it.1);
+            let secret = running.and_then(|it| it.secret).or(returned).or(there);
             let is_due = there.is_some() && there != secret;
             let is_claimed = is_due
                 && scene.binding(cluster).is_some_and(|it| {
@@ -66,12 +75,22 @@ impl PodValues {
                     )
                 },
             );
+            let status = &workload["status"];
+            let is_rolled_out = status["observedGeneration"] == workload["metadata"]["generation"]
+                && ["replicas", "updatedReplicas", "availableReplicas"]
+                    .iter()
+                    .all(|it| status[it] == workload["spec"]["replicas"]);
+            let serving = match is_rolled_out {
+                true => secret.map(|it| (identity.clone(), it)),
+                false => serving,
+            };
             self.0.insert(
                 cluster,
                 StartedPods {
                     identity,
                     secret,
                     awaits_report,
+                    serving,
                 },
             );
         }

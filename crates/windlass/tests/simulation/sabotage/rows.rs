@@ -77,7 +77,7 @@ fn statuses() -> Vec<Row> {
         row(StatusInexact, 1, "", [Stop, BindingStatus(1, json!({ "running": { "imageSet": "other" } })), Steps("fleet rest")]),
         row(Rule::UnsoundLog, 1, "", [Stop, OnHub("/apis/placement.windlass.dev/v1alpha1/clusterplacementlogs/web", json!({ "spec": { "entries": null } })), Steps("fleet rest")]),
         row(StatusSilent, 1, "", [Stop, Status(entry("")), Steps("fleet rest")]),
-        row(Rule::ValueNeverTried, 1, "restarts", [Steps("web class edit=frozen, fleet rest, web rotate, fleet rest"), Placement(marks(&json!({ "windlass.dev/restart-on-config-change": null, "windlass.dev/class": null }))), Steps("fleet wait seconds=20")]),
+        row(Rule::ValueNeverTried, 1, "restarts", [Steps("web class edit=frozen, fleet rest, web rotate, fleet rest"), Placement(marks(&json!({ "windlass.dev/restart-on-config-change": "false", "windlass.dev/class": null }))), Steps("fleet wait seconds=20")]),
         row(Rule::CutOffAvailable, 1, "service", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "template": { "metadata": { "labels": { "role": null } } } } }))]),
         row(Leftover, 1, "", [Stop, Patch(1, WORKLOAD, tuned), Steps("fleet rest")]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "lastTransitionTime": TIME }))]),
