@@ -8,7 +8,6 @@ spec:
   autoRun:
     strategyName: careful
     onNewVersion: Replace
-    failureThreshold: {maxFailures: 0, onExceeded: Rollback}
   checks:
     - name: errors
       stages: [canary]
@@ -17,7 +16,7 @@ spec:
         secretRef: {name: prometheus}
       query: job:error_ratio:5m{cluster="${MEMBER-CLUSTER-NAME}", app="${PLACEMENT-NAME}"}
       max: "0.01"
-      initialDelay: 5m # the range of the query
+      initialDelay: 5m # the range of the recording rule, which the query doesn't show
       interval: 1m
       passes: 3
       maxFailures: 1

@@ -20,9 +20,6 @@ spec:
   validations:
     - expression: object.metadata.?annotations[?'windlass.dev/class'].orValue('') == 'production'
       message: set the annotation windlass.dev/class to production
-    # Metric checks apply only to update runs.
-    - expression: object.spec.?strategy.?type.orValue('') == 'External'
-      message: set spec.strategy.type to External
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -2,14 +2,13 @@ apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourcePlacement
 metadata:
   name: web
-  annotations: {windlass.dev/restart-on-config-change: "true"}
 spec:
   resourceSelectors:
     - {group: "", version: v1, kind: Namespace, name: web}
   policy:
     placementType: PickAll
   strategy:
-    type: External
+    type: External # for runs that you start yourself; a class with autoRun needs no strategy
 ---
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterStagedUpdateStrategy
@@ -31,4 +30,3 @@ spec:
       failureThreshold:
         maxFailures: 10%
         unavailableAfter: 5m
-        onExceeded: Rollback

@@ -82,6 +82,10 @@ impl Bed {
             "hub",
             &class("resilient", "failover: {after: 5s, returnAfter: 60s}"),
         );
+        fleet.apply(
+            "hub",
+            &class("staged", "autoRun: {strategyName: canary-first}"),
+        );
         for mode in Mode::BOTH {
             for (cluster, stage) in mode.clusters().into_iter().zip(["canary", "prod"]) {
                 let flags = format!(

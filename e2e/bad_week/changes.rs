@@ -78,20 +78,11 @@ pub(super) fn broken_stateful_set(bed: &Bed, mode: Mode) -> Played {
 
 pub(super) fn staged_run(bed: &Bed, mode: Mode) -> Played {
     let app = installed(bed, mode, "staged", Stateless)?;
-    let run = format!(
-        "apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterStagedUpdateRun
-metadata: {{name: {0}-1}}
-spec: {{placementName: {0}, stagedRolloutStrategyName: canary-first, state: Run}}",
-        app.name
-    );
-    app.during("a staged run that crashes, and a rollback", Mishap, || {
-        app.place(CrashesLater, "--strategy External")?;
-        bed.fleet.apply("hub", &run);
+    app.during("a staged run that crashes, and goes back", Mishap, || {
+        app.place(CrashesLater, "--class staged")?;
         app.until_one_answers(CrashesLater)?;
         // Two crash loops that are a minute apart can take turns, so the rule on batches may miss a spread.
         let last = app.until("the time passes", |it| it.at.as_secs() >= CRASH_LOOP)?;
-        app.command("rollback --now")?;
         app.until_all_answer(Good(1))?;
         if !last.serves(mode.clusters()[1], &Good(1).answer()) {
             return Err(format!("{}: the version has passed the canary", app.name));

@@ -431,8 +431,10 @@ fn example_policy_requires_a_class(bed: &Bed) {
         (valid.replace(class, "a"), "set the annotation"),
         (valid.replace("production", "other"), "set the annotation"),
         (
-            valid.replace("External", "RollingUpdate"),
-            "set spec.strategy.type",
+            valid
+                .replace("External", "RollingUpdate")
+                .replace("name: shop", "name: rolling"),
+            "",
         ),
     ] {
         bed.expect("tenant", "create -f -", &manifest, expected);

@@ -94,10 +94,11 @@ pub struct ClassSpec {
         inner(length(min = 1, max = 64), regex(pattern = r"^[-a-z0-9]*\*?$"))
     )]
     pub allowed_namespaces: Option<Vec<String>>,
-    /// Starts an update run for each new version of a placement with strategy External.
+    /// Starts an update run for each new version of a placement, whatever the type of its strategy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auto_run: Option<AutoRun>,
-    /// Prometheus queries that must pass before an update run changes further clusters.
+    /// Prometheus queries that must pass before an update run changes further clusters. They hold a rolling update,
+    /// which can't measure them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20))]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
@@ -136,7 +137,8 @@ pub struct AutoRun {
     #[schemars(length(min = 1, max = 253))]
     pub strategy_name: String,
     /// How many clusters of a run may fail, and whether a run that fails rolls back. It also applies to the runs that
-    /// users create. If unset, only a failed check ends the run, and the clusters stay as they are.
+    /// users create. If unset, an automatic run goes back when a check fails or a cluster reports a failure of its
+    /// version, and waits for a cluster that is only slow.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_threshold: Option<FailureThreshold>,
     /// What a new version does to a run that has already changed a cluster. Defaults to Finish.
@@ -372,6 +374,10 @@ words! {
         ClassNotAllowed = "ClassNotAllowed",
         /// The hub can't read classes or what they need.
         ClassUnreadable = "ClassUnreadable",
+        /// The class was removed while the rollout waited for it.
+        ClassRemoved = "ClassRemoved",
+        /// The class has checks, but no update run would measure them.
+        ChecksNeedRuns = "ChecksNeedRuns",
         /// No update run is needed.
         UpToDate = "UpToDate",
         /// An update run is in progress, or starts in a moment.
@@ -394,8 +400,6 @@ words! {
         DependencyCycle = "DependencyCycle",
         /// A cluster waits for a newer version of a dependency, and that version has failed.
         DependencyFailed = "DependencyFailed",
-        /// Checks and automatic runs need strategy External.
-        StrategyNotExternal = "StrategyNotExternal",
         /// A user has paused the placement.
         Paused = "Paused",
         /// A user has paused a cluster that the rollout would change.

@@ -84,7 +84,7 @@ pub(crate) const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s
 )]
 #[serde(rename_all = "camelCase")]
 pub struct UpdateRunSpec {
-    /// Name of the placement; it must use strategy External. Immutable.
+    /// Name of the placement; it must have strategy External, or a class with `autoRun`. Immutable.
     #[schemars(length(max = 255))]
     pub placement_name: String,
     /// Number of the version to roll out. If empty or unset, the run uses the latest content at the time it is
@@ -145,7 +145,8 @@ pub struct FailureThreshold {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = DURATION_PATTERN))]
     pub unavailable_after: Option<String>,
-    /// Action to take when too many clusters have failed. Defaults to Stop.
+    /// Action to take when too many clusters have failed. Defaults to Rollback in an automatic run, and otherwise to
+    /// Stop.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_exceeded: Option<OnExceeded>,
 }

@@ -13,7 +13,10 @@ use crate::Condition;
 use crate::binding::{BindingSpec, BindingStatus};
 use crate::class::{self, MetricCheckSpec, MetricCheckStatus};
 use crate::log::PlacementLogSpec;
-use crate::placement::{PlacementSpec, PlacementStatus, RollbackStatus, VersionStatus};
+use crate::placement::{
+    GatedRollout, PlacementSpec, PlacementStatus, RollbackStatus, RolloutStrategyType,
+    VersionStatus,
+};
 use crate::run::{
     ApprovalRequestSpec, ApprovalRequestStatus, UpdateRunSpec, UpdateRunStatus, UpdateStrategySpec,
 };
@@ -264,6 +267,25 @@ impl Placement {
     #[must_use]
     pub fn rollback(&self) -> Option<&RollbackStatus> {
         self.status.as_ref()?.rollback.as_ref()
+    }
+
+    /// What its class holds back, according to the status.
+    #[must_use]
+    pub fn gated(&self) -> Option<&GatedRollout> {
+        self.status.as_ref()?.gated.as_ref()
+    }
+
+    /// Whether its strategy is External. That decides the form of the status; [`Self::uses_runs`] says who rolls out.
+    #[must_use]
+    pub fn has_external_strategy(&self) -> bool {
+        let type_ = self.spec.strategy.as_ref().and_then(|it| it.type_);
+        type_ == Some(RolloutStrategyType::External)
+    }
+
+    /// Whether update runs roll it out: because of its strategy, or because the hub reports that of its class.
+    #[must_use]
+    pub fn uses_runs(&self) -> bool {
+        self.has_external_strategy() || self.gated().is_some_and(|it| it.version_for_runs.is_some())
     }
 }
 

@@ -5,7 +5,6 @@ use windlass_api::scoped::Snapshot;
 use windlass_cluster::Writer;
 use windlass_plan::planner::history::is_run_of;
 use windlass_views::history::History;
-use windlass_views::placement::is_external;
 
 use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, log, objects, rollback};
@@ -30,7 +29,7 @@ pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<History, Failure> {
     let snapshots = snapshots.context("reading the versions")?;
     let bindings = objects::bindings(hub.client(), key).await?;
 
-    let mut runs = match is_external(&placement) {
+    let mut runs = match placement.uses_runs() {
         true => rollback::list_runs(hub, key).await?,
         false => Vec::new(),
     };

@@ -200,7 +200,7 @@ impl View {
         // The stages of a run depend on the labels of the clusters.
         let has_runs = |it: &Forecast| it.run.is_some() || it.no_run.is_some();
         let run_unknown = gates.hides_run() || forecast.as_ref().is_some_and(has_runs);
-        let gates = Gates::of(forecast, run_unknown && live.picture.is_external());
+        let gates = Gates::of(forecast, run_unknown && gates.may_use_runs(&live));
         // Drop the scheduling decisions, because they are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
@@ -230,7 +230,7 @@ impl View {
         let simulate = move || {
             let (preview, forecast, moves) = preview::preview(&live, &gates, clock::now());
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
-            let shown = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
+            let shown = Gates::of(forecast, gates.hides_run() && gates.may_use_runs(&live));
             let decided = preview.decided.as_ref().filter(|_| !is_held);
             let warning = decided
                 .and_then(|decided| preview::timing_warning(&live, &gates, &decided.rollout));

@@ -8,7 +8,6 @@ use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_cluster::Writer;
 use windlass_status::runs::index_used;
-use windlass_views::placement::is_external;
 use windlass_views::run::state::{AutoRun, Phase};
 use windlass_views::run::{has_ended, view};
 
@@ -27,7 +26,7 @@ pub async fn plan(
     first: Option<&UpdateRun>,
 ) -> Result<UpdateRun, Failure> {
     let key = ObjectKey::of(placement);
-    if !is_external(placement) {
+    if !placement.uses_runs() {
         return Err(format!(
             "placement {key} uses RollingUpdate, which has no runs and never gives up"
         )

@@ -27,7 +27,6 @@ use windlass_plan::planner::history::History;
 use windlass_plan::planner::rollback::unused_indexes;
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
-use windlass_views::placement::is_external;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
 
@@ -44,7 +43,7 @@ const SUFFIX: usize = 6;
 
 /// The placement to roll back, and the options.
 pub struct Request {
-    /// The placement. [`plan`] needs one with strategy External.
+    /// The placement. [`plan`] needs one that update runs roll out.
     pub placement: ObjectKey,
     /// Index of the resource snapshot. Default: that of a rollback in progress, or else the version that the clusters
     /// ran before.
@@ -97,7 +96,7 @@ pub struct Rollback {
 pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, UnderWay>, Failure> {
     let key = &request.placement;
     let placement = read_placement(hub, key).await?;
-    require_external(&placement)?;
+    require_runs(&placement)?;
     let runs = list_runs(hub, key).await?;
     let bindings = objects::bindings(hub.client(), key).await?;
     let all_bindings = Vec::from_iter(&bindings);
@@ -259,9 +258,9 @@ pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, 
     })
 }
 
-/// Fails unless the placement has the strategy External, which update runs require.
-fn require_external(placement: &Placement) -> Result<(), Failure> {
-    match is_external(placement) {
+/// Fails unless update runs roll the placement out.
+fn require_runs(placement: &Placement) -> Result<(), Failure> {
+    match placement.uses_runs() {
         true => Ok(()),
         false => Err(format!(
             "placement {0} uses RollingUpdate, so no update run can roll it back; use windlass rollback {0}",

@@ -14,7 +14,6 @@ use windlass_client::{Failure, checks, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
 use windlass_status::decisions::paused_condition;
-use windlass_views::placement::is_external;
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view;
 
@@ -139,7 +138,7 @@ async fn prepare_for_placement(
     let placement = rollback::read_placement(hub, key).await?;
     let is_paused = decisions::is_paused(&placement);
     let (question, write) = match action {
-        PlacementAction::Rollback if is_external(&placement) => {
+        PlacementAction::Rollback if placement.uses_runs() => {
             let plan = plan_rollback_run(hub, key.clone()).await?;
             let question = Confirmation::rollback(&placement, &plan);
             return Ok((question, ActionWrite::Create(Box::new(plan.run))));

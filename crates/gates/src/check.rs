@@ -68,7 +68,6 @@ impl Check {
             (Some(min), Some(max)) if min > max => return Err("min is above max".to_owned()),
             _ => {}
         }
-        let initial_delay = spec.initial_delay.as_deref().unwrap_or("0s");
         let interval = spec.interval.as_deref().unwrap_or("1m");
         // Whether a stage is measured, and how often, doesn't change the meaning of its measurements.
         let mut meaning = json!([
@@ -89,16 +88,22 @@ impl Check {
         let required_query = spec.required_query.as_deref().map(Query::parse);
         let mut digest = Digest::of_json(&meaning).to_string();
         digest.truncate(16);
+        let query = Query::new(&spec.query)?;
+        let required_query = required_query
+            .transpose()
+            .map_err(|why| format!("requiredQuery {why}"))?;
+        let initial_delay = match &spec.initial_delay {
+            Some(text) => parse_bounded_duration("initialDelay", text, 0, 168)?,
+            None => default_initial_delay(&query, required_query.as_ref())?,
+        };
         Ok(Self {
-            query: Query::new(&spec.query)?,
-            required_query: required_query
-                .transpose()
-                .map_err(|why| format!("requiredQuery {why}"))?,
+            query,
+            required_query,
             server: MetricsEndpoint::new(&spec.prometheus)
                 .map_err(|why| format!("prometheus.{why}"))?,
             min,
             max,
-            initial_delay: parse_bounded_duration("initialDelay", initial_delay, 0, 168)?,
+            initial_delay,
             interval: parse_bounded_duration("interval", interval, 1, 24)?,
             digest,
             spec: spec.clone(),
@@ -157,6 +162,20 @@ impl Check {
             max_failures: self.spec.max_failures.unwrap_or(0).max(0),
         }
     }
+}
+
+/// The time after which both queries see only the new version.
+fn default_initial_delay(
+    query: &Query,
+    required: Option<&Query>,
+) -> Result<SignedDuration, String> {
+    let reach = |field: &str, query: &Query| {
+        query.reach().ok_or_else(|| {
+            format!("{field} has a range or an offset that is no plain duration; set initialDelay")
+        })
+    };
+    let of_required = required.map(|it| reach("requiredQuery", it)).transpose()?;
+    Ok(reach("query", query)?.max(of_required.unwrap_or_default()))
 }
 
 fn parse_limit(field: &str, text: Option<&str>) -> Result<Option<f64>, String> {

@@ -92,6 +92,12 @@ impl Class {
         &self.checks
     }
 
+    /// Whether it has a check that is no dry run.
+    #[must_use]
+    pub fn has_deciding_checks(&self) -> bool {
+        self.checks.iter().any(|it| !it.is_dry_run())
+    }
+
     /// The windows and freezes.
     #[must_use]
     pub const fn windows(&self) -> &Windows {

@@ -13,7 +13,8 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub(crate) const fn new(reason: GateReason, message: String) -> Self {
+    #[must_use]
+    pub const fn new(reason: GateReason, message: String) -> Self {
         Self { reason, message }
     }
 

@@ -3,6 +3,10 @@
 //! A variable must be inside a quoted string, and its value is escaped for that string. After `=~` and `!~`, it is
 //! also escaped as a regular expression. So no value can change the structure of a query. `$${` is the text `${`.
 
+mod reach;
+
+use jiff::SignedDuration;
+
 use crate::variables::{CheckVariable, CheckVariableValues};
 
 /// A query with variables.
@@ -120,6 +124,25 @@ impl Query {
     pub(crate) fn is_per_cluster(&self) -> bool {
         let mut parts = self.parts.iter();
         parts.any(|part| matches!(part, QuerySegment::Variable(it, _) if it.is_per_cluster()))
+    }
+
+    /// How far it looks back, in whole seconds; none if it has a duration that can't be read.
+    pub(crate) fn reach(&self) -> Option<SignedDuration> {
+        let mut place = PromQlScanState::Code { after_tilde: false };
+        let is_code = |it| matches!(it, PromQlScanState::Code { .. });
+        let mut code = String::new();
+        for part in &self.parts {
+            let QuerySegment::Text(plain) = part else {
+                continue;
+            };
+            for letter in plain.chars() {
+                let next = place.next_state(letter);
+                let counts = is_code(place) && is_code(next);
+                code.push(if counts { letter } else { ' ' });
+                place = next;
+            }
+        }
+        reach::of_code(&code)
     }
 
     /// The query for one cluster of a stage.

@@ -13,9 +13,7 @@ use std::sync::Arc;
 use kube_core::{ObjectMeta, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{
-    DeletePropagationPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
-};
+use windlass_api::placement::{DeletePropagationPolicy, PlacementType, RolloutStrategy};
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
@@ -23,7 +21,7 @@ use windlass_api::{finalizers, labels};
 use windlass_render::data::DataRecord;
 use windlass_render::deletion::{Cause, Protection};
 use windlass_rollout::resolve;
-use windlass_status::defaults::{placement_type, rollout_type};
+use windlass_status::defaults::placement_type;
 use windlass_status::ready::{Left, left};
 
 pub use self::causes::cause;
@@ -141,8 +139,7 @@ pub fn blocks_dependency_removal(
 ) -> bool {
     let is_deleted = placement.metadata.deletion_timestamp.is_some();
     let protection = Protection::of(placement);
-    let is_rolling =
-        rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External;
+    let is_rolling = !placement.uses_runs();
     let is_unscheduled = binding.spec.state == BindingState::Unscheduled;
     let leaves = if cluster.metadata.deletion_timestamp.is_some() {
         true
@@ -176,8 +173,7 @@ pub(crate) fn allows_surge(strategy: Option<&RolloutStrategy>) -> bool {
 /// first. In a rolling update, a removal that reports a wait no longer counts for `maxSurge`.
 #[must_use]
 pub fn adds_during_removal(placement: &Placement) -> bool {
-    let strategy = placement.spec.strategy.as_ref();
-    rollout_type(strategy) != RolloutStrategyType::External && allows_surge(strategy)
+    !placement.uses_runs() && allows_surge(placement.spec.strategy.as_ref())
 }
 
 /// Whether the drain of a cluster is going to evict a binding. Its eviction may not exist yet, because the command
@@ -281,7 +277,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
 }
 
 fn awaits_first_run(placement: &Placement, binding: &Binding) -> bool {
-    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
+    placement.uses_runs()
         && binding.spec.resource_snapshot_name.is_empty()
         && !EVICTED.is_set(binding)
         && !STOPPED_REMOVAL.is_set(binding)
@@ -316,14 +312,13 @@ pub(crate) fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
     EVICTED.set(binding, Some(&evicted));
 }
 
-/// Whether the removal of a binding stops if the scheduler selects its cluster. Under External, an eviction from a
+/// Whether the removal of a binding stops if the scheduler selects its cluster. With update runs, an eviction from a
 /// cluster without taints continues: that cluster was selectable all along, and gets no version until the next run.
 #[must_use]
-pub(crate) fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
+pub(crate) fn can_be_called_off(binding: &Binding, waits_for_run: bool) -> bool {
     binding.metadata.deletion_timestamp.is_some()
         && binding.spec.state == BindingState::Unscheduled
-        && (rollout_type(strategy) != RolloutStrategyType::External
-            || EVICTED.get(binding) != Some(EvictionTaintState::Untainted))
+        && (!waits_for_run || EVICTED.get(binding) != Some(EvictionTaintState::Untainted))
 }
 
 /// Marks a binding whose objects must be removed with it. The mark is written before the deletion, so that it
@@ -575,7 +570,7 @@ mod tests {
 
     #[test]
     fn a_deselected_cluster_keeps_what_it_has_inherited_until_its_first_run() {
-        use RolloutStrategyType::{External, RollingUpdate};
+        use windlass_api::placement::RolloutStrategyType::{External, RollingUpdate};
         let cluster = MemberCluster::default();
         for (type_, snapshot, cause, expected) in [
             (External, "", Cause::Deselected, RemovalMode::Abandon),

@@ -31,8 +31,7 @@ use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
 use crate::placement::view;
 use crate::placement::{
-    cluster_summary_condition, entries, has_failing_workload, is_external, observed_index,
-    of_placement,
+    cluster_summary_condition, entries, has_failing_workload, observed_index, of_placement,
 };
 use crate::run;
 use crate::running::ClusterRunning;
@@ -378,7 +377,7 @@ impl PlacementWithEntries {
 fn target_version(placement: &Placement, runs: &[Arc<UpdateRun>]) -> Option<u64> {
     let is_ready =
         || Readiness::reported(placement).is_some_and(|it| it.state == readiness::State::Ready);
-    let back = rollback_target_of(placement).filter(|_| !is_external(placement) && !is_ready());
+    let back = rollback_target_of(placement).filter(|_| !placement.uses_runs() && !is_ready());
     let latest = || run::target_version(runs, parse_index(observed_index(placement)));
     back.map(|it| it.index).or_else(latest)
 }

@@ -15,7 +15,7 @@ use windlass_aggregator::readiness::{Readiness, State, is_summary};
 use windlass_aggregator::unlisted_objects;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_deleting, placement_scheduled};
-use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
+use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::{SCHEDULED, WORKLOAD_FAILING};
 use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
@@ -80,11 +80,6 @@ pub fn policy_and_strategy(placement: &Placement) -> [String; 2] {
     let policy = placement_type(placement.spec.policy.as_ref());
     let strategy = rollout_type(placement.spec.strategy.as_ref());
     [format!("{policy:?}"), format!("{strategy:?}")]
-}
-
-/// Whether update runs roll the placement out.
-pub fn is_external(placement: &Placement) -> bool {
-    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
 }
 
 /// The index of the resource snapshot in the placement's status.

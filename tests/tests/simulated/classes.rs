@@ -2,6 +2,7 @@
 
 mod admission;
 mod auto_runs;
+mod closed;
 mod decisions;
 mod dependencies;
 mod new_clusters;
@@ -85,6 +86,14 @@ pub(crate) fn tests() -> Vec<Group> {
         paused_clusters::rollback_run_passes_a_paused_canary_and_reaches_it_later,
         paused_clusters::deletion_of_the_placement_finishes_on_a_paused_cluster,
     };
+    let closed = scenarios! { || set_up(fleets::in_virtual_time::joined("classes", &MEMBERS));
+        closed::class_with_auto_run_needs_no_strategy,
+        closed::checks_without_auto_run_hold_a_rolling_update,
+        closed::removing_auto_run_releases_no_version,
+        closed::removing_a_freeze_with_its_class_releases_no_version,
+        closed::run_waits_for_the_windows_of_a_removed_class,
+        closed::automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_stop,
+    };
     // A hub process can crash at a write, and has threads for several runs at once.
     let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));
         restarts::each_version_gets_one_run_wherever_the_hub_dies,
@@ -106,6 +115,7 @@ pub(crate) fn tests() -> Vec<Group> {
         timers.build(),
         admission.build(),
         paused.build(),
+        closed.build(),
         processes.build(),
     ]
 }

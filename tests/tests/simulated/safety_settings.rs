@@ -19,10 +19,10 @@ const TYPE: &str = "{.spec.strategy.type}";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        new_placement_gets_the_strategy_of_its_class,
-        place_refuses_a_rolling_update_that_would_ignore_the_class,
-        place_only_warns_if_it_passes_no_gate_that_it_asks_for,
-        tenant_who_may_not_read_the_class_gets_its_strategy,
+        new_placement_waits_for_the_approval_of_its_class,
+        class_applies_to_the_version_that_comes_with_it,
+        place_warns_about_a_class_that_does_not_apply,
+        tenant_who_may_not_read_the_class_gets_its_runs,
         summary_and_wait_name_each_part_that_does_not_apply,
         status_approval_and_history_name_the_clusters_that_a_run_empties,
     };
@@ -37,8 +37,8 @@ fn set_up() -> Fleet {
     for (name, spec) in [
         ("pipeline", "autoRun: {strategyName: pipeline}"),
         (
-            "staged",
-            "windows: [{kind: Allow, from: '09:00', duration: 1h, stages: [prod]}]",
+            "checked",
+            "checks: [{name: up, prometheus: {url: 'http://127.0.0.1:1'}, query: up, min: '1'}]",
         ),
         ("lost", "autoRun: {strategyName: gone}"),
         ("mobile", "failover: {}"),
@@ -76,12 +76,10 @@ fn wait_for_approval_request(fleet: &Fleet, placement: &str) {
     });
 }
 
-fn new_placement_gets_the_strategy_of_its_class(fleet: &Fleet) {
+fn new_placement_waits_for_the_approval_of_its_class(fleet: &Fleet) {
     let app = App::new(fleet, "gift");
-    has_all(
-        &place(app, "1", "--class pipeline --print").unwrap(),
-        &["warning", "--strategy External"],
-    );
+    let printed = place(app, "1", "--class pipeline --print").unwrap();
+    assert!(!printed.contains("warning"), "{printed}");
     has_all(
         &place(app, "1", "--class pipeline --dry-run").unwrap(),
         &["staging", "prod"],
@@ -90,51 +88,32 @@ fn new_placement_gets_the_strategy_of_its_class(fleet: &Fleet) {
     wait_for_approval_request(fleet, "crp gift");
     assert_eq!(values(app), ["1", ""]);
     place(app, "2", "--no-wait").unwrap();
-    assert_eq!(fleet.get("hub", "crp gift", TYPE), "External");
+    assert_ne!(fleet.get("hub", "crp gift", TYPE), "External");
 }
 
-fn place_refuses_a_rolling_update_that_would_ignore_the_class(fleet: &Fleet) {
+fn class_applies_to_the_version_that_comes_with_it(fleet: &Fleet) {
     let app = App::new(fleet, "rolling");
-    let refuses = |flags: &str| {
-        has_all(
-            &place(app, "2", flags).unwrap_err(),
-            &["PlacementClass", "--strategy External"],
-        );
-    };
-    refuses("--class pipeline --strategy RollingUpdate");
-    refuses("--class pipeline --set spec.strategy.type=RollingUpdate");
-    refuses("--class pipeline --max-unavailable 1");
-    has_all(&place(app, "1", "").unwrap(), &["created"]);
-    refuses("--class pipeline");
-    fleet.kubectl("hub", "annotate crp rolling windlass.dev/class=pipeline");
-    refuses("--class pipeline");
-    assert_eq!(values(app), ["1", "1"]);
-    let output = place(app, "2", "--strategy External --no-wait").unwrap();
+    has_all(
+        &place(app, "1", "--max-unavailable 2").unwrap(),
+        &["created"],
+    );
+    let output = place(app, "2", "--class pipeline --no-wait").unwrap();
     assert!(!output.contains("warning"), "{output}");
     wait_for_approval_request(fleet, "crp rolling");
     assert_eq!(values(app), ["2", "1"]);
 }
 
-fn place_only_warns_if_it_passes_no_gate_that_it_asks_for(fleet: &Fleet) {
+fn place_warns_about_a_class_that_does_not_apply(fleet: &Fleet) {
     let app = App::new(fleet, "early");
     let output = place(app, "1", "--class later --no-wait").unwrap();
-    has_all(
-        &output,
-        &["created", "later does not exist", "--strategy External"],
-    );
+    has_all(&output, &["created", "later does not exist"]);
     assert_eq!(values(app), ["", ""]);
     fleet.kubectl(
         "hub",
         "annotate crp early --overwrite windlass.dev/class=pipeline",
     );
-    app.says("can't apply its autoRun");
-    for flags in ["--dry-run", "--no-wait", ""] {
-        has_all(
-            &place(app, "2", flags).unwrap(),
-            &["warning", "can't apply its autoRun"],
-        );
-    }
-    assert_eq!(values(app), ["2", "2"]);
+    wait_for_approval_request(fleet, "crp early");
+    assert_eq!(values(app), ["1", ""]);
     let output = place(app, "2", "--class mobile").unwrap();
     assert!(
         output.contains("its failover") && !output.contains("autoRun"),
@@ -143,14 +122,9 @@ fn place_only_warns_if_it_passes_no_gate_that_it_asks_for(fleet: &Fleet) {
 
     let output = place(App::new(fleet, "lost"), "1", "--class lost --no-wait").unwrap();
     has_all(&output, &["warning", "gone does not exist"]);
-    let flags = "--class staged --max-unavailable 1 --no-wait";
-    has_all(
-        &place(App::new(fleet, "limited"), "1", flags).unwrap(),
-        &["created", "the stages of its windows"],
-    );
 }
 
-fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
+fn tenant_who_may_not_read_the_class_gets_its_runs(fleet: &Fleet) {
     let app = App::new(fleet, "team");
     app.select(&TENANT);
     app.wait();
@@ -171,15 +145,8 @@ fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
     }
     assert_ne!(app.on("hub", "rp other", TYPE), "External");
     has_all(&place("other", "divided").unwrap(), &["configured"]);
-    let selectors = || app.on("hub", "rp other", "{.spec.resourceSelectors}");
-    let before = selectors();
-    for _ in 0..2 {
-        has_all(
-            &place("other", "pipeline").unwrap_err(),
-            &["can't apply its autoRun", "--strategy External"],
-        );
-    }
-    assert_eq!(selectors(), before);
+    has_all(&place("other", "pipeline").unwrap(), &["configured"]);
+    wait_for_approval_request(fleet, "rp other -n team");
     has_all(
         &place("third", "typo").unwrap(),
         &["created", "typo does not exist"],
@@ -192,7 +159,7 @@ fn summary_and_wait_name_each_part_that_does_not_apply(fleet: &Fleet) {
     let summary = || fleet.condition("crp partial", "Ready", "message");
     let plain = summary();
     for (class, words) in [
-        ("pipeline", "can't apply its autoRun"),
+        ("checked", "which a rolling update can't measure"),
         ("mobile", "can't apply its failover"),
         ("divided", "windlass.dev/divide-replicas"),
         ("broken", "broken is invalid"),

@@ -51,8 +51,8 @@ pub struct Check {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), extend("pattern" = NUMBER_PATTERN))]
     pub max: Option<String>,
-    /// Time from when an updated cluster is available to its first measurement. Set it to at least the range of the
-    /// query plus the server's delay, or the check measures the previous version. At most 168h. Defaults to 0s.
+    /// Time from when an updated cluster is available to its first measurement. At most 168h. Defaults to the longest
+    /// range in the queries, including its offset and the subqueries around it, so that only the new version counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32), extend("pattern" = DURATION_PATTERN))]
     pub initial_delay: Option<String>,

@@ -43,6 +43,23 @@ pub struct PlacementStatus {
     /// Extension: the rollback that the condition RollbackComplete is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<RollbackStatus>,
+    /// Extension: what the placement's class holds back. It still waits if the class is removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gated: Option<GatedRollout>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GatedRollout {
+    /// Digest of the latest version, if update runs roll it out although the strategy is not External.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version_for_runs: Option<String>,
+    /// Digest of the version whose rolling update waits for the class or its windows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_version: Option<String>,
+    /// Name of the active update run, if the checks or windows of the class apply to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_run: Option<String>,
 }
 
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]

@@ -373,7 +373,7 @@ entries! {
             FAILED_OVER = "windlass.dev/failed-over", Annotation(Time);
             /// When a move added it. `failover.timeout` counts from then. Without it, the hub tries no other cluster.
             TRIED_SINCE = "windlass.dev/tried-since", Annotation(Time);
-            /// JSON, with strategy External: the cluster whose copy it has replaced in a failover, and its labels.
+            /// JSON, with update runs: the cluster whose copy it has replaced in a failover, and its labels.
             /// Update runs [put this one in its stage](failover.md#versions-and-rollouts).
             STAGE_OF = "windlass.dev/stage-of", Annotation(Json);
             /// `Failover` or `Return`, while its divided replicas move to the other clusters or back.
@@ -401,7 +401,7 @@ entries! {
             REPLACE_VERSION = "windlass.dev/replace-version", Annotation(Text);
         }
         on "a binding or an update run" by "the hub" {
-            /// On a binding, it replaces `overrides-may` with strategy External: the labels that its overrides use
+            /// On a binding, it replaces `overrides-may` with update runs: the labels that its overrides use
             /// until the next run. If another tool changes the binding's snapshots, the hub records the current labels.
             /// On a run: the labels and values that overrides and variants use, as its clusters had them when it was
             /// initialized. A large record is compressed. A run whose record still [doesn't fit](limits.md#placements)
@@ -426,7 +426,7 @@ entries! {
             /// The number of the rules that selected its objects and open its envelopes; absent for KubeFleet's rules.
             /// A snapshot keeps its rules, so that it means the same to every hub. Override snapshots have it, too.
             SELECTION_RULES = "windlass.dev/selection-rules", Annotation(Integer);
-            /// `true` with strategy External, once a cluster has had the version. The history deletes other versions
+            /// `true` with update runs, once a cluster has had the version. The history deletes other versions
             /// first.
             ROLLED_OUT = "windlass.dev/rolled-out", Annotation(Boolean);
             /// No cluster ran this version or a later one when the snapshot was created. A rollback doesn't choose the
@@ -497,8 +497,9 @@ entries! {
             /// `version`: the run of a new version. `catch-up`: it updates or removes only the clusters that are
             /// behind.
             AUTO_RUN = "windlass.dev/auto-run", Label(Enum);
-            /// The version that the run is for, whether it is a return to one that has succeeded, and the UID of the
-            /// automatic run before it. The hash in the run's name comes from this.
+            /// The version that the run is for, whether it is a return to one that has succeeded, whether the run goes
+            /// back by default, and the UID of the automatic run before it.
+            /// The hash in the run's name comes from this.
             AUTO_RUN_INTENT = "windlass.dev/auto-run-intent", Annotation(Json);
         }
     }

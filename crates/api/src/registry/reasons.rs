@@ -21,7 +21,7 @@ entries! {
             SNAPSHOT_PENDING = "SnapshotPending", Reason;
             /// The API server refuses to store the selected resources, or an app's Secret is two minutes late.
             SNAPSHOT_REJECTED = "SnapshotRejected", Reason;
-            /// With strategy External: clusters wait for an update run, or their run waits or is stopped.
+            /// Clusters wait for an update run, or their run waits or is stopped.
             ROLLOUT_PENDING = "RolloutPending", Reason;
         }
         on "a placement's `…Deleting` or `…DeletionHeld`" by "the hub" {

@@ -122,11 +122,15 @@ pub fn of_run(run: &Run) -> [String; 2] {
         false => format!("Rolls out version {index} with strategy {strategy}"),
     };
     let threshold = run.failure_threshold.as_ref().map(format_threshold);
+    let default = match run.on_failure {
+        OnExceeded::Rollback => "the run rolls back if a cluster reports a failure",
+        OnExceeded::Stop => "none",
+    };
     [
         what,
         format!(
             "Failure threshold: {}",
-            threshold.as_deref().unwrap_or("none")
+            threshold.as_deref().unwrap_or(default)
         ),
     ]
 }

@@ -8,7 +8,6 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd, names};
 
 use windlass_status::defaults::placement_type;
-use windlass_views::placement::is_external;
 
 use self::set_flag::apply_set_flag;
 use crate::Failure;
@@ -233,7 +232,7 @@ fn immutability_violations(old: &Placement, new: &Placement) -> Vec<String> {
     } else if old.spec.policy.is_some() && new.spec.policy.is_none() {
         refused.push("spec.policy cannot be removed once set");
     }
-    if is_external(old) && !is_external(new) {
+    if old.has_external_strategy() && !new.has_external_strategy() {
         refused.push("spec.strategy.type cannot be changed once it is External");
     }
     refused.into_iter().map(str::to_owned).collect()

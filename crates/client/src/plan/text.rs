@@ -241,10 +241,10 @@ fn describe_end(rollout: &Rollout, names: fn(&[String]) -> String) -> String {
              become ready.\n",
         ),
         End::External if !rollout.steps.is_empty() => text.push_str(
-            "nothing else changes automatically: with strategy External, you roll out with an update run\n",
+            "nothing else changes without an update run\n",
         ),
         End::External => text.push_str(
-            "nothing changes automatically: with strategy External, you roll out with an update run\n",
+            "nothing changes without an update run\n",
         ),
         End::Stuck {
             waiting,

@@ -117,13 +117,13 @@ fn failure_and_membership_settings_come_from_the_last_run() {
 #[test]
 fn rolling_update_placement_is_rejected_with_advice() {
     for strategy in [json!(null), json!({}), json!({ "type": "RollingUpdate" })] {
-        let error = require_external(&placement("web", &strategy)).unwrap_err();
+        let error = require_runs(&placement("web", &strategy)).unwrap_err();
         assert!(
             error.to_string().contains("use windlass rollback web"),
             "{error}"
         );
     }
-    require_external(&placement("web", &json!({ "type": "External" }))).unwrap();
+    require_runs(&placement("web", &json!({ "type": "External" }))).unwrap();
 }
 
 #[test]

@@ -7,7 +7,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::rolling::RollingUpdateRollback;
 use windlass_plan::planner::rollback::rollback_target_of;
-use windlass_views::placement::{is_external, observed_index};
+use windlass_views::placement::observed_index;
 
 use super::app::App;
 use super::run::{Confirmation, pause_message};
@@ -49,7 +49,7 @@ fn latest_version_note(placement: &Placement) -> Option<String> {
             Some(name) => format!("{} ({name})", latest.index),
             None => latest.index.to_string(),
         },
-        None if is_external(placement) => return None,
+        None if placement.has_external_strategy() => return None,
         None => observed_index(placement)
             .filter(|it| !it.is_empty())?
             .to_owned(),
@@ -63,7 +63,7 @@ pub(crate) fn resume(placement: &Placement) -> Confirmation {
     let mut effects = Vec::from_iter(pause_message(placement).map(str::to_owned));
     effects.extend(latest.clone());
     effects.push(match rollback_target_of(placement) {
-        _ if is_external(placement) => {
+        _ if placement.uses_runs() => {
             "Update runs can continue. With automatic runs, a version that has not had its run gets one.".to_owned()
         }
         Some(target) => format!(

@@ -12,7 +12,6 @@ use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_cluster::Cache;
 use windlass_hub::caches::scoped::Scoped;
 use windlass_views::overview::{ClusterContext, PlacementWithEntries, has_unlisted_clusters};
-use windlass_views::placement::is_external;
 
 use super::{
     DrawJob, caches_for_route, clusters_for_health, list_for_route, require_cluster,
@@ -60,7 +59,7 @@ impl Placements {
         // about versions, so it can tell from their counts whether there is such a cluster.
         let with_bindings =
             namespaces(&|it| route.page != DashboardPage::Grid || has_unlisted_clusters(it));
-        let with_runs = namespaces(&|it| is_external(it));
+        let with_runs = namespaces(&|it| it.uses_runs());
         Ok(Self {
             runs: caches_by_namespace(with_runs, reader, "Target versions and approvals").await,
             bindings: caches_by_namespace(with_bindings, reader, OMITTED).await,
@@ -75,7 +74,7 @@ impl Placements {
             let runs = self
                 .runs
                 .get(&key.namespace)
-                .filter(|_| is_external(&placement));
+                .filter(|_| placement.uses_runs());
             let runs = runs
                 .map(|it| it.by_index(BY_PARENT, &key.to_string()))
                 .unwrap_or_default();

@@ -433,3 +433,23 @@ fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
         .then_some(result.values)
         .ok_or(WARNINGS)
 }
+
+#[test]
+fn the_first_measurement_waits_for_the_longest_range_by_default() {
+    for (fields, seconds) in [
+        (json!({"query": "up"}), 0),
+        (json!({"query": "rate(a[5m])"}), 300),
+        (
+            json!({"query": "rate(a[5m])", "requiredQuery": "last_over_time(up[6m])"}),
+            360,
+        ),
+        (json!({"query": "rate(a[5m])", "initialDelay": "0s"}), 0),
+        (json!({"query": "rate(a[3i])", "initialDelay": "1m"}), 60),
+    ] {
+        assert_eq!(
+            check(&fields).initial_delay().as_secs(),
+            seconds,
+            "{fields}"
+        );
+    }
+}

@@ -139,3 +139,45 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn reach_adds_up_ranges_offsets_and_subqueries() {
+    for (text, seconds) in [
+        ("up", Some(0)),
+        ("rate(a[5m]) / rate(b[10m]) > rate(c[1m])", Some(600)),
+        ("rate(a[ 1h30m15s ])", Some(5415)),
+        ("rate(a[1w2d])", Some(9 * 86_400)),
+        ("rate(a[1500ms])", Some(2)),
+        ("rate(a[300]) + rate(a[1.5m])", Some(300)),
+        ("rate(a[5m] offset 1m)", Some(360)),
+        ("rate(a[5m] OFFSET -1m)", Some(300)),
+        ("rate(a[5m] @ end() offset 1m)", Some(360)),
+        ("a offset 2m + rate(b[1m])", Some(120)),
+        ("max_over_time(rate(a[5m])[10m:30s])", Some(900)),
+        (
+            "max_over_time((rate(a[5m]) / b)[10m:] offset 1m)",
+            Some(960),
+        ),
+        ("max_over_time(sum(rate(a[5m])) by (job)[10m:])", Some(900)),
+        ("max_over_time(sum by (job) (rate(a[5m]))[10m:])", Some(900)),
+        ("rate(a[5m]) + max_over_time(b:c[10m:])", Some(600)),
+        (
+            r#"rate(a{code=~"[45]..", b='\'[9h]', c=`\`}[1m])"#,
+            Some(60),
+        ),
+        (r#"rate(a{c="${STAGE-NAME}[9h]}"}[2m])"#, Some(120)),
+        ("rate(a[1m]) # or [9h], it's offset 1d\n + b", Some(60)),
+        (
+            r#"sum by (offset) (offset{offset="1h"}) + offset - 5"#,
+            Some(0),
+        ),
+        ("rate(a[5m * 2])", None),
+        ("rate(a[3i])", None),
+        ("rate(a[])", None),
+        ("a offset (5m)", None),
+        ("rate(a[99999999999999999999y])", None),
+    ] {
+        let reach = Query::new(text).unwrap().reach();
+        assert_eq!(reach.map(|it| it.as_secs()), seconds, "{text}");
+    }
+}

@@ -44,7 +44,7 @@ pub(crate) fn copy_gate_annotations(addon: &Addon, placement: &mut Placement) {
 /// The inline placement of an Addon with the Addon's gates; none if it has them already.
 pub(super) fn placement_with_updated_gates(addon: &Addon, live: &Placement) -> Option<Placement> {
     let strategy = &addon.spec.placement.inline.as_ref()?.strategy;
-    // One change can bring a class, strategy External and new values. A rolling update would skip the class's checks.
+    // One change can bring a class, strategy External and new values. A rolling update must not get those values.
     let becomes_external = class_of(addon).is_some()
         && rollout_type(strategy.as_ref()) == RolloutStrategyType::External
         && rollout_type(live.spec.strategy.as_ref()) != RolloutStrategyType::External;

@@ -9,7 +9,7 @@ use windlass_api::addon::Addon;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
+use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::reasons::{CLUSTER_UNREACHABLE, READY_WHERE_REACHABLE};
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -17,7 +17,6 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey};
 use windlass_plan::removal::selected;
 use windlass_status::conditions::{find, is_true, status};
-use windlass_status::defaults::rollout_type;
 use windlass_status::processing::is_timeout;
 use windlass_status::ready::pending_status;
 use windlass_status::transitions::failing_entry;
@@ -168,10 +167,10 @@ fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.
 fn find_refusal_condition(placement: &Placement) -> Option<&Condition> {
-    let is_external =
-        rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
     let entries = placement.status.as_ref()?.placement_statuses.as_ref();
-    let entries = entries.filter(|_| is_external)?.iter();
+    let entries = entries
+        .filter(|_| placement.has_external_strategy())?
+        .iter();
     entries
         .filter_map(failing_entry)
         .find_map(|(stage, condition)| {

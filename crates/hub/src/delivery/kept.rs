@@ -5,7 +5,6 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
@@ -17,7 +16,6 @@ use windlass_plan::content::Content;
 use windlass_plan::record::{FAILED_OVER, REPLACE_VERSION};
 use windlass_plan::removal::Unproven;
 use windlass_render::revision::{Kept, Known, Revision, Unknown};
-use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 
 use super::{Delivery, PreparedDelivery};
@@ -68,12 +66,12 @@ impl Delivery {
         content: &Content,
     ) -> Option<String> {
         let accepted = REPLACE_VERSION.get(binding)?;
-        let stays = match rollout_type(placement.spec.strategy.as_ref()) {
-            RolloutStrategyType::RollingUpdate => {
+        let stays = match placement.uses_runs() {
+            false => {
                 let latest = self.world.groups_of(&content.placement).newest();
                 latest.is_none_or(|latest| latest.index == content.index)
             }
-            RolloutStrategyType::External => self
+            true => self
                 .world
                 .runs
                 .all_open_runs_use_snapshot(&content.placement, content.index),

@@ -7,12 +7,10 @@ use std::time::Duration;
 use windlass_api::Condition;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::clock::Instant;
 use windlass_status::conditions::{is_true, status};
 use windlass_status::decisions::paused_condition;
-use windlass_status::defaults::rollout_type;
 
 use super::summary::Summary;
 
@@ -29,7 +27,7 @@ pub(super) fn blocking_gate_reasons(conditions: &[Condition]) -> impl Iterator<I
 pub(crate) struct PlacementFacts {
     /// The snapshot index that the placement's status describes.
     pub index: Option<u64>,
-    /// Index that every cluster should have; none under External, where each can have its own, and while clusters wait
+    /// Index that every cluster should have; none with update runs, where each can have its own, and while clusters wait
     /// for a window or for the end of a pause.
     pub latest: Option<u64>,
     /// Whether the scheduler found all required clusters.
@@ -49,7 +47,6 @@ impl PlacementFacts {
             .observed_resource_index
             .as_deref()
             .and_then(|index| index.parse().ok());
-        let strategy = rollout_type(placement.spec.strategy.as_ref());
         let scope = Scope::of(placement);
         let conditions = placement.conditions();
         let is_true = |type_: &str| is_true(conditions, type_);
@@ -58,7 +55,7 @@ impl PlacementFacts {
             || paused_condition(placement).is_some();
         Self {
             index,
-            latest: index.filter(|_| strategy == RolloutStrategyType::RollingUpdate && !is_closed),
+            latest: index.filter(|_| !placement.uses_runs() && !is_closed),
             is_scheduled: is_true(placement_scheduled(scope)),
             is_complete: is_true(Stage::Available.placement_type(scope))
                 || is_true(Stage::DiffReported.placement_type(scope)),

@@ -220,6 +220,16 @@ impl GateState {
         observed
     }
 
+    /// Whether update runs roll the placement out. They may if its class is unknown and the hub has not reported on it.
+    #[must_use]
+    pub fn may_use_runs(&self, live: &HubState) -> bool {
+        let observed = self.observe(live);
+        let is_new_class = class_of(&*observed.placement).is_some()
+            && observed.class().is_none()
+            && observed.placement.status.is_none();
+        observed.is_external() || is_new_class
+    }
+
     /// What the preview leaves out because the user may not read it.
     #[must_use]
     pub fn warnings(&self) -> &[String] {

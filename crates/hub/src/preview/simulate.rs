@@ -81,7 +81,7 @@ pub enum End {
     /// Every cluster has its desired content.
     #[default]
     Complete,
-    /// Strategy External: another controller rolls out, and nothing changes before that.
+    /// Update runs or another controller roll out, and nothing changes before that.
     External,
     /// The bounds of the strategy, or the gates, allow no further change.
     Stuck {

@@ -10,7 +10,7 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget, DisruptionBudgetSpec,
 };
 use windlass_api::member::{MemberCluster, Taint};
-use windlass_api::placement::{PlacementPolicy, PlacementType, RolloutStrategyType};
+use windlass_api::placement::{PlacementPolicy, PlacementType};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
@@ -20,7 +20,7 @@ use windlass_render::data::DataRecord;
 use windlass_render::manifest::ManifestId;
 use windlass_rollout::resolve;
 use windlass_scheduler::tolerates;
-use windlass_status::defaults::{Amount, placement_type, rollout_type};
+use windlass_status::defaults::{Amount, placement_type};
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
@@ -310,8 +310,7 @@ pub(crate) async fn inspect_placements(
         bound.placement.clone_from(&placement);
         let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
         let is_held = placement.as_ref().is_some_and(|it| {
-            rollout_type(it.spec.strategy.as_ref()) == RolloutStrategyType::External
-                || Pause::by_user(&**it).or(Pause::of(cluster)).is_some()
+            it.uses_runs() || Pause::by_user(&**it).or(Pause::of(cluster)).is_some()
         });
         let policy = placement.as_ref().map(|it| it.spec.policy.as_ref());
         let verdict = match is_held && is_undeployed(&bound.binding) {

@@ -11,7 +11,6 @@ use windlass_cluster::{ApiError, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_scheduler::{ClusterView, Membership, SchedulingView, schedule, selector};
 use windlass_status::defaults::placement_type;
-use windlass_views::placement::is_external;
 
 /// How many apps a warning names.
 const NAMED: usize = 5;
@@ -24,7 +23,7 @@ pub(crate) async fn warnings(
     let api: Api<Placement> = api_in(hub.clone(), "");
     let mut selecting = once::list(&api, None).await?.objects;
     selecting.retain(|it| it.metadata.deletion_timestamp.is_none() && selects(it, cluster));
-    let (staged, rolling): (Vec<_>, Vec<_>) = selecting.iter().partition(|it| is_external(it));
+    let (staged, rolling): (Vec<_>, Vec<_>) = selecting.iter().partition(|it| it.uses_runs());
     let (name, flags) = (cluster.name_any(), suggest::flags());
     let mut warnings = Vec::new();
     if !rolling.is_empty() && cluster.labels().keys().all(|it| it == labels::MEMBER_NAME) {

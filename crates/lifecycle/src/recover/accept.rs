@@ -10,7 +10,6 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::{Members, Use};
@@ -26,10 +25,9 @@ use windlass_plan::record::FAILED_OVER;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_rollout::resolve;
 use windlass_rollout::run::holder;
-use windlass_status::defaults::{EffectiveRolling, rollout_type};
+use windlass_status::defaults::EffectiveRolling;
 use windlass_status::ready::{Facts, Readiness, classify};
 use windlass_status::runs;
-use windlass_views::placement::is_external;
 
 use super::differences::read_applied_work;
 use super::source::{self, VersionSource};
@@ -54,7 +52,7 @@ pub(crate) async fn deliver_hub_version(
     for (placement, mut kept) in group_by_placement(all) {
         let bindings = BindingWatch::start(hub.client(), &placement);
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
-        if settings.type_ == RolloutStrategyType::External && !chosen {
+        if settings.uses_runs && !chosen {
             let back = earlier::find_downgrades(hub.client(), &placement, &kept).await;
             let back = back.context("reading the versions")?;
             for back in &back {
@@ -173,7 +171,7 @@ async fn read_live_placement(
 
 /// The rollout settings of a placement.
 struct RolloutSettings {
-    type_: RolloutStrategyType,
+    uses_runs: bool,
     max_unavailable: Option<IntOrString>,
     period: SignedDuration,
 }
@@ -182,11 +180,11 @@ impl RolloutSettings {
     async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
         let found = read_live_placement(hub, placement).await;
         let found = found.context(&format!("reading placement {placement}"))?;
+        let uses_runs = found.as_ref().is_some_and(Placement::uses_runs);
         let strategy = found.and_then(|placement| placement.spec.strategy);
-        let type_ = rollout_type(strategy.as_ref());
         let rolling = strategy.and_then(|strategy| strategy.rolling_update);
         Ok(Self {
-            type_,
+            uses_runs,
             period: EffectiveRolling::of(rolling.as_ref()).unavailable_period,
             max_unavailable: rolling.and_then(|rolling| rolling.max_unavailable),
         })
@@ -359,9 +357,9 @@ async fn read_restorable_objects(
         ))
     })?;
     let live = found.ok_or_else(|| one(format!("there is no placement {placement}")))?;
-    if is_external(&live) {
+    if live.uses_runs() {
         return Err(one(format!(
-            "placement {placement} rolls out only by update runs (strategy External): apply the objects that it \
+            "placement {placement} rolls out only by update runs: apply the objects that it \
              selects on the hub, start a run, then: {then}"
         )));
     }
@@ -428,8 +426,8 @@ async fn wait_for_budget(
         if !bindings.cache.is_synced() || !bindings.cache.unreadable().is_empty() {
             return 0;
         }
-        // External has no budget. Don't wait for unavailable clusters: they may need the run that these clusters block.
-        if settings.type_ == RolloutStrategyType::External {
+        // Update runs have no budget. Don't wait for unavailable clusters: they may need the run that these clusters block.
+        if settings.uses_runs {
             return 1;
         }
         let mut all = bindings.cache.list();

@@ -11,13 +11,11 @@ use windlass_api::decisions::{
 };
 use windlass_api::log::LogAction;
 use windlass_api::moves::MoveReason;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope, SnapshotMeta};
 use windlass_api::version::VersionName;
 use windlass_api::{labels, text};
 use windlass_status::conditions;
-use windlass_status::defaults::rollout_type;
 
 use super::fact::{Fact, GuardRail, Novelty, Sighting, annotation, created, digest};
 use crate::move_plan::{Phase, Step};
@@ -105,7 +103,7 @@ fn arrival(placement: &Placement, reported: Option<u64>, seen: Sighting) -> Opti
     let all = status.conditions.as_deref()?;
     let current =
         |type_| conditions::find(all, type_).filter(|it| it.observed_generation == of.generation);
-    if rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External {
+    if placement.uses_runs() {
         return None;
     }
     let (index, done, have) = match rollback_target_of(placement) {

@@ -21,7 +21,7 @@ use serde_json::json;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, GateCondition, GateReason};
 use windlass_api::conditions::{RunCondition, RunReason};
-use windlass_api::run::{RunState, UpdateRunSpec};
+use windlass_api::run::{OnExceeded, RunState, UpdateRunSpec};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
 use windlass_gates::{Class, SETTLE_TIME};
@@ -116,8 +116,7 @@ fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, draft: &mut P
 /// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
 pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
-    if admit_created_run(context, draft) || observed.unselected.is_some() || !observed.is_external()
-    {
+    if admit_created_run(context, draft) || observed.unselected.is_some() {
         return;
     }
     let Some(settings) = observed
@@ -251,23 +250,17 @@ impl AutoRunPlanner<'_> {
         let (observed, record) = (self.context.observed, &self.context.auto_runs);
         let latest = self.context.latest_version();
         let is_new = record.started.as_ref() != Some(&latest.digest) && self.needs_run();
-        let intent = |version: &RecordedVersion, catch_up: Option<String>| AutoRunIntent {
-            after: record.last_uid(observed),
-            version: version.clone(),
-            is_return: catch_up.is_none() && wanted::is_revert_to_good_version(self.context),
-            catch_up,
-        };
         let (active, is_behind) = (self.progress.active_run(), catch_up.is_some());
         let is_held = is_new && !observed.allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
-            _ if is_new && !is_held => Some(intent(latest, None)),
+            _ if is_new && !is_held => Some(self.intent(latest, None)),
             Some(succeeded)
                 if active.is_none()
                     && is_behind
                     && catch_up != record.catch_up
                     && self.can_catch_up(succeeded) =>
             {
-                Some(intent(succeeded.version, catch_up))
+                Some(self.intent(succeeded.version, catch_up))
             }
             _ => None,
         };
@@ -303,6 +296,20 @@ impl AutoRunPlanner<'_> {
             }
             (_, Some(next)) => self.plan_run_creation(&next, plan),
             (_, None) => self.idle_note(is_behind),
+        }
+    }
+
+    fn intent(&self, version: &RecordedVersion, catch_up: Option<String>) -> AutoRunIntent {
+        let is_return = catch_up.is_none() && wanted::is_revert_to_good_version(self.context);
+        AutoRunIntent {
+            after: self.context.auto_runs.last_uid(self.context.observed),
+            version: version.clone(),
+            catch_up,
+            is_return,
+            on_failure: match is_return {
+                true => OnExceeded::Stop,
+                false => OnExceeded::Rollback,
+            },
         }
     }
 

@@ -143,8 +143,8 @@ impl<'a> ClusterPlan<'a> {
         };
         // A new binding stops such a removal, and takes over the remaining objects.
         let is_stopped = |it| {
-            let strategy = context.observed.strategy().filter(|_| !is_frozen());
-            can_be_called_off(it, strategy)
+            let waits_for_run = context.observed.is_external() && !is_frozen();
+            can_be_called_off(it, waits_for_run)
         };
         let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) && context.predecessor(&name).is_none() {

@@ -20,7 +20,7 @@ use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
 use super::steps::{PlannerStep, STEPS};
 use super::version_statuses::versions_after;
-use super::{evictions, holds, policy, readiness, scheduling, status, summary, writes};
+use super::{evictions, gated, holds, policy, readiness, scheduling, status, summary, writes};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
@@ -67,6 +67,7 @@ pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) 
         step(&context, &mut draft);
     }
     holds::report_blocking_gates(&context, &mut draft);
+    gated::record_gated_rollout(&context, &mut draft);
     let bindings = writes::plan_binding_writes(&context, &draft);
     let plan = draft.plan;
     policy.status = is_decided.then(|| policy::decisions(observed, &policy, &plan.schedule));

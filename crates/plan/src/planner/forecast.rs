@@ -167,9 +167,9 @@ pub fn add_snapshots(observed: &mut ObservedState, plan: &PlacementPlan) {
 /// Takes the steps that come before the next step of an update run. The selection must be known.
 #[must_use]
 pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
-    // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
+    // Only an automatic run waits for these writes, and in a rolling update they would be the rollout itself.
+    observed.read_gates(source);
     if observed.is_external() {
-        observed.read_gates(source);
         let first = execute_steps(&observed, ROLLOUT);
         add_snapshots(&mut observed, &first);
         observed.bindings = first.bindings.after(&observed.bindings, observed.now);

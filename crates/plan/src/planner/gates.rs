@@ -1,6 +1,7 @@
 //! What a placement's class and dependencies allow (docs/reference/classes.md).
 
 pub(crate) mod auto_run_record;
+mod class;
 pub(super) mod division_report;
 pub(super) mod hold;
 pub(super) mod move_report;
@@ -11,16 +12,15 @@ mod source;
 mod unused;
 pub(super) mod windows;
 
-use windlass_api::class::{AutoRun, class_of};
+use windlass_api::class::class_of;
 use windlass_api::moves::MoveCondition;
-use windlass_gates::{Class, Problem};
+use windlass_gates::Problem;
 
 use self::auto_run_record::{AutoRunRecord, digest};
 use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 pub use self::read::clusters_with_a_version;
 pub use self::runs::{is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
-pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;
 use super::observed_state::decided::{self, Decided};
 use super::scheduled_copies;
@@ -36,23 +36,6 @@ impl Decided {
 }
 
 impl ObservedState {
-    /// The placement's class, if it has one that it can use. An invalid class starts no rollout, but everything else
-    /// goes on with its last valid form.
-    #[must_use]
-    pub fn class(&self) -> Option<&Class> {
-        let current = self.class.as_ref()?.as_deref().ok();
-        current.or(self.last_valid_class.as_deref())
-    }
-
-    /// The settings of automatic runs, if the placement has such runs.
-    pub(super) fn auto_run_settings(&self) -> Option<&AutoRun> {
-        self.class()?
-            .spec()
-            .auto_run
-            .as_ref()
-            .filter(|_| self.is_external())
-    }
-
     /// Whether the placement has a class or dependencies, or is paused.
     #[must_use]
     pub(crate) fn has_gates(&self) -> bool {

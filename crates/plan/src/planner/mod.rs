@@ -20,6 +20,7 @@ pub mod evictions;
 mod evidence;
 pub mod forecast;
 mod found;
+mod gated;
 pub mod gates;
 mod health_rules;
 pub mod history;

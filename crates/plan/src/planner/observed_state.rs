@@ -11,10 +11,11 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
+use windlass_api::class::AutoRun;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
-    ApplyStrategy, ImageSet, PlacementPolicy, PlacementStatus, RollingUpdateConfig,
-    RolloutStrategy, RolloutStrategyType,
+    ApplyStrategy, GatedRollout, ImageSet, PlacementPolicy, PlacementStatus, RollingUpdateConfig,
+    RolloutStrategy,
 };
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, UpdateRun, UpdateStrategy,
@@ -22,7 +23,6 @@ use windlass_api::scoped::{
 use windlass_api::version::AddonRenderName;
 use windlass_gates::{Class, Problem};
 use windlass_render::manifest::Manifest;
-use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
@@ -101,7 +101,7 @@ pub struct ObservedState {
     pub overrides: Resolved,
     /// Names of the resource snapshots that update runs need.
     pub pinned: BTreeSet<String>,
-    /// Under strategy External, names of the snapshots that update runs have rolled out to clusters.
+    /// Names of the snapshots that update runs have rolled out to clusters.
     pub brought: BTreeSet<String>,
     /// The placement's unfinished update runs.
     pub runs: Vec<OpenRun>,
@@ -119,8 +119,10 @@ pub struct ObservedState {
     // `read_gates` sets the fields from here on.
     /// The class that the placement names. While it has not been read, no count changes and nothing moves.
     pub class: Option<Result<Arc<Class>, Problem>>,
-    /// The last valid form of the class, while it is invalid.
+    /// The last valid form of the class, while it is invalid or its checks need runs.
     pub last_valid_class: Option<Arc<Class>>,
+    /// What the status says that the class holds back, as far as that still applies.
+    pub gated: GatedRollout,
     /// What people have decided with commands.
     pub decided: Decided,
     /// The images that the hub has lately sent to the placement's clusters.
@@ -202,6 +204,7 @@ impl ObservedState {
     #[must_use]
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {
         Self {
+            gated: placement.gated().cloned().unwrap_or_default(),
             placement,
             hash: Digest::of_bytes(b""),
             now,
@@ -300,10 +303,26 @@ impl ObservedState {
         classify(&facts, self.now)
     }
 
-    /// Whether the rollout strategy is External.
+    /// Whether update runs roll the placement out: its strategy is External, its class has `autoRun`, or its latest
+    /// version is from a time when the class had that.
     #[must_use]
     pub fn is_external(&self) -> bool {
-        rollout_type(self.strategy()) == RolloutStrategyType::External
+        self.placement.has_external_strategy()
+            || self.auto_run_settings().is_some()
+            || self.gated.version_for_runs.is_some()
+    }
+
+    /// The placement's class, if it has one that it can use. An invalid class starts no rollout, but everything else
+    /// goes on with its last valid form.
+    #[must_use]
+    pub fn class(&self) -> Option<&Class> {
+        let current = self.class.as_ref()?.as_deref().ok();
+        current.or(self.last_valid_class.as_deref())
+    }
+
+    /// The settings of automatic runs, if the placement has such runs.
+    pub(super) fn auto_run_settings(&self) -> Option<&AutoRun> {
+        self.class()?.spec().auto_run.as_ref()
     }
 
     /// How many snapshots are kept.

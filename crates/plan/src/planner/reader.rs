@@ -157,9 +157,7 @@ fn add_snapshots_of_runs(
     runs: Vec<Arc<UpdateRun>>,
 ) -> Vec<Arc<UpdateRun>> {
     let placement = observed.placement.name_any();
-    if observed.is_external() {
-        observed.brought = snapshots_used_by_runs(&runs, &placement);
-    }
+    observed.brought = snapshots_used_by_runs(&runs, &placement);
     let open = unfinished_runs(runs);
     observed.pinned = pinned(&open, &placement);
     open

@@ -1,6 +1,7 @@
 //! The update runs of a placement: the next step of each, and what it changes in bindings.
 
 mod facts;
+mod failures;
 mod fallback;
 mod found;
 mod gates;

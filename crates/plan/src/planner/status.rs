@@ -5,6 +5,7 @@ mod aggregation;
 mod conditions;
 mod notes;
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,7 +66,7 @@ fn shared_snapshot<'a>(
     policy: Option<&str>,
     latest: &LatestSnapshot,
 ) -> Option<&'a str> {
-    if !observed.is_external() {
+    if !observed.placement.has_external_strategy() {
         return None;
     }
     let names = snapshots_in_use(&observed.bindings, policy);
@@ -112,7 +113,7 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
         in_force: None,
         decisions: &decisions,
         policy_snapshot: Some(&plan.policy.latest),
-        held: &plan.bindings.held,
+        held: &held_bindings(observed, plan),
         latest,
         resources: &resources,
         others: &others,
@@ -129,6 +130,18 @@ pub(super) fn status_after_decision(observed: &ObservedState, plan: &PlacementPl
         status,
         missing: contents.missing,
     }
+}
+
+/// The roll-up of a rolling update must know which clusters wait for overrides, also if runs bring them.
+fn held_bindings<'a>(
+    observed: &ObservedState,
+    plan: &'a PlacementPlan,
+) -> Cow<'a, BTreeSet<String>> {
+    if !observed.is_external() || observed.placement.has_external_strategy() {
+        return Cow::Borrowed(&plan.bindings.held);
+    }
+    let overrides = &observed.overrides;
+    Cow::Owned(behind(&observed.bindings, &plan.latest, overrides, None))
 }
 
 /// The n-th entry without a cluster is about the n-th cluster that is not selected.
@@ -183,7 +196,7 @@ pub(super) fn status_without_decision(
     let others = contents.shared_snapshot_resources(None, latest);
     let strategy = observed.strategy();
     let known = (placement.metadata.generation == Some(generation)).then_some(strategy);
-    let held = match observed.is_external() {
+    let held = match placement.has_external_strategy() {
         false => behind(&observed.bindings, latest, &observed.overrides, known),
         true => BTreeSet::new(),
     };

@@ -8,9 +8,9 @@ use windlass_aggregator::summary::{Goal, Report, Summary, summarize};
 use windlass_aggregator::{Mode, reachable};
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
+use windlass_api::placement::RolloutStrategyType;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
-use windlass_status::defaults::rollout_type;
 use windlass_status::runs;
 
 use super::bindings::{Digests, behind};
@@ -118,5 +118,9 @@ fn summarize_bindings<'a>(
         )
     });
     let apply = observed.apply_strategy();
-    summarize(Mode::of(apply), rollout_type(observed.strategy()), clusters)
+    let strategy = match observed.is_external() {
+        true => RolloutStrategyType::External,
+        false => RolloutStrategyType::RollingUpdate,
+    };
+    summarize(Mode::of(apply), strategy, clusters)
 }

@@ -39,6 +39,6 @@ pub use paused::PausedCluster;
 pub use stage::concurrency_limit;
 pub use stamp::ConditionStamp;
 pub use view::{
-    Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, RunAbortReason, RunBinding,
-    RunCluster, RunInput, RunPlan, RunView, Stability, Target,
+    Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, ReportedFailure, RunAbortReason,
+    RunBinding, RunCluster, RunInput, RunPlan, RunView, Stability, Target,
 };

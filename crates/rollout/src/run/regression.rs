@@ -5,6 +5,7 @@
 //! | is available, or no longer has the run's version | goes on |
 //! | is unavailable, or its binding is being replaced | starts no other cluster, and doesn't succeed |
 //! | has been so for `unavailableAfter`, or a health rule reports a final failure | counts it as failed |
+//! | reports a failure, and the run goes back by default | counts it as failed, unless a threshold applies |
 //! | is paused | never counts it as failed, and waits only if its stage has no other finished cluster |
 
 use jiff::Timestamp;
@@ -17,7 +18,8 @@ use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile};
 use super::room;
 use super::threshold::{
-    SETTLES, counts_failure_kind, is_terminal_failure, pending_message, unavailability_timeout,
+    SETTLES, counts_failure_kind, default_failure, is_terminal_failure, pending_message,
+    unavailability_timeout,
 };
 use super::view::{RunBinding, RunPlan, is_bound_to};
 use super::walk;
@@ -96,9 +98,11 @@ fn check_cluster_regression(
             _ => Wait::expected(what),
         });
     };
-    if let Some((at, message)) =
-        threshold.and_then(|it| failure_time_and_reason(binding, it, since))
-    {
+    let failure = match threshold {
+        Some(threshold) => failure_time_and_reason(binding, threshold, since),
+        None => default_failure(own, cluster, since).map(|(at, why)| (at, why.to_owned())),
+    };
+    if let Some((at, message)) = failure {
         if at <= now {
             walk::fail(
                 reconcile.stamp,

@@ -3,7 +3,7 @@
 use windlass_api::binding::BindingSpec;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
-use windlass_api::text;
+use windlass_api::{IntOrString, text};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{self, is_changed_by_run, is_skipped_for_pause};
 
@@ -50,18 +50,37 @@ pub(super) fn find_exceeded_threshold<'a>(
     for (stage, config) in stages.zip(reconcile.stages) {
         let failed = Vec::from_iter(stage.clusters.iter().filter(|it| walk::has_failed(it)));
         let of_what = format!("stage {}", stage.stage_name);
-        let threshold = config.failure_threshold.as_ref();
-        let found = threshold
-            .and_then(|it| check_failure_threshold(it, &failed, stage.clusters.len(), &of_what));
-        if found.is_some() {
-            return found;
+        if let Some((threshold, then)) = stage_threshold(reconcile, config)
+            && let Some(message) =
+                check_failure_threshold(threshold, &failed, stage.clusters.len(), &of_what)
+        {
+            return Some((message, then));
         }
         all.extend(failed);
     }
     let mut thresholds = reconcile.thresholds();
-    let (message, _) =
+    let message =
         thresholds.find_map(|it| check_failure_threshold(it, &all, reconcile.total, "the run"))?;
     Some((message, failure_action(reconcile, None)))
+}
+
+/// The threshold for the clusters of one stage, and what follows if they exceed it.
+fn stage_threshold<'a>(
+    reconcile: &RunReconcile<'_>,
+    config: &'a StageConfig,
+) -> Option<(&'a FailureThreshold, OnExceeded)> {
+    static NO_FAILURE: FailureThreshold = FailureThreshold {
+        max_failures: IntOrString::Int(0),
+        count: None,
+        unavailable_after: None,
+        on_exceeded: None,
+    };
+    let own = config.failure_threshold.as_ref();
+    if reconcile.clusters.input.on_failure == OnExceeded::Stop {
+        return own.map(|it| (it, it.on_exceeded.unwrap_or_default()));
+    }
+    let default = Some(&NO_FAILURE).filter(|_| reconcile.thresholds().next().is_none());
+    Some((own.or(default)?, failure_action(reconcile, Some(config))))
 }
 
 /// The message starts with the cause on the first cluster.
@@ -70,21 +89,18 @@ fn check_failure_threshold(
     failed: &[&ClusterStatus],
     total: usize,
     of_what: &str,
-) -> Option<(String, OnExceeded)> {
+) -> Option<String> {
     let allowed = allowed_failures(&threshold.max_failures, total);
     let first = failed.first().filter(|_| failed.len() > allowed)?;
     let cause = runs::find(&first.conditions, RunCondition::Succeeded)?;
     let names = text::some_of(failed.iter().map(|it| &it.cluster_name), NAMED);
 
-    Some((
-        format!(
-            "cluster {} failed: {}; {} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
-            first.cluster_name,
-            cause.message,
-            failed.len(),
-            text::count(total, "cluster")
-        ),
-        threshold.on_exceeded.unwrap_or_default(),
+    Some(format!(
+        "cluster {} failed: {}; {} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
+        first.cluster_name,
+        cause.message,
+        failed.len(),
+        text::count(total, "cluster")
     ))
 }
 
@@ -375,7 +391,7 @@ fn failure_action(reconcile: &RunReconcile<'_>, config: Option<&StageConfig>) ->
     let of_stage = config.and_then(|config| config.failure_threshold.as_ref());
     let mut thresholds = of_stage.into_iter().chain(reconcile.thresholds());
     let then = thresholds.find_map(|threshold| threshold.on_exceeded);
-    then.unwrap_or_default()
+    then.unwrap_or(reconcile.clusters.input.on_failure)
 }
 
 /// Marks a stage as stopped: nothing is in progress and nothing may start.

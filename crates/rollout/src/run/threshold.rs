@@ -3,15 +3,16 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::Condition;
-use windlass_api::conditions::{BindingReason, Status};
+use windlass_api::conditions::{BindingReason, RunCondition, Status};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_api::run::{FailureKind, FailureThreshold};
+use windlass_api::run::{ClusterStatus, FailureKind, FailureThreshold};
 use windlass_status::defaults::Amount;
 use windlass_status::duration;
 use windlass_status::duration::saturating_add;
 use windlass_status::ready::Readiness;
 
-use super::view::RunBinding;
+use super::stamp;
+use super::view::{RunBinding, RunCluster};
 
 /// How long a cluster may take to become available if the threshold does not set it.
 const UNAVAILABLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -105,6 +106,19 @@ pub(crate) fn assess_cluster_update(
         duration::show(after),
         pending_message(binding)
     ))
+}
+
+/// When the failure that a cluster reports counts without a threshold, and its message. One from before the cluster's
+/// update is no failure of this version. The time before `reachable_since` doesn't count.
+pub(super) fn default_failure<'a>(
+    cluster: &'a RunCluster,
+    entry: &ClusterStatus,
+    reachable_since: Timestamp,
+) -> Option<(Timestamp, &'a str)> {
+    let started = stamp::transition_time(&entry.conditions, RunCondition::Started)?;
+    let failure = cluster.failure.as_ref().filter(|it| it.since >= started)?;
+    let at = saturating_add(failure.since.max(reachable_since), failure.counts_after);
+    Some((at, &failure.message))
 }
 
 /// Whether a threshold counts failures of a kind.

@@ -6,7 +6,9 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
-use windlass_api::run::{ClusterStatus, ClusterVersion, FailureThreshold, UpdateRunStatus};
+use windlass_api::run::{
+    ClusterStatus, ClusterVersion, FailureThreshold, OnExceeded, UpdateRunStatus,
+};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
@@ -55,6 +57,8 @@ pub struct RunInput<'a> {
     pub needs_new_cluster: bool,
     /// The threshold of the placement's class.
     pub threshold: Option<FailureThreshold>,
+    /// What the run does after a failure, unless a threshold says. With `Rollback`, no cluster may fail by default.
+    pub on_failure: OnExceeded,
     /// Why the run ends early, and takes its clusters back.
     pub abort: Option<RunAbortReason>,
     /// The run brings back an earlier version, so it needs no task that guards nothing, and never undoes itself.
@@ -92,6 +96,8 @@ pub struct RunCluster {
     pub keeps_unknown_version: bool,
     /// It reports a failure, or why a workload can't start.
     pub is_failing: bool,
+    /// The failure that counts if no threshold applies to it.
+    pub failure: Option<ReportedFailure>,
     /// Since when it names an object that is not applied. `Applied` is also False while an agent has not answered.
     pub unapplied_since: Option<Timestamp>,
     /// Set if it is not available. If the run has finished it, it holds the run.
@@ -140,6 +146,16 @@ pub enum Stability {
     Stable,
     AvailableSince(Timestamp),
     Unavailable,
+}
+
+/// A failure that a cluster reports, as opposed to being slow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedFailure {
+    /// Since when the cluster has reported it without interruption.
+    pub since: Timestamp,
+    /// How long it must last.
+    pub counts_after: SignedDuration,
+    pub message: String,
 }
 
 /// A cluster that is not available.

@@ -17,7 +17,8 @@ use super::gates::Wait;
 use super::paused;
 use super::stamp::{self, ConditionStamp};
 use super::threshold::{
-    ClusterUpdateState, apply_object_grace_period, assess_cluster_update, pending_message,
+    ClusterUpdateState, apply_object_grace_period, assess_cluster_update, default_failure,
+    pending_message,
 };
 use super::view::{Move, RunBinding, RunCluster, RunPlan, is_bound_to};
 
@@ -269,12 +270,8 @@ fn check_cluster_progress(
         return report_stuck_or_requeue(walk.stamp, cluster, why, plan, found);
     }
     let since = set_in_reach_condition(walk, cluster, unreachable_reason(binding));
-    let mut judged = assess_cluster_update(binding, walk.threshold, since, walk.stamp.now);
-    if walk.is_forward {
-        judged = apply_retry_grace_period(cluster, judged, since, walk.stamp.now);
-    }
     let own = walk.clusters.get(&cluster.cluster_name);
-    match apply_object_grace_period(judged, own.unapplied_since, walk.stamp.now) {
+    match judge_cluster(walk, cluster, binding, since) {
         ClusterUpdateState::Done => mark_succeeded(walk, cluster),
         // This says nothing about the earlier version, so the other clusters must still get that.
         ClusterUpdateState::Failed(_) if !walk.is_forward && own.keeps_unknown_version => {
@@ -301,6 +298,27 @@ fn check_cluster_progress(
             );
         }
     }
+}
+
+/// The state of a cluster that has had its version, and has been reachable, since `since`.
+fn judge_cluster(
+    walk: &StageReconcile<'_>,
+    cluster: &ClusterStatus,
+    binding: &RunBinding<'_>,
+    since: Timestamp,
+) -> ClusterUpdateState {
+    let (own, now) = (walk.clusters.get(&cluster.cluster_name), walk.stamp.now);
+    let failure = default_failure(own, cluster, since)
+        .filter(|_| walk.is_forward && walk.threshold.is_none());
+    let mut judged = match failure {
+        Some((at, _)) if at > now => ClusterUpdateState::Going(Some(at)),
+        Some((_, why)) => ClusterUpdateState::Failed(why.to_owned()),
+        None => assess_cluster_update(binding, walk.threshold, since, now),
+    };
+    if walk.is_forward {
+        judged = apply_retry_grace_period(cluster, judged, since, now);
+    }
+    apply_object_grace_period(judged, own.unapplied_since, now)
 }
 
 /// If a cluster already failed with the version before the run, it is retried within a minute. An earlier message

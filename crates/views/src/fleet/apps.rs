@@ -11,7 +11,6 @@ use windlass_api::{ObjectKey, addon};
 use super::FleetObjects;
 use crate::naming::{self, AppNames};
 use crate::overview::PlacementWithEntries;
-use crate::placement::is_external;
 
 #[derive(Serialize, Clone, Debug, PartialEq, Eq)]
 pub(super) struct AppIdentity {
@@ -72,7 +71,7 @@ pub(super) fn join(
     objects: &FleetObjects,
 ) -> PlacementWithEntries {
     let runs = objects.runs.iter().filter(|run| {
-        is_external(placement)
+        placement.uses_runs()
             && run.metadata.namespace == placement.metadata.namespace
             && Some(&run.spec.placement_name) == placement.metadata.name.as_ref()
     });

@@ -253,6 +253,8 @@ fn brief_obstacle(overview: &Overview<'_>) -> Option<String> {
             GateReason::ClassNotFound
             | GateReason::ClassInvalid
             | GateReason::ClassNotAllowed
+            | GateReason::ClassRemoved
+            | GateReason::ChecksNeedRuns
             | GateReason::ClassUnreadable => "the app's class can't be used",
             GateReason::DependencyNotReady
             | GateReason::DependencyNotFound

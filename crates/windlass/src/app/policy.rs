@@ -22,10 +22,10 @@ pub(crate) struct PolicyFlags {
     /// How many clusters a rolling update changes at once: a number or a percentage.
     #[arg(long, value_name = "N | N%")]
     pub(super) max_unavailable: Option<String>,
-    /// The type of the strategy. With External, update runs roll out each version.
+    /// The type of the strategy. With External, only update runs roll out a version.
     #[arg(long, value_name = "TYPE", value_parser = ["RollingUpdate", "External"])]
     pub(super) strategy: Option<String>,
-    /// The PlacementClass. A new placement gets strategy External if the class needs that.
+    /// The PlacementClass. If it has autoRun, update runs roll out each version.
     #[arg(long, value_name = "NAME")]
     pub class: Option<String>,
     /// Let objects without data be deleted and created again when an immutable field changes.
@@ -38,29 +38,12 @@ pub(crate) struct PolicyFlags {
 }
 
 impl PolicyFlags {
-    /// Whether the user has chosen the type of the strategy.
-    pub(crate) fn names_strategy(&self) -> bool {
-        self.strategy.is_some()
-            || self
-                .set
-                .iter()
-                .any(|it| it.starts_with("spec.strategy.type="))
-    }
-
     /// Whether the user has said where the app runs.
     pub(crate) fn names_clusters(&self) -> bool {
         self.clusters.is_some()
             || !self.cluster_names.is_empty()
             || self.number_of_clusters.is_some()
             || self.set.iter().any(|it| it.starts_with("spec.policy"))
-    }
-
-    /// These flags, and `--strategy External`.
-    pub(crate) fn with_external(&self) -> Self {
-        Self {
-            strategy: Some("External".to_owned()),
-            ..self.clone()
-        }
     }
 
     /// A policy either names its clusters or picks them, and the flags decide which.

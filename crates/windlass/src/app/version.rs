@@ -16,7 +16,6 @@ use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
 use windlass_render::fields::label;
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
-use windlass_views::placement::is_external;
 
 use super::envelopes::envelope_kind;
 use super::kept::KeptFlags;
@@ -118,13 +117,6 @@ impl AppVersion {
         self.hub_namespace().filter(|_| self.namespace().is_none())
     }
 
-    /// Whether the placement among the files chooses the type of the strategy.
-    pub(crate) fn names_strategy(&self) -> bool {
-        self.file
-            .as_ref()
-            .is_some_and(PlacementFile::names_strategy)
-    }
-
     /// Whether the files have the placement.
     pub(crate) const fn has_placement(&self) -> bool {
         self.file.is_some()
@@ -183,8 +175,8 @@ impl AppVersion {
         if let Some(file) = &self.file {
             copy_settings(&file.manifest, &mut manifest);
             selectors.extend(file.selectors().cloned());
-            // An earlier run may have chosen that for the class, and it is permanent.
-            if existing.is_some_and(is_external) && !file.names_strategy() {
+            // That type is permanent, and a flag may have chosen it.
+            if existing.is_some_and(Placement::has_external_strategy) && !file.names_strategy() {
                 manifest["spec"]["strategy"]["type"] = json!("External");
             }
         } else if let Some(existing) = existing {

@@ -32,7 +32,7 @@ use windlass_views::table::line;
 
 use self::class::PlacementDraft;
 use self::dropped::Dropped;
-use self::store::{AppWriteOutcome, StoredApp};
+use self::store::StoredApp;
 use crate::app::kept::{KeptFlags, NamespaceFlags};
 use crate::app::mistakes::warn;
 use crate::app::name::{NameFlags, NameSources};
@@ -150,11 +150,10 @@ async fn draft_placement<'a>(
     policy: &'a PolicyFlags,
 ) -> Result<PlacementDraft<'a>, Failure> {
     target::refuse_addon(client, &version.key, existing).await?;
-    let mut draft = PlacementDraft::new(version, existing, policy)?;
+    let draft = PlacementDraft::new(version, existing, policy)?;
     if existing.is_none() {
         twin::refuse_twin(client, version, policy).await?;
     }
-    draft.fit_to_class(client).await?;
     warn(draft.kept_policy_warning().as_slice());
     Ok(draft)
 }
@@ -195,7 +194,6 @@ async fn preview(
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
     let draft = PlacementDraft::new(version, None, &args.policy)?;
-    draft.warn_without_writing();
     warn(&print::warnings(version));
     stdio::print(&print::to_yaml(version, draft.manifest)?)
 }
@@ -280,17 +278,13 @@ async fn place(
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let (client, key) = (hub.client(), &version.key);
-    let mut stored = StoredApp::read(hub, version).await?;
+    let stored = StoredApp::read(hub, version).await?;
     let existing = stored.placement.clone();
-    let mut draft = draft_placement(client, version, existing.as_ref(), &args.policy).await?;
+    let draft = draft_placement(client, version, existing.as_ref(), &args.policy).await?;
     let dropped = check_losses(args, client, &stored, &draft, filter).await?;
     prerequisites::create_namespace(hub, version).await?;
-    let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
     let name = placement_text(key);
-    let outcome = created.as_ref().map(|_| AppWriteOutcome::Created);
-    stored.placement = created.or(stored.placement);
-    let written = stored.write(hub, version, draft.wanted.clone()).await?;
-    let outcome = outcome.unwrap_or(written);
+    let outcome = stored.write(hub, version, draft.wanted.clone()).await?;
     let objects = describe_objects(version, &draft.wanted, existing.as_ref());
     stdio::print_line(&format!("{name} {outcome}: {objects}"));
     dropped.report().iter().for_each(|it| stdio::print_line(it));

@@ -16,7 +16,6 @@ use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_status::conditions;
 use windlass_status::runs::find_custom_condition;
-use windlass_views::placement::is_external;
 use windlass_views::run::state::{Phase, TaskState};
 use windlass_views::run::{has_ended, is_under_way, view};
 use windlass_views::table::line;
@@ -78,7 +77,7 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
         strategy: args.strategy.clone(),
         current_overrides: args.current_overrides,
     };
-    if !is_external(placement) {
+    if !placement.uses_runs() {
         if args.now {
             print_line(
                 "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",

@@ -28,7 +28,6 @@ use windlass_status::conditions::status;
 use windlass_status::decisions::rollback_condition;
 use windlass_status::runs::has_succeeded;
 use windlass_views::naming::placement_text;
-use windlass_views::placement::is_external;
 use windlass_views::run::has_ended;
 
 use super::dead_end::IfMissing;
@@ -205,7 +204,7 @@ async fn read_request(
         ended: None,
         is_aborted: false,
     };
-    if !is_external(placement) {
+    if !placement.uses_runs() {
         return Ok(rollback_target_of(placement).map(|it| open(rolling_rollback_id(&it))));
     }
     let key = ObjectKey::of(placement);

@@ -346,6 +346,7 @@ impl Wish {
 
     pub(crate) fn placement(&self) -> Value {
         let mut strategy = match self.app.is_staged() {
+            true if self.has(Feature::NoStrategy) => json!({}),
             true => json!({ "type": "External" }),
             false => {
                 json!({ "rollingUpdate": { "maxUnavailable": 1, "unavailablePeriodSeconds": BAKE_TIME.as_secs() } })
@@ -426,7 +427,9 @@ impl Wish {
     }
 
     fn class_spec(&self, rules: &Rules) -> Value {
-        let mut spec = json!({ "checks": Vec::from_iter(rules.checks.iter().map(check)), "windows": self.windows(rules) });
+        let checks = rules.checks.iter().filter(|_| self.app.has_checks());
+        let mut spec =
+            json!({ "checks": Vec::from_iter(checks.map(check)), "windows": self.windows(rules) });
         if self.has(Feature::AutoRuns) {
             spec["autoRun"] = json!({ "strategyName": self.name });
             if self.has(Feature::Replace) {
@@ -502,9 +505,14 @@ fn check(check: &Check) -> Value {
         _ => ("min", "0.99", ""),
     };
     let labels = r#"app="${PLACEMENT-NAME}",stage="${STAGE-NAME}""#;
+    // The hub takes the initial delay from the range. The fake server ignores it.
+    let range = match check.initial_delay.is_zero() {
+        true => String::new(),
+        false => format!("[{}]", seconds(check.initial_delay)),
+    };
     let mut manifest = json!({ "name": check.name, "prometheus": { "url": address(PROMETHEUS) },
-        "query": format!("{}{{{labels}{cluster}}}", check.name), limit: value,
-        "initialDelay": seconds(check.initial_delay), "interval": seconds(check.interval),
+        "query": format!("{}{{{labels}{cluster}}}{range}", check.name), limit: value,
+        "interval": seconds(check.interval),
         "passes": check.passes, "maxFailures": check.max_failures });
     if let Some(stage) = check.stage {
         manifest["stages"] = json!([STAGES[stage]]);

@@ -127,7 +127,7 @@ impl App {
         self.with.contains(&feature)
     }
 
-    /// Whether the strategy is External.
+    /// Whether update runs roll it out.
     pub(crate) fn is_staged(&self) -> bool {
         self.has(Feature::ManualRuns) || self.has(Feature::AutoRuns)
     }
@@ -157,6 +157,8 @@ pub(crate) enum Feature {
     NoCanary,
     ManualRuns,
     AutoRuns,
+    /// Its placement names no strategy, so only the class asks for runs.
+    NoStrategy,
     /// `onNewVersion: Replace`.
     Replace,
     ApproveBefore,

@@ -16,13 +16,9 @@ pub(super) fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet
     assert_eq!(app.condition("ClassReady", "status"), "");
 
     app.place("windlass.dev/class: auto", ROLLING);
-    let message = app.wait_for("ClassReady", "ClassValid");
-    assert!(message.contains("except for its autoRun"), "{message}");
+    app.wait_for("AutoRun", "UpToDate");
     assert_eq!(asks(), [true; 3]);
-    assert_eq!(
-        app.condition("ClassApplied", "reason"),
-        "StrategyNotExternal"
-    );
+    assert_eq!(app.results(), "");
 
     app.place("", ROLLING);
     app.wait_for("ClassReady", "");

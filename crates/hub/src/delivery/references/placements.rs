@@ -7,7 +7,6 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_reserved_namespace;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
@@ -21,7 +20,7 @@ use windlass_plan::record::ROLLED_BACK;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
-use windlass_status::defaults::{EffectiveApply, rollout_type};
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::omissions::omitted_entries;
 
 use super::{DropTrigger, HubWants, find_manifest, is_manifest_of};
@@ -290,7 +289,7 @@ impl HubWants {
         if bound != Bound::Without {
             return Ok(false);
         }
-        if rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External {
+        if !placement.uses_runs() {
             return Ok(!is_marked
                 && rollback_target_of(placement).is_some_and(|it| it.hash == content.hash));
         }

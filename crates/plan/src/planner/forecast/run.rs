@@ -12,7 +12,7 @@ use windlass_status::runs::index_used;
 
 use crate::planner::cluster::admission::unproven_clusters;
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::auto_run_record::{default_action, is_catch_up};
 use crate::planner::gates::is_rollback;
 use crate::planner::runs::{RunFacts, RunPlanner};
 
@@ -29,6 +29,8 @@ pub struct Run {
     /// How many clusters of the whole run may fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_threshold: Option<FailureThreshold>,
+    /// What the run does if a cluster to which no threshold applies reports a failure. With `Stop`, it waits.
+    pub on_failure: OnExceeded,
     /// The stages, in order.
     pub stages: Vec<Stage>,
     /// The clusters that lose the placement after the last stage.
@@ -114,7 +116,11 @@ impl Run {
             index: index_used(run)?,
             catch_up: is_catch_up(run),
             strategy: run.spec.staged_rollout_strategy_name.clone(),
-            failure_threshold: run.spec.failure_threshold.clone(),
+            failure_threshold: with_action(
+                run.spec.failure_threshold.as_ref(),
+                default_action(run),
+            ),
+            on_failure: default_action(run),
             stages: stages
                 .map(|(config, status)| Stage::of(run, checks, config, status))
                 .collect(),
@@ -143,6 +149,11 @@ impl Stage {
             .iter()
             .chain(&run.spec.failure_threshold);
         let on_failure = thresholds.find_map(|threshold| threshold.on_exceeded);
+        let on_failure = on_failure.unwrap_or_else(|| default_action(run));
+        let of_stage = match default_action(run) {
+            OnExceeded::Stop => OnExceeded::Stop,
+            OnExceeded::Rollback => on_failure,
+        };
         let checks = checks
             .iter()
             .filter(|check| is_used && check.applies_to(&config.name) && !check.is_dry_run());
@@ -151,7 +162,7 @@ impl Stage {
             limits: check.limits(),
             initial_delay: duration::show(check.initial_delay()),
             interval: duration::show(check.interval()),
-            on_failure: on_failure.unwrap_or_default(),
+            on_failure,
         });
         Self {
             name: config.name.clone(),
@@ -163,9 +174,19 @@ impl Stage {
             before: tasks(&config.before_stage_tasks),
             checks: checks.collect(),
             after: tasks(&config.after_stage_tasks),
-            failure_threshold: config.failure_threshold.clone(),
+            failure_threshold: with_action(config.failure_threshold.as_ref(), of_stage),
         }
     }
+}
+
+fn with_action(
+    threshold: Option<&FailureThreshold>,
+    default: OnExceeded,
+) -> Option<FailureThreshold> {
+    threshold.map(|it| FailureThreshold {
+        on_exceeded: it.on_exceeded.or(Some(default)),
+        ..it.clone()
+    })
 }
 
 fn stage_cluster_names(stage: &StageStatus) -> Vec<String> {

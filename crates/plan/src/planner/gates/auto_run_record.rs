@@ -11,7 +11,7 @@ use serde_json::json;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::{AUTO_RUN, AUTO_RUN_RECORD};
-use windlass_api::run::StageConfig;
+use windlass_api::run::{OnExceeded, StageConfig};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_status::assignment::OverrideSnapshots;
@@ -127,6 +127,9 @@ pub(crate) struct AutoRunIntent {
     /// The version has succeeded before, so that the run is a rollback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_return: bool,
+    /// What the run does after a failure, unless a threshold says. It is fixed when the run is created.
+    #[serde(default)]
+    pub on_failure: OnExceeded,
 }
 
 /// Whether a run that is not initialized may start.
@@ -304,6 +307,12 @@ fn non_default_apply_strategy(apply: Option<&ApplyStrategy>) -> Option<ApplyStra
 
 pub(crate) fn is_automatic(run: &UpdateRun) -> bool {
     run.labels().contains_key(AUTO_RUN)
+}
+
+/// What a run does after a failure, unless a threshold says.
+pub(crate) fn default_action(run: &UpdateRun) -> OnExceeded {
+    let intent = AutoRunIntent::of(run).filter(|_| is_automatic(run));
+    intent.map(|it| it.on_failure).unwrap_or_default()
 }
 
 pub(crate) fn is_catch_up(run: &UpdateRun) -> bool {

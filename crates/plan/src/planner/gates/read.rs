@@ -7,12 +7,12 @@ use jiff::SignedDuration;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
+use windlass_api::class::{AutoRun, dependencies_of};
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_gates::Problem;
 use windlass_gates::dependencies::resolve;
-use windlass_gates::{Class, Problem};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify, pending_status};
@@ -65,17 +65,6 @@ impl ObservedState {
             false => PreviousPlan::default(),
         };
         (self.due, self.gate_write_error) = (previous.due, previous.write_error);
-    }
-
-    fn read_class(&mut self, source: &dyn GateSource) {
-        let (name, key) = (class_of(&*self.placement), self.key());
-        let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
-        self.class = name.map(|name| source.class(name).and_then(admitted));
-        let problem = self.class_problem();
-        let invalid =
-            name.filter(|_| problem.is_some_and(|it| it.reason == GateReason::ClassInvalid));
-        self.last_valid_class =
-            invalid.and_then(|name| admitted(source.last_valid_class(name)?).ok());
     }
 
     /// Reads the runs that have ended and the earlier override snapshots, as far as a plan may need them.

@@ -7,8 +7,8 @@ use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::by_user_suffix;
-use windlass_api::moves::MoveCondition;
-use windlass_api::placement::{PlacementStatus, VersionStatus};
+use windlass_api::moves::{MoveCondition, MoveState};
+use windlass_api::placement::{GatedRollout, PlacementStatus, VersionStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::text;
 use windlass_gates::Problem;
@@ -17,7 +17,7 @@ use self::target::CurrentTarget;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
 use super::move_report::MoveReport;
-use super::unused::{UnusedClassParts, class_applies_message};
+use super::unused::unused_failover_message;
 use crate::conditions::PlacementConditions;
 use crate::planner::observed_state::{ClusterShortage, ObservedState};
 
@@ -53,6 +53,8 @@ impl GateNote {
         match self.reason {
             GateReason::ClassInvalid
             | GateReason::ClassNotAllowed
+            | GateReason::ClassRemoved
+            | GateReason::ChecksNeedRuns
             | GateReason::DependencyNotAllowed
             | GateReason::DependencyCycle
             | GateReason::DependencyFailed
@@ -83,8 +85,10 @@ pub(crate) struct TurnWait {
 pub(crate) struct Report {
     pub class: Option<GateNote>,
     pub auto_run: Option<GateNote>,
-    /// The part of the class that can't apply.
-    unused: Option<UnusedClassParts>,
+    /// Why the failover of the class can't apply.
+    unused: Option<String>,
+    /// What the class holds back.
+    pub gated: Option<GatedRollout>,
     /// The pause, while it lasts.
     pub pause: Option<GateNote>,
     /// Who has ended the last pause.
@@ -127,11 +131,11 @@ impl Report {
         self.class = observed.class.as_ref().map(|class| match class {
             Ok(class) => GateNote::new(
                 GateReason::ClassValid,
-                &class_applies_message(class, observed),
+                &format!("PlacementClass {} applies", class.name()),
             ),
             Err(problem) => GateNote::of_problem(problem),
         });
-        self.unused = UnusedClassParts::of(observed);
+        self.unused = unused_failover_message(observed);
         let decided = &observed.decided;
         if decided.is_paused() {
             let message = format!(
@@ -161,7 +165,7 @@ impl Report {
         self.held = held;
     }
 
-    /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.
+    /// The gate that the rollout waits for. `is_idle`: the placement uses runs, and none is updating a cluster.
     pub(crate) fn rollout_blocker(&self, is_idle: bool) -> Option<&GateNote> {
         let per_cluster = [GateReason::DependencyNotReady, GateReason::DependencyFailed];
         let is_problem = |note: &&GateNote| !note.is_true && !per_cluster.contains(&note.reason);
@@ -192,6 +196,7 @@ impl Report {
 
     /// Sets and removes the conditions.
     pub(crate) fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
+        status.gated.clone_from(&self.gated);
         let list = &mut observed.conditions(status);
         self.write_decisions(list);
         for (type_, note) in [
@@ -214,7 +219,7 @@ impl Report {
         }
         let type_ = GateCondition::ClassApplied.as_str();
         match &self.unused {
-            Some(it) => list.put(type_, Status::False, it.reason, &it.message),
+            Some(it) => list.put(type_, Status::False, MoveState::NotApplicable.as_str(), it),
             None => list.remove(type_),
         }
         for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {

@@ -7,13 +7,11 @@ use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::run::{MembershipChanges, UpdateRunStatus};
-use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{Binding, UpdateRun, UpdateStrategy};
 use windlass_api::{Condition, names};
 use windlass_rollout::run::{Member, is_initialized};
 use windlass_scheduler::Schedule;
-use windlass_status::defaults::rollout_type;
 use windlass_status::freshness::Freshness;
 use windlass_status::{freshness, runs};
 
@@ -147,14 +145,14 @@ pub fn wants_latest(run: &UpdateRun) -> bool {
 const GRACE: SignedDuration = SignedDuration::from_secs(10);
 
 /// Why a placement can't have update runs.
-pub(crate) fn unfit(placement: &Placement) -> Option<String> {
-    let name = placement.name_any();
-    match rollout_type(placement.spec.strategy.as_ref()) {
-        RolloutStrategyType::External => None,
-        RolloutStrategyType::RollingUpdate => Some(format!(
-            "placement {name} does not have strategy type External, so the hub rolls it out itself"
-        )),
-    }
+pub(crate) fn unfit(observed: &ObservedState) -> Option<String> {
+    (!observed.is_external()).then(|| {
+        format!(
+            "placement {} does not have strategy type External or a class with autoRun, so the hub rolls it out \
+             itself",
+            observed.placement.name_any()
+        )
+    })
 }
 
 /// What a run must wait for: versions of overrides that have no snapshot yet.

@@ -9,7 +9,7 @@ use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::decisions::{Pause, by_user_suffix};
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{keys, reasons};
-use windlass_api::run::{ClusterStatus, ClusterVersion};
+use windlass_api::run::{ClusterStatus, ClusterVersion, OnExceeded};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
     ClusterUnavailability, MAX_BAKE_TIME, PausedCluster, RunAbortReason, RunBinding, RunCluster,
@@ -21,12 +21,12 @@ use windlass_status::ready::{Readiness, only_drifted};
 use windlass_status::runs::{clusters, find, is_changed_by_run};
 
 use super::gates::GatedRun;
-use super::replacements;
+use super::{failures, replacements};
 use crate::binding_status::kept::kept_record;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
+use crate::planner::gates::auto_run_record::{default_action, is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::last_copy::LastCopy;
 use crate::planner::stored::StoredBinding;
@@ -56,6 +56,7 @@ pub(super) fn build_run_input<'a>(
         needs_new_cluster: division::needs_new_cluster(context, plans),
         abort: abort_reason(context, run),
         threshold: of_class.and_then(|it| it.failure_threshold.clone()),
+        on_failure: default_action(run),
         ..RunInput::default()
     };
     let compares_content = input.is_rollback || context.observed.class().is_some();
@@ -70,6 +71,7 @@ pub(super) fn build_run_input<'a>(
         labels: pinned::run_pinned_labels(run),
         compares_content,
         judges_again: checks_for_regressions(context, run),
+        counts_failures: input.on_failure == OnExceeded::Rollback,
     };
     for (plan, binding) in plans.iter().zip(view.bindings) {
         let name = binding.spec.target_cluster.as_str();
@@ -128,6 +130,8 @@ struct RunClusterReader<'a> {
     labels: BTreeMap<String, Labels>,
     compares_content: bool,
     judges_again: bool,
+    /// Whether the failures that clusters report count without a threshold.
+    counts_failures: bool,
 }
 
 impl RunClusterReader<'_> {
@@ -143,6 +147,9 @@ impl RunClusterReader<'_> {
         self.add_versions(stored, cluster);
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.is_failing |= is_failing(stored, binding);
+        if self.counts_failures && !stored.is_deleting() {
+            cluster.failure = failures::reported_failure(stored, binding);
+        }
         cluster.unapplied_since = cluster.unapplied_since.max(unapplied_since(stored));
         let reset_at = stored
             .record

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::placement::ApplyStrategy;
+use windlass_api::run::OnExceeded;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
     Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, init, next_step,
@@ -27,7 +28,7 @@ use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::auto_run_record::{default_action, is_catch_up};
 use crate::planner::output::sooner;
 use crate::planner::protection::is_kept_if_deselected;
 use crate::planner::stored::StoredBinding;
@@ -103,8 +104,8 @@ impl<'a> RunPlanner<'a> {
         let catch_up = self.catch_up_version_and_clusters(run);
         let is_outdated = is_catch_up(run) && catch_up.is_none();
         let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
-        let unfit = unfit(&observed.placement)
-            .or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
+        let unfit =
+            unfit(observed).or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
         let selected = catch_up.as_ref().map_or(&facts.selected, |(_, some)| some);
         let known = facts.snapshot_indexes();
         let index = facts.index_for(run);
@@ -165,6 +166,11 @@ impl<'a> RunPlanner<'a> {
         if threshold.is_some() && run.spec.failure_threshold.is_none() {
             run.to_mut().spec.failure_threshold = threshold.cloned();
         }
+        if default_action(&run) == OnExceeded::Rollback {
+            let own = &mut run.to_mut().spec.failure_threshold;
+            let own = own.get_or_insert_default();
+            own.on_exceeded.get_or_insert(OnExceeded::Rollback);
+        }
         run
     }
 
@@ -179,7 +185,7 @@ impl<'a> RunPlanner<'a> {
     ) -> RunPlan {
         let run = &*found::with_found_copies(self.context, run, clusters);
         let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
-        let unfit = unfit(&self.facts.picture.placement);
+        let unfit = unfit(self.facts.picture);
         let view = RunView {
             run,
             bindings: &self.bindings,

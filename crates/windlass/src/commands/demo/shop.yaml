@@ -16,7 +16,6 @@ spec:
   autoRun:
     strategyName: canary-first
     onNewVersion: Replace
-    failureThreshold: {maxFailures: 0, onExceeded: Rollback}
   checks:
     - name: errors
       stages: [canary]
@@ -58,5 +57,3 @@ spec:
     - {group: "", version: v1, kind: Namespace, name: shop}
   policy:
     placementType: PickAll
-  strategy:
-    type: External

@@ -204,7 +204,7 @@ fn reference_to(owner: &Placement) -> OwnerReference {
 }
 
 /// Gives the placement its new spec. The hub's own writes in the meantime are no conflict, but another spec is.
-pub(crate) async fn update_placement(
+async fn update_placement(
     hub: &Writer,
     read: &Placement,
     mut wanted: Placement,

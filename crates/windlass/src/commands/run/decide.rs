@@ -120,7 +120,7 @@ async fn skip_for_placement(
 ) -> Result<(), Failure> {
     let key = ObjectKey::of(placement);
     let lacks = |gate: &&SkippableGate| match gate {
-        SkippableGate::Windows => class_of(placement).is_none(),
+        SkippableGate::Windows => class_of(placement).is_none() && placement.gated().is_none(),
         SkippableGate::Dependencies => dependencies_of(placement).next().is_none(),
     };
     if gates.iter().all(|gate| lacks(&gate)) {

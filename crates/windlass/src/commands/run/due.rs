@@ -18,8 +18,8 @@ use windlass_cluster::{Writer, clock};
 use windlass_status::conditions::find;
 use windlass_status::decisions::rollback_condition;
 use windlass_status::runs::{has_succeeded, index_used};
+use windlass_views::placement::entries;
 use windlass_views::placement::gates::auto_run;
-use windlass_views::placement::{entries, is_external};
 use windlass_views::run::has_ended;
 use windlass_views::table::line;
 
@@ -144,10 +144,10 @@ fn may_need_run(placement: &Placement) -> bool {
     };
     let ready = find(all, condition_types::READY);
     let Some(auto_run) = find(all, GateCondition::AutoRun.as_str()) else {
-        // The status may still be about a rolling update.
-        return class_of(placement).is_some()
-            && is_external(placement)
-            && ready.is_some_and(|it| it.observed_generation < placement.metadata.generation);
+        // The status may still be about a rolling update. A new class changes no generation.
+        let is_outdated = find(all, GateCondition::ClassReady.as_str()).is_none()
+            || ready.is_some_and(|it| it.observed_generation < placement.metadata.generation);
+        return class_of(placement).is_some() && is_outdated;
     };
     ready.is_some_and(|it| it.reason == reasons::SNAPSHOT_PENDING)
         || auto_run.observed_generation < placement.metadata.generation

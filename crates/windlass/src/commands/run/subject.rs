@@ -8,7 +8,6 @@ use windlass_cluster::Writer;
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::scoped::api_in;
-use windlass_views::placement::is_external;
 use windlass_views::reference::{PLACEMENTS, RUNS, addon_name};
 use windlass_views::run::{has_ended, view};
 
@@ -162,7 +161,7 @@ impl RunRefArgs {
 
 /// Why an app has no run at all, and what to do instead.
 fn explain_lack_of_runs(placement: &Placement, name: &str, flags: &str) -> String {
-    if !is_external(placement) {
+    if !placement.uses_runs() {
         format!(
             "{name} has no update run, because it uses a rolling update; to follow that: windlass status \
              {name}{flags}; to go back: windlass rollback {name}{flags}"

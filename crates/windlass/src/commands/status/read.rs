@@ -23,7 +23,6 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::left_data::LeftOnCluster;
 use windlass_views::app_summary::ClusterEvidence;
 use windlass_views::left_data;
-use windlass_views::placement::is_external;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::running::{self, RunningByCluster};
 use windlass_views::timeouts::{self, Clocks};
@@ -129,7 +128,7 @@ pub(crate) async fn details(
         details.evidence.replicas = Replicas::of_placement(placement, &found.objects);
     }
     details.evidence.bindings = found.objects.iter().cloned().map(Arc::new).collect();
-    if output == Output::Table && is_external(placement) {
+    if output == Output::Table && placement.uses_runs() {
         details.evidence.runs = runs(client, placement).await;
     }
     match clocks(client, placement, found.objects).await {

@@ -232,7 +232,6 @@ impl Repository {
         let spec = json!({ "spec": { "resourceSelectors": self.selectors(), "strategy": rolling(&json!(1)) } });
         let mut placement = self.scoped("ResourcePlacement", spec);
         if self.app.has(Habit::AutoRuns) {
-            placement["spec"]["strategy"] = json!({ "type": "External" });
             placement["metadata"]["annotations"]["windlass.dev/class"] = json!(SHOP);
         }
         if self.overwrites {

@@ -5,6 +5,7 @@
 
 mod back;
 mod checks;
+mod closed;
 mod failures;
 mod intent;
 mod paused;
@@ -19,7 +20,7 @@ use super::history::{
 use super::rules::Rules;
 use super::situations;
 use super::verdicts::{Rule, Situation, Verdicts};
-use crate::script::{ClassState, Feature, Gate, OnExceeded};
+use crate::script::{ClassState, Feature, Gate};
 use crate::wish::{Version, Wish};
 
 /// One entry, and what came before it.
@@ -138,6 +139,7 @@ impl Case<'_> {
             return self.rollback_is_prompt(assigned);
         }
         self.respects_pause(assigned);
+        self.stays_closed(assigned);
         let is_let_through = self.passes(Gate::Windows, assigned);
         self.count(Situation::GateSkipped, !is_open && is_let_through);
         self.require(
@@ -194,8 +196,7 @@ impl Case<'_> {
         let Some((created, run)) = self.past.run(uid).next() else {
             return false;
         };
-        let may_go_back =
-            |it: &Run| it.is_aborted || self.wish.app.on_exceeded == Some(OnExceeded::Rollback);
+        let may_go_back = |it: &Run| it.is_aborted || self.goes_back_after_failure(it);
         let mut states = self.past.run(uid);
         let has_failed = states.any(|(_, it)| it.phase == Phase::RollingBack && may_go_back(it));
         let earlier = || self.past.assignments().filter(|(at, _)| *at <= created);

@@ -6,7 +6,7 @@ use serde_json::Value;
 use windlass_sim::text;
 
 use super::health::Trouble;
-use super::history::{Entry, Event, Origin, Past, Phase, RACE};
+use super::history::{Assigned, Entry, Event, Origin, Past, Phase, RACE, Run};
 use super::rules::{FAILOVER_AFTER, FAILOVER_INTERVAL};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, find};
@@ -46,6 +46,7 @@ pub(super) fn judge(
     rest.replicas_overflow(memory);
     if scene.health.failures().next().is_none() {
         rest.rollback_is_reported_truly();
+        rest.failure_ends_the_run(past);
         rest.sum_is_right(past);
         rest.content_decides(past);
         rest.revert_ends_the_run(past);
@@ -149,15 +150,50 @@ impl Rest<'_> {
         }
     }
 
+    /// By default, an automatic run doesn't wait for a cluster that can't pull its image, and could pull the one before.
+    fn failure_ends_the_run(&mut self, past: Past<'_>) {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        let is_waiting = |it: &&Run| {
+            it.origin == Origin::NewVersion
+                && !(it.phase.is_over() || it.is_going_back() || it.is_stopped)
+        };
+        let Some(run) = past.last_run().filter(is_waiting) else {
+            return;
+        };
+        let has_failed = |change: &Assigned| {
+            let mut own = scene
+                .bindings
+                .iter()
+                .filter(|it| it.cluster == change.cluster);
+            let member = view::member_cluster(scene.fleet.server("hub"), change.cluster);
+            change.was_available
+                && member.is_some_and(|it| !view::is_paused(&it))
+                && own.any(|it| {
+                    it.is_selected()
+                        && it.run() == Some(&run.uid)
+                        && find(&it.object["status"], "WorkloadFailing")["reason"] == "ImagePull"
+                })
+        };
+        let is_ignored =
+            wish.app.on_exceeded.is_none() && past.changes_by(run).any(|(_, it)| has_failed(it));
+        self.verdicts
+            .require(Rule::FailureIgnored, !is_ignored, || {
+                format!(
+                    "run {} waits for a cluster that reports a failure",
+                    run.name
+                )
+            });
+    }
+
     fn checks_apply(&mut self) {
         let wish = self.scene.wish;
         if wish.app.has_checks() && !wish.app.is_staged() && wish.has_class() {
-            let says_so = condition(&self.placement["status"], "ClassApplied") == "False";
+            let says_so = condition(&self.placement["status"], "ClassReady") == "False";
             self.verdicts.require_in(
                 Some(Situation::ChecksOfRollingUpdate),
                 Rule::ChecksIgnored,
                 says_so,
-                || "its checks don't apply, and ClassApplied is not False".to_owned(),
+                || "nothing can measure its checks, and ClassReady is not False".to_owned(),
             );
         }
     }

@@ -22,6 +22,7 @@ rules! {
     // No cluster gets a version past a gate that has failed or was not measured.
     NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured
     MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
+    ReleasedWithClass FailureIgnored
     FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
     WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause BakeSkipped PausedClusterChanged
     // Going back undoes the change.

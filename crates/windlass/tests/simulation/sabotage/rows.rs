@@ -108,6 +108,19 @@ fn gates() -> Vec<Row> {
         row(CheckNotPassed, 1, "auto-runs cluster-check", [Class(json!({ "checks": [] })), publish()]),
         row(Unmeasured, 1, "auto-runs cluster-check", [Class(json!({ "checks": [] })), publish()]),
         row(ChecksIgnored, 1, "cluster-check", [Class(json!({ "checks": [] })), Steps("fleet rest")]),
+        row(Rule::WrongVersion, 1, "auto-runs no-strategy", [Class(json!({ "autoRun": null })), Steps("fleet rest"), publish()]),
+        row(Rule::ReleasedWithClass, 1, "", [
+            Steps("web class edit=frozen"), publish(), Stop, Steps("web class edit=detached, fleet wait seconds=60"),
+            Binding(2, json!({ "spec": { "resourceSnapshotName": "web-1-snapshot" } })),
+        ]),
+        row(Rule::FailureIgnored, 1, "auto-runs", [
+            Class(json!({ "autoRun": { "failureThreshold": { "maxFailures": 0, "count": ["ApplyFailed"] } } })),
+            Steps("web publish quality=missing, fleet rest"),
+        ]),
+        row(NotRolledBack, 1, "auto-runs cluster-check", [
+            Class(json!({ "autoRun": { "failureThreshold": { "maxFailures": 0, "onExceeded": "Stop" } } })),
+            Steps("web publish quality=bad, fleet wait seconds=60"),
+        ]),
         row(Unapproved, 1, "auto-runs approve-before", [plain(), publish()]),
         row(Unapproved, 1, "auto-runs approve-after", [publish(), plain(), Steps("web rollback, fleet wait seconds=60")]),
         row(WaitSkipped, 1, "auto-runs soak", [Steps("web await member=2, fleet wait seconds=9"), plain(), publish()]),

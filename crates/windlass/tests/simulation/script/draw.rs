@@ -330,6 +330,9 @@ impl Draw {
             app.with.extend(self.features(&GATES));
             let thresholds = [None, Some(OnExceeded::Stop), Some(OnExceeded::Rollback)];
             app.on_exceeded = self.one_of(&thresholds).filter(|_| !is_manual);
+            if !is_manual && app.with.len().is_multiple_of(2) {
+                app.with.insert(Feature::NoStrategy);
+            }
         }
         if app.has_checks() {
             app.more_passes = self.random.below(3);

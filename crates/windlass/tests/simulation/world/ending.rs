@@ -204,6 +204,10 @@ impl World {
                 .values()
                 .any(|it| it.has(Feature::Dependent));
         wish.class = ClassState::Sound;
+        if !wish.app.is_staged() {
+            let checks = [Feature::ClusterCheck, Feature::StageCheck];
+            wish.app.with.retain(|it| !checks.contains(it));
+        }
         wish.members.values_mut().for_each(|it| it.max = None);
         if is_needed {
             // A dependency must be wherever the app may go.

@@ -168,7 +168,7 @@ impl FleetFeeds {
         };
         // Rights for these two matter only if there can be such objects.
         let mut placements = objects.placements.iter();
-        if placements.any(|it| windlass_views::placement::is_external(it)) {
+        if placements.any(|it| it.uses_runs()) {
             objects.runs = self.runs.read(follows, &mut warnings);
         }
         let is_cordoned = |it: &Arc<MemberCluster>| windlass_plan::cluster::is_cordoned(it);

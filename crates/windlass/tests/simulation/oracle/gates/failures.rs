@@ -210,13 +210,21 @@ impl Case<'_> {
         );
     }
 
-    /// The class's threshold promises a rollback after a failed check.
+    /// An automatic run does so by default.
+    pub(super) fn goes_back_after_failure(&self, run: &Run) -> bool {
+        match self.wish.app.on_exceeded {
+            Some(action) => action == OnExceeded::Rollback,
+            None => matches!(run.origin, Origin::NewVersion | Origin::CatchUp),
+        }
+    }
+
+    /// A failed check takes the version back, unless the class says otherwise.
     fn rolls_back(&mut self, run: &Run) {
         if self
             .past
             .changes_by(run)
             .any(|(_, it)| self.can_go_back(it))
-            && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
+            && self.goes_back_after_failure(run)
             && self.wish.has(Feature::AutoRuns)
             && !run.origin.goes_back()
             && (run.origin == Origin::NewVersion || self.has_usable_class())

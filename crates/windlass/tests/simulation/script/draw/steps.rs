@@ -165,7 +165,11 @@ impl Draw {
             }
             21 => self.one_of(&[Act::DropConfig, Act::Stranger { member }, Act::Remove]),
             22..=24 => Act::Class {
-                edit: self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]),
+                edit: match self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]) {
+                    // Its next version would get a rolling update, but the oracle knows one strategy per app.
+                    Detached if app.has(Feature::NoStrategy) => Deleted,
+                    edit => edit,
+                },
             },
             25 if app.is_staged() => self.one_of(&[Act::Run, Act::RunIndex]),
             26 | 27 => self.one_of(&[Act::Rollback, Act::RollbackNow]),

@@ -1,0 +1,155 @@
+//! A gate is closed unless somebody opens it.
+
+use windlass_tests::{Fleet, eventually};
+
+use super::{App, BAD, EXTERNAL, ROLLING, class};
+
+const APPROVED: &str = "autoRun: {strategyName: approved}";
+const FREEZE: &str = "windows: [{kind: Deny, start: '2000-01-01', end: '2999-01-01'}]";
+
+impl App<'_> {
+    /// Places the app with a class of its own name.
+    fn place_with_class(self, class_spec: &str, spec: &str) -> Self {
+        class(self.fleet, self.name, class_spec);
+        self.place(&format!("windlass.dev/class: {}", self.name), spec)
+    }
+
+    fn drop_class(self) {
+        let command = format!("annotate crp {} windlass.dev/class-", self.name);
+        self.fleet.kubectl("hub", &command);
+    }
+
+    /// Waits until the hub has planned with the present state, and checks that nothing has moved.
+    fn stays_on(self, expected: &str) {
+        drop(self.fleet.settled(|_| true));
+        assert_eq!(self.versions(), expected, "{}", self.name);
+        assert_eq!(self.condition("Ready", "status"), "False", "{}", self.name);
+    }
+}
+
+pub(super) fn class_with_auto_run_needs_no_strategy(fleet: &Fleet) {
+    for (name, spec) in [("unset", "strategy: {}"), ("rolling", ROLLING)] {
+        let app = App::new(fleet, name).place("windlass.dev/class: approved", spec);
+        app.wait_for_versions("1 - -");
+        app.wait_for("Ready", "RolloutPending");
+        app.stays_on("1 - -");
+        app.approve("0");
+        app.wait_until_ready("1 1 1");
+
+        // The status has the form of a rolling update, also if only an override waits.
+        app.override_with("1a");
+        app.wait_for_versions("1a 1 1");
+        app.wait_for(
+            "ClusterResourcePlacementRolloutStarted",
+            "RolloutNotStartedYet",
+        );
+        app.windlass(&["run", "abort", name]);
+        app.wait_for_versions("1 1 1");
+    }
+}
+
+pub(super) fn checks_without_auto_run_hold_a_rolling_update(fleet: &Fleet) {
+    let checks = |dry_run| {
+        format!(
+            "checks: [{{name: up, prometheus: {{url: 'http://127.0.0.1:1'}}, query: up, min: '1', dryRun: {dry_run}}}]"
+        )
+    };
+    let app = App::new(fleet, "unmeasured").place_with_class(&checks(true), ROLLING);
+    app.wait_until_ready("1 1 1");
+    class(fleet, app.name, &checks(false));
+    app.wait_for("ClassReady", "ChecksNeedRuns");
+    assert_eq!(app.condition("Ready", "status"), "True");
+
+    app.push("2");
+    let message = app.wait_for("Stalled", "ChecksNeedRuns");
+    assert!(message.contains("add autoRun"), "{message}");
+    app.drop_class();
+    app.wait_for("Stalled", "ClassRemoved");
+    app.stays_on("1 1 1");
+    app.push("3");
+    app.wait_until_ready("3 3 3");
+}
+
+pub(super) fn removing_auto_run_releases_no_version(fleet: &Fleet) {
+    type Removal = fn(App<'_>);
+    let removals: [(&str, Removal); 3] = [
+        ("reference", |app| app.drop_class()),
+        ("field", |app| class(app.fleet, app.name, "")),
+        ("object", |app| {
+            let command = format!("delete pclass {}", app.name);
+            app.fleet.kubectl("hub", &command);
+            app.wait_for("ClassReady", "ClassNotFound");
+            app.stays_on("2 1 1");
+            app.drop_class();
+        }),
+    ];
+    for (name, remove) in removals {
+        let app = App::new(fleet, name).place_with_class(APPROVED, ROLLING);
+        app.approve("0");
+        app.wait_until_ready("1 1 1");
+        app.push("2");
+        app.wait_for_versions("2 1 1");
+        remove(app);
+        eventually("no run is automatic", || {
+            app.condition("AutoRun", "reason").is_empty()
+        });
+        app.stays_on("2 1 1");
+
+        fleet.kubectl("hub", &format!("delete csur {}", app.run("1/Open")));
+        app.wait_for("Stalled", "VersionNotRolledOut");
+        app.stays_on("2 1 1");
+        app.push("3");
+        app.wait_until_ready("3 3 3");
+    }
+}
+
+pub(super) fn removing_a_freeze_with_its_class_releases_no_version(fleet: &Fleet) {
+    let app = App::new(fleet, "thawed").place("", ROLLING);
+    app.wait_until_ready("1 1 1");
+    app.place_with_class(FREEZE, ROLLING);
+    app.wait_for("ClassReady", "ClassValid");
+    app.push("2");
+    app.wait_for("Ready", "WindowClosed");
+    app.drop_class();
+    let message = app.wait_for("Stalled", "ClassRemoved");
+    assert!(message.contains("run skip thawed --windows"), "{message}");
+    app.stays_on("1 1 1");
+    app.windlass(&["run", "skip", "thawed", "--windows"]);
+    app.wait_until_ready("2 2 2");
+}
+
+pub(super) fn run_waits_for_the_windows_of_a_removed_class(fleet: &Fleet) {
+    let spec = format!("autoRun: {{strategyName: plain}}, {FREEZE}");
+    let app = App::new(fleet, "frozen").place_with_class(&spec, EXTERNAL);
+    app.wait_for("WindowOpen", "WindowClosed");
+    app.drop_class();
+    app.wait_for("ClassReady", "ClassRemoved");
+    app.stays_on("- - -");
+    app.windlass(&["run", "abort", "frozen"]);
+    app.wait_for("ClassReady", "");
+    app.stays_on("- - -");
+    app.windlass(&["run", "retry", "frozen"]);
+    app.wait_until_ready("1 1 1");
+}
+
+pub(super) fn automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_stop(fleet: &Fleet) {
+    for (name, threshold, has_gone_back) in [
+        ("plain", "", true),
+        ("counted", "failureThreshold: {maxFailures: 0}", true),
+        (
+            "stopped",
+            "failureThreshold: {maxFailures: 0, onExceeded: Stop}",
+            false,
+        ),
+    ] {
+        let spec = format!("autoRun: {{strategyName: plain, {threshold}}}");
+        let app = App::new(fleet, name).place_with_class(&spec, "strategy: {}");
+        app.settle("1 1 1");
+        app.push(BAD);
+        let run = format!("csur {}", app.run("1/False"));
+        let rolled_back = fleet.condition(&run, "RolledBack", "status");
+        assert_eq!(rolled_back == "True", has_gone_back, "{name}");
+        app.wait_for("Stalled", "VersionNotRolledOut");
+        assert_eq!(app.versions(), "1 1 1", "{name}");
+    }
+}
