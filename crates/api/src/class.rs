@@ -402,7 +402,7 @@ words! {
         DependencyFailed = "DependencyFailed",
         /// A user has paused the placement.
         Paused = "Paused",
-        /// A user has paused a cluster that the rollout would change.
+        /// A cluster that the rollout would change is paused, or its labels no longer match.
         ClusterPaused = "ClusterPaused",
     }
 }

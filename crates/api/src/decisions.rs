@@ -39,6 +39,19 @@ pub struct Pause {
     pub agent_protocol: Option<i32>,
     /// Whether the cluster is leaving the fleet. It then can't join again to get another agent.
     is_leaving: bool,
+    /// Set if the cluster is paused for one app only, because its labels no longer match.
+    pub mismatch: Option<LabelMismatch>,
+}
+
+/// How the labels of a cluster differ from those that an app's policy requires.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LabelMismatch {
+    /// The app, as commands take it.
+    pub app: String,
+    /// The selectors of the policy.
+    pub asked: String,
+    /// What the cluster has instead.
+    pub has: String,
 }
 
 impl Pause {
@@ -56,6 +69,20 @@ impl Pause {
     #[must_use]
     pub fn for_protocol(cluster: &MemberCluster, protocol: i32) -> Self {
         Self::default().with_protocol(cluster, protocol)
+    }
+
+    #[must_use]
+    pub fn for_labels(mismatch: LabelMismatch) -> Self {
+        Self {
+            mismatch: Some(mismatch),
+            ..Self::default()
+        }
+    }
+
+    /// Whether the labels are the cause. Such a pause holds no removal.
+    #[must_use]
+    pub const fn is_for_labels(&self) -> bool {
+        self.mismatch.is_some()
     }
 
     fn with_protocol(self, cluster: &MemberCluster, protocol: i32) -> Self {
@@ -91,6 +118,9 @@ impl Pause {
     /// The command that ends the pause of a cluster.
     #[must_use]
     pub fn command(&self, cluster: &str) -> String {
+        if let Some(LabelMismatch { app, .. }) = &self.mismatch {
+            return format!("windlass remove {app} --cluster {cluster}");
+        }
         match self.agent_protocol {
             Some(newer) if newer > AGENT_PROTOCOL => {
                 "helm upgrade windlass CHART -n fleet-system".to_owned()
@@ -111,6 +141,7 @@ impl Pause {
         let goal = match self.agent_protocol {
             Some(newer) if newer > AGENT_PROTOCOL => "to give the hub the agent's release",
             Some(_) => "to give the agent the hub's release",
+            None if self.is_for_labels() => "correct its labels, or take the app off it",
             None => "to continue",
         };
         format!("{goal}: {}", self.command(cluster))
@@ -125,6 +156,12 @@ impl Pause {
 
 impl fmt::Display for Pause {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(LabelMismatch { asked, has, .. }) = &self.mismatch {
+            return write!(
+                out,
+                "paused for this app (it no longer matches {asked}: it has {has})"
+            );
+        }
         if let Some(protocol) = self.agent_protocol {
             return write!(
                 out,

@@ -155,6 +155,7 @@ impl Triggers {
                 DEPENDS_ON,
                 AUTO_RUN_RECORD,
                 REBALANCE,
+                keys::REMOVE_FROM,
                 keys::SKIP_DELETE_HOOKS,
                 keys::DISPOSABLE_DATA,
                 keys::ALLOW_RECREATE,

@@ -73,6 +73,7 @@
 //! - **What stays when a placement ends, and what proves a deletion:** `removal.rs`.
 //! - **Whether an edit that selects nothing is held:** `selection/emptied.rs`; its watches:
 //!   `crates/hub/src/select/emptied.rs`. For an edit of the policy: `planner/empty_policy.rs`.
+//! - **Clusters whose labels no longer match:** `mismatch.rs`; their report and removal: `planner/mismatched.rs`.
 //! - **What a binding records:** the table in `record.rs`; deleted overrides: `overrides/resolved/deleted.rs`.
 
 pub mod binding_status;
@@ -91,6 +92,7 @@ pub mod left_apps;
 pub mod lists;
 pub mod loaded;
 pub mod log;
+pub mod mismatch;
 pub mod move_plan;
 mod omission;
 mod outdated_pods;

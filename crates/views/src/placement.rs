@@ -174,9 +174,17 @@ pub(crate) fn warning_lines(placement: &Placement) -> String {
     let tracked = find(placement.conditions(), condition_types::TRACKED_ON_CLUSTER);
     let all = crate::left_data::condition(placement)
         .into_iter()
-        .chain(tracked);
+        .chain(tracked)
+        .chain(mismatch(placement));
     all.map(|it| format!("  WARNING: {}\n", line(&it.message)))
         .collect()
+}
+
+/// The condition about clusters whose labels no longer match.
+#[must_use]
+pub fn mismatch(placement: &Placement) -> Option<&Condition> {
+    find(placement.conditions(), condition_types::LABELS_MISMATCHED)
+        .filter(|_| placement.metadata.deletion_timestamp.is_none())
 }
 
 /// The class and the dependencies, and a line for each closed gate and each kind of move. A message is left out if

@@ -60,6 +60,7 @@ mod protect;
 mod pulled;
 mod rebalance;
 mod recover;
+mod relabelled;
 mod releases;
 mod removal_order;
 mod remove;
@@ -145,6 +146,7 @@ fn main() -> std::process::ExitCode {
         releases::tests(),
         replicas::tests(),
         removal_order::tests(),
+        relabelled::tests(),
         remove::tests(),
         restore::tests(),
         retention::tests(),

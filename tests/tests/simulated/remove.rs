@@ -247,7 +247,7 @@ fn a_protected_app_keeps_running_and_refuses_delete_data(fleet: &Fleet) {
 }
 
 /// The Role of docs/guides/set-up-a-team.md, with these verbs for writes.
-fn tenant(verbs: &str) -> String {
+pub(crate) fn tenant(verbs: &str) -> String {
     format!(
         "{{apiVersion: v1, kind: ServiceAccount, metadata: {{name: ann, namespace: blue}}}}
 ---

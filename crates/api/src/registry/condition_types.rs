@@ -73,6 +73,9 @@ entries! {
             /// True beside `Reconciling`, with the same reason, while [waiting doesn't
             /// help](readiness.md#when-waiting-doesnt-help). Absent otherwise.
             CHANGE_REQUIRED = "ChangeRequired", Condition;
+            /// True while the labels of a chosen cluster [no longer match](scheduling.md#when-labels-no-longer-match).
+            /// Absent otherwise.
+            LABELS_MISMATCHED = "LabelsMismatched", Condition;
         }
         on "a placement or a binding" by "the hub" {
             /// True while a cluster [lacks objects that belong to the app](selection.md#what-an-app-lacks). It doesn't

@@ -89,6 +89,11 @@ entries! {
             /// have ended. Remove it to cancel the moves whose new copy is not available yet.
             REBALANCE = "windlass.dev/rebalance", Annotation(Json);
         }
+        on "a placement" by "`remove`" {
+            /// The clusters that [`windlass remove --cluster`](scheduling.md#when-labels-no-longer-match) has named,
+            /// separated by commas. The hub removes it when their removals have begun, or can't begin.
+            REMOVE_FROM = "windlass.dev/remove-from", Annotation(Text);
+        }
         on "a MemberCluster" by "you" {
             /// `true`: it is unhealthy, and its placements [fail over at once](failover.md#the-brake).
             LOST = "windlass.dev/lost", Annotation(Boolean);

@@ -78,6 +78,10 @@ entries! {
             /// A tool on the cluster has put its tracking marks on the objects.
             TRACKING_MARKS_FOUND = "TrackingMarksFound", Reason;
         }
+        on "`LabelsMismatched`" by "the hub" {
+            /// The message names the cluster, its labels, and the command that takes the app off it.
+            CLUSTER_RELABELLED = "ClusterRelabelled", Reason;
+        }
         on "`CRDsKept`" by "the hub" {
             /// The message says what the cluster's CRD lacks, and why it stays.
             CHART_CRD_NOT_APPLIED = "ChartCRDNotApplied", Reason;

@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
-use windlass_api::decisions::{Pause, RollbackTarget};
+use windlass_api::decisions::RollbackTarget;
 use windlass_api::gitops::SYNC_PAUSE;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
+use windlass_plan::mismatch::pause_of;
 use windlass_plan::owner::{named_by, parent_of_named};
 use windlass_plan::planner::rollback::{rollback_target_of, snapshot_sort_key};
 use windlass_plan::record::LAST_AVAILABLE;
@@ -235,6 +236,7 @@ fn candidate_indexes(
 /// The clusters that say which versions have worked. A paused one may have missed the rollback of its version.
 async fn witnesses<'a>(
     hub: &Writer,
+    placement: &Placement,
     steps: &'a [VersionTransition],
     newest: u64,
 ) -> Vec<&'a VersionTransition> {
@@ -250,7 +252,10 @@ async fn witnesses<'a>(
     if steps.iter().any(is_between)
         && let Ok(members) = Members::of(hub.client()).await
     {
-        let clusters = members.clusters.iter().filter(|it| Pause::of(it).is_some());
+        let clusters = members
+            .clusters
+            .iter()
+            .filter(|it| pause_of(placement, it).is_some());
         paused.extend(clusters.filter_map(|it| it.metadata.name.clone()));
     }
     steps
@@ -322,7 +327,7 @@ pub async fn plan(
             &complete_indexes(&snapshots),
             &running,
             &candidate_indexes(
-                &witnesses(hub, &steps, newest).await,
+                &witnesses(hub, placement, &steps, newest).await,
                 &hashes,
                 &unused_indexes(&snapshots, &bindings, &[]),
                 newest,

@@ -150,7 +150,9 @@ fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
         condition_types::PAUSED | condition_types::GATES_SKIPPED => {
             status(condition) == Status::True
         }
-        condition_types::CRDS_KEPT | condition_types::PODS_OUTDATED => true,
+        condition_types::CRDS_KEPT
+        | condition_types::PODS_OUTDATED
+        | condition_types::LABELS_MISMATCHED => true,
         other => {
             let is_ours = MoveCondition::parse(other).is_some()
                 || [REPLICAS_DIVIDED, GateCondition::ClassApplied.as_str()].contains(&other);

@@ -8,7 +8,6 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{CheckPhase, class_of};
 use windlass_api::conditions::{RunCondition, Stage, Status};
-use windlass_api::decisions::Pause;
 use windlass_api::health::unhealthy_state;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
@@ -19,6 +18,7 @@ use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
+use windlass_plan::mismatch::pause_of;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::metric_check_name;
 use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, MeasuredStages};
@@ -94,9 +94,10 @@ impl<'a> CheckTarget<'a> {
                 .map(|(_, it, since)| (Arc::clone(it), since)),
         );
         // Maintenance must not fail a version. Only a stage that has ended still has finished clusters that are paused.
+        let app = world.placements.get(&placement).unwrap_or_default();
         let is_paused = |it: &(Arc<Binding>, Timestamp)| {
             let cluster = world.cluster(&it.0.spec.target_cluster);
-            cluster.is_some_and(|it| Pause::of(&it).is_some())
+            cluster.is_some_and(|it| pause_of(&app, &it).is_some())
         };
         if !clusters.iter().all(is_paused) {
             clusters.retain(|it| !is_paused(it));

@@ -7,10 +7,11 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::moves::MoveCondition;
-use windlass_api::registry::keys::REBALANCE;
+use windlass_api::registry::keys::{REBALANCE, REMOVE_FROM};
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::MovePlan;
+use windlass_plan::planner::mismatched::is_request_over;
 use windlass_plan::planner::observed_state::ObservedState;
 
 use super::actor::Actor;
@@ -57,13 +58,23 @@ impl Actor {
         }
     }
 
-    /// Removes the request for a rebalance. The write conflicts if a user has changed the request since the plan.
-    pub(super) async fn clear_rebalance_request(
+    /// Removes the requests for a rebalance and for removals that are over. The write conflicts if a user has changed
+    /// one since the plan.
+    pub(super) async fn clear_ended_requests(
         &self,
         observed: &mut ObservedState,
+        plan: &MovePlan,
     ) -> Result<(), ApiError> {
-        let mut changed = Placement::clone(&observed.placement);
-        if changed.annotations_mut().remove(REBALANCE).is_some() {
+        let ended = [
+            plan.ends_rebalance.then_some(REBALANCE),
+            is_request_over(observed).then_some(REMOVE_FROM),
+        ];
+        let mut ended = Vec::from_iter(ended.into_iter().flatten());
+        ended.retain(|it| observed.placement.annotations().contains_key(*it));
+        if !ended.is_empty() {
+            let mut changed = Placement::clone(&observed.placement);
+            let annotations = changed.annotations_mut();
+            annotations.retain(|key, _| !ended.contains(&key.as_str()));
             observed.placement = Arc::new(self.put_placement(&changed).await?);
         }
         Ok(())

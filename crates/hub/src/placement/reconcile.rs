@@ -281,10 +281,14 @@ impl Actor {
             state.record_failure("can't write an automatic run or a metric check", error);
         }
         if written.is_ok()
-            && plan.moves.ends_rebalance
-            && let Err(error) = self.clear_rebalance_request(&mut state.observed).await
+            && let Err(error) = self
+                .clear_ended_requests(&mut state.observed, &plan.moves)
+                .await
         {
-            state.record_failure("can't remove the request for a rebalance", error);
+            state.record_failure(
+                "can't remove the request for a rebalance or a removal",
+                error,
+            );
         }
         if let Err(error) = written {
             self.refresh_observed_state(&mut state);

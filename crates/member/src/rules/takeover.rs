@@ -86,8 +86,9 @@ pub(crate) fn explain_refusal(
                 )
             }
             Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND => format!(
-                "another placement also places {id} on this cluster (AppliedWork {}); remove it from one of them: \
-                 the other one then gets it in place, and nothing is deleted",
+                "another placement also places {id} on this cluster (AppliedWork {}); check with windlass status that \
+                 both belong on this cluster. If so, rename it in one of them, or remove it from the one whose content \
+                 the cluster must not have: the other one's content then replaces it in place",
                 other.name
             ),
             Some(other) if why == Refusal::Owner => format!(

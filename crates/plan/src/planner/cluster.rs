@@ -217,6 +217,11 @@ impl<'a> ClusterPlan<'a> {
         })
     }
 
+    /// The pause that also keeps the app on the cluster.
+    pub(super) fn pause_against_removal(&self) -> Option<&Pause> {
+        self.pause().filter(|it| !it.is_for_labels())
+    }
+
     pub(crate) fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
         self.update = Some(VersionUpdate { permit, origin });
     }

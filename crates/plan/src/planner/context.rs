@@ -25,6 +25,7 @@ use super::choice::CurrentPolicy;
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::gates::hold::RolloutHold;
 use super::gates::windows::WindowStates;
+use super::mismatched;
 use super::observed_state::ObservedState;
 use super::replicas;
 use super::scheduled_copies::{self, CopyHealth};
@@ -56,6 +57,8 @@ pub(crate) struct PlanContext<'a> {
     /// The positions in `stored` of the bindings that are being deleted, by UID.
     ending_positions: HashMap<&'a str, usize>,
     members: HashMap<&'a str, &'a MemberCluster>,
+    /// The pauses of the chosen clusters whose labels no longer match.
+    pub(super) mismatched: BTreeMap<&'a str, Pause>,
 }
 
 impl<'a> PlanContext<'a> {
@@ -94,6 +97,7 @@ impl<'a> PlanContext<'a> {
             ending,
             ending_positions: positions.collect(),
             members: observed.clusters.iter().filter_map(named).collect(),
+            mismatched: mismatched::pauses(observed),
         }
     }
 
@@ -268,9 +272,9 @@ impl<'a> PlanContext<'a> {
         })
     }
 
-    /// The pause of a cluster, if a user has paused it.
+    /// The pause of a cluster, for all apps or for this one.
     pub(super) fn cluster_pause(&self, cluster: &str) -> Option<Pause> {
-        Pause::of(self.member(cluster)?)
+        Pause::of(self.member(cluster)?).or_else(|| self.mismatched.get(cluster).cloned())
     }
 
     pub(super) fn is_cluster_paused(&self, cluster: &str) -> bool {
@@ -284,6 +288,11 @@ impl<'a> PlanContext<'a> {
             let own = RolloutHold::ClusterPaused(pause);
             return self.observed.placement_holds().chain([own]).collect();
         }
+        self.gate_holds(cluster, has_version)
+    }
+
+    /// As [`Self::cluster_holds`], for a cluster that is not paused.
+    pub(super) fn gate_holds(&self, cluster: &str, has_version: bool) -> Vec<RolloutHold> {
         let window = self.windows.hold_for_cluster(cluster, self.labels(cluster));
         self.observed.cluster_holds(cluster, has_version, window)
     }

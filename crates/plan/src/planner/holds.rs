@@ -8,7 +8,7 @@ use windlass_api::decisions::SkippableGate;
 use windlass_gates::SETTLE_TIME;
 use windlass_status::decisions::paused_condition;
 
-use super::cluster::ClusterPlans;
+use super::cluster::{ClusterPlan, ClusterPlans};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::hold::{BlockingGates, RolloutHold};
@@ -32,7 +32,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
     draft.plan.report.keeps_pause = is_resuming;
     for cluster in draft.clusters.iter_mut() {
         let has_version = cluster.version_before_plan().is_some();
-        cluster.holds = context.cluster_holds(&cluster.name, has_version);
+        cluster.holds = own_holds(context, cluster, has_version);
         cluster
             .holds
             .extend((is_settling && has_version).then_some(RolloutHold::Settling));
@@ -47,6 +47,23 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
     }
     if observed.has_windows() || observed.auto_run_settings().is_some() {
         mark_lost_binding_successors(context, &mut draft.clusters);
+    }
+}
+
+/// A pause for labels doesn't hold a removal, so it must not hide the gates that do.
+fn own_holds(
+    context: &PlanContext<'_>,
+    cluster: &ClusterPlan<'_>,
+    has_version: bool,
+) -> Vec<RolloutHold> {
+    let is_deselected = cluster.role.is_decided() && !cluster.role.is_selected();
+    let gates = || context.gate_holds(&cluster.name, has_version);
+    match context.cluster_pause(&cluster.name) {
+        Some(pause) if pause.is_for_labels() && is_deselected => gates(),
+        Some(pause) if pause.is_for_labels() && cluster.record.moves_to.is_some() => {
+            [gates(), vec![RolloutHold::ClusterPaused(pause)]].concat()
+        }
+        _ => context.cluster_holds(&cluster.name, has_version),
     }
 }
 

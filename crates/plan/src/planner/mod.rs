@@ -29,6 +29,7 @@ mod inherited_version;
 mod lag;
 mod last_copy;
 pub mod left_data;
+pub mod mismatched;
 pub mod moves;
 pub mod observed_state;
 pub mod open;

@@ -10,7 +10,7 @@ use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
 use windlass_api::health::unhealthy_state;
-use windlass_api::registry::keys::REBALANCE;
+use windlass_api::registry::keys::{REBALANCE, REMOVE_FROM};
 use windlass_api::scoped::Binding;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
@@ -63,6 +63,7 @@ impl OtherClusters {
         if self.inputs != scheduling_inputs_hash(observed)
             || self.wake_at.is_some_and(|at| at <= observed.now)
             || !observed.evictions.all.is_empty()
+            || observed.placement.annotations().contains_key(REMOVE_FROM)
         {
             return None;
         }

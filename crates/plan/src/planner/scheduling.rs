@@ -21,7 +21,7 @@ use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::observed_state::ObservedState;
 use super::surplus::{self, Contender};
-use super::{data_affinity, scheduled_copies, unpaused_first};
+use super::{data_affinity, mismatched, scheduled_copies, unpaused_first};
 use crate::cluster_change::{awaits_properties, uses_properties};
 use crate::record::{FAILED_OVER, replacement_of};
 
@@ -65,6 +65,7 @@ pub(crate) fn set_roles_from_schedule(
         .iter()
         .map(|it| (&*it.cluster_name, it))
         .collect_map();
+    let dismissed = mismatched::dismissed(context.observed);
     for duplicate in clusters.partition_duplicates().1 {
         duplicate.role = RoleInPlacement::Removed;
     }
@@ -98,7 +99,10 @@ pub(crate) fn set_roles_from_schedule(
             }
             None if context.is_leaving(stored.cluster)
                 || !stored.has_copy()
-                || stored.version.is_none() && context.observed.is_external() =>
+                || stored.version.is_none() && context.observed.is_external()
+                // As with an eviction, a user has asked for this very removal, so it needs no turn and no run.
+                || dismissed.contains(stored.cluster)
+                    && !context.are_replicas_still_needed(stored) =>
             {
                 RoleInPlacement::Removed
             }
@@ -220,7 +224,12 @@ fn choose_clusters(
     current: &CurrentPolicy<'_>,
     orphans: &BTreeSet<String>,
 ) -> ChosenClusters {
-    let is_current = |binding: &Binding| current.chosen_under(binding) == ChosenUnder::Current;
+    // A cluster that a user has named must pass the filters again.
+    let dismissed = mismatched::dismissed(observed);
+    let is_current = |binding: &Binding| {
+        current.chosen_under(binding) == ChosenUnder::Current
+            && !dismissed.contains(&*binding.spec.target_cluster)
+    };
     let mut clusters = views_for_selection(observed);
     let followers = follower_copies(observed, &clusters, &is_current);
     // The policy may reject the copies of an app with volumes, but no better cluster displaces them.

@@ -14,12 +14,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy, PlacementType};
+use windlass_api::placement::{PlacementPolicy, PlacementType};
 use windlass_api::{LabelSelector, text};
-use windlass_scheduler::selector::matches;
 use windlass_scheduler::{Obstacle, Schedule};
 
 use super::observed_state::{ClusterShortage, ObservedState};
+use crate::mismatch::{has_required_labels, required_terms, selector_text};
 
 /// How many labels of a selector a message explains.
 const EXPLAINED: usize = 3;
@@ -72,28 +72,13 @@ fn wanted_count(policy: &PlacementPolicy) -> usize {
     }
 }
 
-fn required_terms(policy: &PlacementPolicy) -> &[ClusterSelectorTerm] {
-    let affinity = policy.affinity.as_ref();
-    let affinity = affinity.and_then(|it| it.cluster_affinity.as_ref());
-    let required = affinity.and_then(|it| {
-        it.required_during_scheduling_ignored_during_execution
-            .as_ref()
-    });
-    required.map_or(&[], |it| &it.cluster_selector_terms)
-}
-
 /// Whether a cluster has the name or the labels that the policy asks for. Its other facts can change by themselves.
 fn is_candidate(policy: &PlacementPolicy, cluster: &MemberCluster) -> bool {
     if policy.placement_type == Some(PlacementType::PickFixed) {
         let mut names = policy.cluster_names.iter().flatten();
         return names.any(|it| Some(it) == cluster.metadata.name.as_ref());
     }
-    let has_labels = |term: &ClusterSelectorTerm| {
-        let selector = term.label_selector.as_ref();
-        selector.is_none_or(|it| matches(it, cluster.labels()).unwrap_or(false))
-    };
-    let terms = required_terms(policy);
-    terms.is_empty() || terms.iter().any(has_labels)
+    has_required_labels(policy, cluster.labels())
 }
 
 fn why_too_few_match(
@@ -177,23 +162,6 @@ fn label_keys(selector: &LabelSelector) -> impl Iterator<Item = &str> {
     labels
         .chain(expressions.map(|it| &it.key))
         .map(String::as_str)
-}
-
-/// A selector as `--clusters` takes it.
-fn selector_text(selector: &LabelSelector) -> String {
-    let labels = selector.match_labels.iter().flatten();
-    let expressions = selector.match_expressions.iter().flatten().map(|it| {
-        let key = &it.key;
-        match (&*it.operator, it.values.as_deref().unwrap_or_default()) {
-            ("In", [value]) => format!("{key}={value}"),
-            ("NotIn", [value]) => format!("{key}!={value}"),
-            ("Exists", _) => key.clone(),
-            ("DoesNotExist", _) => format!("!{key}"),
-            (operator, all) => format!("{key} {} ({})", operator.to_lowercase(), all.join(",")),
-        }
-    });
-    let labels = labels.map(|(key, value)| format!("{key}={value}"));
-    text::shortened(&Vec::from_iter(labels.chain(expressions)).join(","), 200)
 }
 
 /// The values that clusters have for these labels, or the labels that they have instead.

@@ -27,6 +27,7 @@ mod stage;
 mod stamp;
 mod tasks;
 mod threshold;
+mod unstaged;
 mod view;
 mod walk;
 
@@ -38,6 +39,7 @@ pub use init::{Init, InitView, Snapshot, init, refuse, wait};
 pub use paused::PausedCluster;
 pub use stage::concurrency_limit;
 pub use stamp::ConditionStamp;
+pub use unstaged::unstaged_clusters;
 pub use view::{
     Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, ReportedFailure, RunAbortReason,
     RunBinding, RunCluster, RunInput, RunPlan, RunView, Stability, Target,

@@ -122,7 +122,7 @@ pub struct RunCluster {
     pub lacks_replacement: bool,
     /// It is no longer selected, but protection keeps its resources.
     pub is_protected: bool,
-    /// Set if a user has paused it.
+    /// Set if it is paused.
     pub paused: Option<PausedCluster>,
 }
 

@@ -9,12 +9,14 @@ use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
+use windlass_api::member::MemberCluster;
 use windlass_api::placement::VersionStatus;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
 use windlass_api::version::VersionName;
+use windlass_plan::mismatch;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_status::conditions::find;
@@ -52,6 +54,9 @@ pub(super) struct AppCopy {
     /// Its images, and the earlier versions whose Pods may still run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running: Option<ClusterRunning>,
+    /// The labels of the cluster no longer match.
+    #[serde(skip)]
+    is_mismatched: bool,
 }
 
 fn serialize_state<S: Serializer>(state: &CopyState, to: S) -> Result<S::Ok, S::Error> {
@@ -64,7 +69,7 @@ fn serialize_revision<S: Serializer>(name: &VersionName, to: S) -> Result<S::Ok,
 
 impl AppCopy {
     pub(crate) const fn is_unhealthy(&self) -> bool {
-        matches!(self.state, CopyState::Failed | CopyState::Unreachable)
+        self.is_mismatched || matches!(self.state, CopyState::Failed | CopyState::Unreachable)
     }
 
     /// The copy of which only its binding tells.
@@ -78,6 +83,7 @@ impl AppCopy {
             target_version: None,
             message: why.to_owned(),
             running: None,
+            is_mismatched: false,
         }
     }
 }
@@ -85,6 +91,7 @@ impl AppCopy {
 /// The cluster that is looked at.
 struct ViewedCluster<'a> {
     name: &'a str,
+    member: Option<&'a MemberCluster>,
     is_paused: bool,
     objects: &'a FleetObjects,
     context: &'a ClusterContext,
@@ -101,6 +108,7 @@ pub(super) fn on_cluster(
     let member = objects.clusters.iter().find(|it| it.name_any() == name);
     let cluster = ViewedCluster {
         name,
+        member: member.map(|it| &**it),
         is_paused: member.is_some_and(|it| Pause::of(it).is_some()),
         objects,
         context,
@@ -161,7 +169,10 @@ impl ViewedCluster<'_> {
             format!("The Addon gets no new version; to see why: windlass status {name}")
         });
         let own = self.cause(&overview, here, bindings);
-        let messages = Vec::from_iter(own.into_iter().chain(faults));
+        let member = self.member.filter(|_| here.state != CopyState::Leaving);
+        let mismatch = member.and_then(|it| mismatch::of_placement(placement, it));
+        let labels = mismatch.iter().map(|it| it.explain(self.name));
+        let messages = Vec::from_iter(own.into_iter().chain(labels).chain(faults));
         let mut addons = Vec::from_iter(addons.iter().map(|it| it.name_any()));
         addons.retain(|it| AppIdentity::of_addon(it.clone()) != app);
         let named = version.and_then(|it| VersionStatus::find(placement.versions(), it));
@@ -174,6 +185,7 @@ impl ViewedCluster<'_> {
             target_version: overview.target,
             message: messages.join("; "),
             running,
+            is_mismatched: mismatch.is_some(),
         })
     }
 

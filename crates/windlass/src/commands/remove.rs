@@ -1,6 +1,7 @@
 //! `windlass remove`: deletes a placement or an Addon. `kubectl delete` has the same effect on the clusters, but shows
-//! nothing, and can't name data.
+//! nothing, and can't name data. With `--cluster`, it takes the app off one cluster.
 
+mod cluster;
 mod preview;
 mod wait;
 
@@ -34,6 +35,7 @@ const UNCHANGED: &str = "nothing was changed";
   windlass remove web                       remove web, and leave its data on the clusters
   windlass remove db --delete-data          also delete its claims and volumes
   windlass remove quiz -n blue --yes        remove an app in a namespace, in a pipeline
+  windlass remove web --cluster east        take web off a cluster whose labels no longer match
 
 If Argo CD or Flux applies the app, remove it from Git instead. Otherwise it comes back.")]
 pub(crate) struct RemoveArgs {
@@ -41,6 +43,9 @@ pub(crate) struct RemoveArgs {
     placement: String,
     #[command(flatten)]
     at: HubNamespaceFlags,
+    /// Remove the app only from this cluster, whose labels no longer match the app's policy.
+    #[arg(long, value_name = "NAME", value_parser = crate::flags::cluster::name_parser(), conflicts_with = "delete_data")]
+    cluster: Option<String>,
     /// Also delete the app's data on its clusters. It lists the claims first.
     #[arg(long)]
     delete_data: bool,
@@ -65,6 +70,14 @@ struct AppToRemove {
 pub(crate) async fn run(args: RemoveArgs) -> Result<(), Failure> {
     let name = AppName::parse(&args.placement, &args.at.namespace, &args.at.connection)?;
     let hub = args.at.connection.writer("windlass-remove").await?;
+    if let Some(cluster) = &args.cluster {
+        let (client, word) = (hub.client(), &args.placement);
+        let key = name.resolve(client).await?.placement;
+        let Some(placement) = objects::existing(client, &key).await? else {
+            return Err(app::missing(client, &key, word, "leave").await.into());
+        };
+        return cluster::run(&hub, placement, cluster, &args).await;
+    }
     let target = AppToRemove::read(&hub, &name, &args.placement).await?;
     let request = DataRequest::of_flag(args.delete_data);
     if let Some(why) = target.why_data_stays().filter(|_| args.delete_data) {

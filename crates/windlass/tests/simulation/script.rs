@@ -404,6 +404,10 @@ pub(crate) enum Incident {
     Uncordon,
     Pause,
     Resume,
+    /// It loses the label by which policies choose it.
+    Mislabel,
+    /// All clusters get their right labels.
+    Relabel,
     Leave,
     /// It leaves, and the hub deletes what it has placed there.
     Purge,

@@ -152,6 +152,10 @@ impl PlacedObjects {
         self.objects.keys().any(is_workload)
     }
 
+    pub fn ids(&self) -> impl Iterator<Item = &ManifestId> {
+        self.objects.keys()
+    }
+
     fn manifests(&self) -> impl Iterator<Item = &Manifest> {
         self.objects.values().map(Arc::as_ref)
     }

@@ -47,7 +47,8 @@ pub async fn read_rivals(
         clusters.stable_sort_by_key(|it| natural(it));
         warnings.extend((!objects.is_empty()).then(|| {
             format!(
-                "the app {} already places {} on {}; an object belongs to one app, so remove it from one of them",
+                "the app {} already places {} on {}; an object belongs to one app, so check that both \
+                 belong there, and then rename it, or remove it from the app whose content must not run there",
                 other.key,
                 some_of(&objects, NAMED),
                 some_of(&clusters, NAMED)

@@ -256,7 +256,11 @@ fn division_role(plan: &ClusterPlan<'_>, is_ill: bool) -> DivisionRole {
     let is_evicting =
         record.evicting.is_some() && plan.stored.is_some_and(|it| it.record.evicting.is_some());
     let is_evicted = is_evicting || record.evicted.is_some();
-    if plan.pause().is_some() && !is_evicted && record.failed_over.is_none() {
+    let pause = match record.moves_to {
+        Some(_) => plan.pause_against_removal(),
+        None => plan.pause(),
+    };
+    if pause.is_some() && !is_evicted && record.failed_over.is_none() {
         DivisionRole::Paused
     } else if plan.state() == BindingState::Unscheduled || record.moves_to.is_some() || is_evicting
     {

@@ -49,7 +49,7 @@ pub(crate) enum RolloutHold {
     DependencyProblem,
     /// A user has paused the placement.
     Paused,
-    /// A user has paused the cluster. No gate is stricter: it also stops rollbacks and removals.
+    /// The cluster is paused. No gate is stricter: it also stops rollbacks, and removals unless its labels are the cause.
     ClusterPaused(Pause),
     /// The cluster's windows are closed.
     Window(Closed),
@@ -112,6 +112,7 @@ impl RolloutHold {
         };
         let is_forward = matches!(change, Update | CatchUp | Follow);
         match self {
+            Self::ClusterPaused(pause) if matches!(change, Removal) => !pause.is_for_labels(),
             Self::ClusterPaused(_) => !matches!(change, NewTarget | Adopt | Settings),
             _ if matches!(change, Undo | NewCopy | Adopt) => false,
             Self::ClassProblem => !matches!(change, NewTarget | Rollback | Settings),

@@ -6,7 +6,7 @@ use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
-use windlass_api::decisions::by_user_suffix;
+use windlass_api::decisions::{Pause, by_user_suffix};
 use windlass_api::moves::{MoveCondition, MoveState};
 use windlass_api::placement::{GatedRollout, PlacementStatus, VersionStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -266,7 +266,15 @@ impl Report {
 
 /// Names the paused clusters that the rollout would change, with the first one's pause.
 pub(crate) fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
-    let mut all = Vec::from_iter(&held.by_cluster_pause);
+    let all = held.by_cluster_pause.iter();
+    let message = paused_clusters_message(all.map(|(name, pause)| (name.as_str(), pause)))?;
+    Some(GateNote::new(GateReason::ClusterPaused, &message))
+}
+
+pub(crate) fn paused_clusters_message<'a>(
+    all: impl Iterator<Item = (&'a str, &'a Pause)>,
+) -> Option<String> {
+    let mut all = Vec::from_iter(all);
     all.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
     let ((first, pause), others) = all.split_first()?;
     let others = match others.len() {
@@ -278,8 +286,7 @@ pub(crate) fn paused_clusters_note(held: &BlockingGates) -> Option<GateNote> {
         ),
     };
     let advice = pause.advice(first);
-    let message = format!("Cluster {first} is {pause}{others}; {advice}");
-    Some(GateNote::new(GateReason::ClusterPaused, &message))
+    Some(format!("Cluster {first} is {pause}{others}; {advice}"))
 }
 
 fn dependencies_note(observed: &ObservedState, held: &BlockingGates) -> GateNote {

@@ -380,7 +380,7 @@ impl CopyPair<'_, '_, '_> {
             .keeper
             .pause()
             .filter(|_| !self.other.is_pending_replacement());
-        let paused = self.other.pause().map(|it| (other, it));
+        let paused = self.other.pause_against_removal().map(|it| (other, it));
         if let Some((name, pause)) = paused.or(keeper_pause.map(|it| (keeper, it))) {
             let sentence = format!("{stay}, because {name} is {pause}; {}", pause.advice(name));
             return Some((MoveState::Waiting, sentence));

@@ -52,11 +52,15 @@ pub(super) fn propose_moves(
         .collect();
     let chosen = schedule_with_policy(observed, observed.policy(), &views, &existing).selected;
     let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
+    let must_stay = |name: &str| {
+        let pause = context.cluster_pause(name);
+        pause.is_some_and(|it| !it.is_for_labels())
+    };
     let misplaced = scheduled_copies.iter().filter(|scheduled_copy| {
         scheduled_copy
             .copies
             .iter()
-            .all(|it| !chosen.contains(it.name) && !context.is_cluster_paused(it.name))
+            .all(|it| !chosen.contains(it.name) && !must_stay(it.name))
     });
     let from = misplaced.filter_map(|scheduled_copy| {
         scheduled_copy

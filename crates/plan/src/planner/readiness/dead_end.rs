@@ -6,6 +6,7 @@
 //! |---|---|
 //! | clusters that the fleet doesn't have | yes; see [`crate::planner::shortage`] |
 //! | a class, or an automatic run that can't start | yes |
+//! | a cluster whose labels no longer match | yes |
 //! | objects on the hub | yes, unless an Addon renders them |
 //! | room in a `maxUnavailable` of 0 | yes |
 //! | a cluster for which the latest version can't be built | yes, unless an Addon may still render its variant |
@@ -18,6 +19,7 @@ use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::cause::Cause;
 use windlass_api::class::GateReason;
 use windlass_api::conditions::{ManifestReason, Status};
+use windlass_api::decisions::Pause;
 use windlass_api::placement::{FailedResourcePlacement, PlacementStatus};
 use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
@@ -59,6 +61,10 @@ pub(super) fn is_reached(
     match (GateReason::parse(&readiness.reason), &*readiness.reason) {
         (Some(GateReason::ClassNotFound), _) => true,
         (Some(GateReason::RunNotStarted), _) => observed.gate_write_error.is_none(),
+        (Some(GateReason::ClusterPaused), _) => {
+            let mut pauses = plan.report.held.by_cluster_pause.values();
+            pauses.any(Pause::is_for_labels)
+        }
         (_, reasons::NO_RESOURCE_SELECTED) => addon_of(&observed.placement).is_none(),
         (_, reasons::PROGRESSING) => plan.report.turn.as_ref().is_some_and(|it| it.is_endless),
         _ => cluster_shortage(&plan.report, readiness).is_some_and(|it| it.needs_change),

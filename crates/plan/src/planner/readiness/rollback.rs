@@ -20,7 +20,6 @@ use kube_core::ResourceExt;
 use windlass_aggregator::reachable;
 use windlass_aggregator::summary::Summary;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::decisions::Pause;
 use windlass_api::placement::{PlacementStatus, RollbackStatus};
 use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{condition_types, reasons};
@@ -28,6 +27,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::text;
 use windlass_status::conditions::{NewCondition, remove, set};
 
+use crate::mismatch::pause_of;
 use crate::planner::gates::report::Report;
 use crate::planner::gates::report::target::{
     CurrentTarget, RollbackDriver, RollbackInForce, TargetKind,
@@ -71,11 +71,13 @@ pub(super) fn report_rollback(
     let catching_up = HashSet::<&str>::from_iter(catching_up.map(|it| &*it.spec.target_cluster));
     let is_left_out = lacking.iter().any(|it| !catching_up.contains(it));
     let mut new = condition(rollback, &summary, &lacking, is_left_out);
-    let mut paused = observed
+    let outdated = observed
         .clusters
         .iter()
         .filter(|it| target.outdated.contains(&it.name_any()));
-    if let Some((name, pause)) = paused.find_map(|it| Some((it.name_any(), Pause::of(it)?))) {
+    let mut paused =
+        outdated.filter_map(|it| Some((it.name_any(), pause_of(&observed.placement, it)?)));
+    if let Some((name, pause)) = paused.next() {
         new.message += &format!(" Cluster {name} is {pause}; {}", pause.advice(&name));
     }
     new.observed_generation = observed.placement.metadata.generation;

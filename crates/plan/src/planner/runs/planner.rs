@@ -7,10 +7,11 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::placement::ApplyStrategy;
-use windlass_api::run::OnExceeded;
+use windlass_api::run::{MembershipChanges, OnExceeded};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
     Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, init, next_step,
+    unstaged_clusters,
 };
 use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
@@ -92,6 +93,30 @@ impl<'a> RunPlanner<'a> {
         Some((succeeded, lagging))
     }
 
+    /// The clusters of a run for all selected ones. A strict run fails instead of leaving one out, as in KubeFleet.
+    fn staged_clusters(
+        &self,
+        run: &UpdateRun,
+        strategy: Option<&UpdateStrategy>,
+    ) -> BTreeSet<&'a str> {
+        let selected = &self.facts.selected;
+        let mismatched = BTreeSet::from_iter(self.context.mismatched.keys().copied());
+        let is_strict = run.spec.membership_changes == Some(MembershipChanges::Fail);
+        match strategy.filter(|_| !is_strict && !mismatched.is_empty()) {
+            Some(it) => {
+                selected - &unstaged_clusters(&it.spec, &self.members, selected, &mismatched)
+            }
+            None => selected.clone(),
+        }
+    }
+
+    /// What a run waits for if it has left out all selected clusters.
+    fn wait_for_labels(&self) -> Option<String> {
+        let first = self.facts.selected.first()?;
+        let pause = self.context.mismatched.get(first)?;
+        Some(format!("Waiting because {}", pause.explain(first)))
+    }
+
     /// Initializes a run, or says what it waits for. `overrides` apply to the snapshot that it rolls out.
     #[must_use]
     pub(crate) fn initialize(
@@ -106,7 +131,8 @@ impl<'a> RunPlanner<'a> {
         let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
         let unfit =
             unfit(observed).or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
-        let selected = catch_up.as_ref().map_or(&facts.selected, |(_, some)| some);
+        let staged = self.staged_clusters(run, strategy);
+        let selected = catch_up.as_ref().map_or(&staged, |(_, some)| some);
         let known = facts.snapshot_indexes();
         let index = facts.index_for(run);
         let waits = facts
@@ -116,7 +142,8 @@ impl<'a> RunPlanner<'a> {
             .cloned()
             .or_else(|| unresolved(overrides, &facts.selected, &observed.bindings))
             .or_else(|| unknown_strategy(run, strategy, observed.now))
-            .or_else(|| unfulfilled(run, facts));
+            .or_else(|| unfulfilled(run, facts))
+            .or_else(|| self.wait_for_labels().filter(|_| staged.is_empty()));
         // The run must not list protected clusters for removal, nor selected ones that it leaves out.
         let mut bindings = self.bindings.clone();
         bindings.retain(|binding| {

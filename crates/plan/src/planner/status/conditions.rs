@@ -6,7 +6,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::condition_types::{
-    CRDS_KEPT, PODS_OUTDATED, RESOURCES_MISSING, TRACKED_ON_CLUSTER,
+    CRDS_KEPT, LABELS_MISMATCHED, PODS_OUTDATED, RESOURCES_MISSING, TRACKED_ON_CLUSTER,
 };
 use windlass_api::registry::reasons;
 use windlass_api::registry::reasons::{DATA_LEFT, DELETION_NOT_REQUESTED, DELETION_PROTECTED};
@@ -14,9 +14,9 @@ use windlass_api::scoped::Scope;
 use windlass_status::conditions::set;
 use windlass_status::transitions::placement_deletion_held;
 
-use crate::planner::left_data;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::protection::{held_clusters_message, is_protected};
+use crate::planner::{left_data, mismatched};
 use crate::removal::selected;
 use crate::report_back::{self, ReportBackMode};
 use crate::{kept_crds, outdated_pods, related, tracked};
@@ -72,6 +72,8 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
     let mut list = observed.conditions(status);
     let missing = related::placement_message(bindings);
     list.notice(RESOURCES_MISSING, reasons::NOT_SELECTED, missing);
+    let mismatched = mismatched::message(&mismatched::pauses(observed));
+    list.notice(LABELS_MISMATCHED, reasons::CLUSTER_RELABELLED, mismatched);
     let tracked = tracked::placement_message(bindings);
     list.notice(TRACKED_ON_CLUSTER, reasons::TRACKING_MARKS_FOUND, tracked);
     let kept = kept_crds::placement_message(bindings);

@@ -17,7 +17,7 @@ use windlass_views::table::line;
 
 use super::AppToRemove;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// What is still on the hub.
 struct Remains {

@@ -35,6 +35,8 @@ pub(crate) enum Trouble {
     Lost,
     Cordon,
     Pause,
+    /// Its labels match no policy. It then counts as paused, too.
+    Mislabel,
 }
 
 impl Trouble {
@@ -43,7 +45,7 @@ impl Trouble {
         match self {
             Self::Failure(how) => how.is_silent(),
             Self::Fault | Self::Rejection | Self::Absence | Self::Migration => true,
-            Self::Lost | Self::Cordon | Self::Pause => false,
+            Self::Lost | Self::Cordon | Self::Pause | Self::Mislabel => false,
         }
     }
 
@@ -160,7 +162,10 @@ impl Health {
             let is_lost = cluster["metadata"]["annotations"]["windlass.dev/lost"] == "true";
             self.set(member, Trouble::Lost, is_lost);
             self.set(member, Trouble::Cordon, view::is_cordoned(&cluster));
-            self.set(member, Trouble::Pause, view::is_paused(&cluster));
+            let is_mislabelled = cluster["metadata"]["labels"]["name"] == "other";
+            self.set(member, Trouble::Mislabel, is_mislabelled);
+            let is_paused = is_mislabelled || view::is_paused(&cluster);
+            self.set(member, Trouble::Pause, is_paused);
         }
     }
 

@@ -49,6 +49,8 @@ pub(crate) enum Event {
     Paused(bool),
     /// A user has paused or resumed this cluster.
     ClusterPaused(Cluster, bool),
+    /// The labels of this cluster have stopped or started to match.
+    Mislabelled(Cluster, bool),
     /// A user has asked for a rollback, or that command has failed without a trace.
     RollbackAsked(bool),
     /// A rollback may skip its waiting times and approvals.

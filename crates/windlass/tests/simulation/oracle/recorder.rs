@@ -73,6 +73,7 @@ pub(super) struct Recorder {
     absent: Terms<Cluster>,
     are_hooks_excluded: bool,
     paused: BTreeMap<Cluster, bool>,
+    mislabelled: BTreeMap<Cluster, bool>,
 }
 
 impl Recorder {
@@ -93,6 +94,10 @@ impl Recorder {
             let is_paused = scene.health.has(cluster, Trouble::Pause);
             if self.paused.insert(cluster, is_paused) != Some(is_paused) {
                 events.push(Event::ClusterPaused(cluster, is_paused));
+            }
+            let is_mislabelled = scene.health.has(cluster, Trouble::Mislabel);
+            if self.mislabelled.insert(cluster, is_mislabelled) != Some(is_mislabelled) {
+                events.push(Event::Mislabelled(cluster, is_mislabelled));
             }
         }
         events.extend(self.runs(scene, moves));

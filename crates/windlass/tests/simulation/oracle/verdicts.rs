@@ -25,6 +25,7 @@ rules! {
     ReleasedWithClass FailureIgnored
     FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
     WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause BakeSkipped PausedClusterChanged
+    MislabelledClusterChanged
     // Going back undoes the change.
     RollbackGoesForward FixWaits
     // Nothing is removed unless a user has asked for it.
@@ -65,7 +66,7 @@ situations! {
     rare:
         ServiceCutOff RestartDue
         // Gates and runs.
-        WentOnWithoutPausedCluster CaughtUpAfterRun WentBackAfterPause
+        WentOnWithoutPausedCluster CaughtUpAfterRun WentBackAfterPause WentOnWithoutMislabelledCluster
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart ServingClusterHadFailed

@@ -130,6 +130,10 @@ fn gates() -> Vec<Row> {
             Steps("member-2 pause, web publish quality=good, fleet rest"), Stop,
             Binding(2, json!({ "spec": { "resourceSnapshotName": "web-1-snapshot" } })),
         ]),
+        row(Rule::MislabelledClusterChanged, 1, "", [
+            Steps("member-2 mislabel, web publish quality=good, fleet rest"), Stop,
+            Binding(2, json!({ "spec": { "resourceSnapshotName": "web-1-snapshot" } })),
+        ]),
         row(Rule::FixWaits, 1, "auto-runs soak", [
             Steps("web await member=2, fleet wait seconds=9"), publish(),
             Steps("member-1 fail how=pods seconds=2000, web abort, fleet wait seconds=60"), Stop, publish(), Steps("fleet rest"),

@@ -32,7 +32,7 @@ impl Sharing {
         });
         self.patch(
             &cluster_path(member),
-            &json!({ "metadata": { "labels": { "env": env } } }),
+            &json!({ "metadata": { "labels": { "env": env, format!("had-{env}"): "true" } } }),
         );
     }
 

@@ -23,7 +23,7 @@ pub(crate) enum Scope {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Policy {
-    /// PickAll, of the clusters with this value of the label `env`, or of all clusters.
+    /// PickAll, of the clusters that have had this value of the label `env`, or of all clusters.
     All(Option<&'static str>),
     Fixed(Vec<&'static str>),
 }
@@ -40,9 +40,12 @@ impl Policy {
     fn manifest(&self) -> Value {
         match self {
             Self::All(None) => json!({ "placementType": "PickAll" }),
-            Self::All(env) => {
+            // A cluster that lost this label would be paused, and the model doesn't cover pauses.
+            Self::All(Some(env)) => {
+                let term =
+                    json!({ "labelSelector": { "matchLabels": { format!("had-{env}"): "true" } } });
                 json!({ "placementType": "PickAll", "affinity": { "clusterAffinity": {
-                "requiredDuringSchedulingIgnoredDuringExecution": cluster_selector(*env) } } })
+                "requiredDuringSchedulingIgnoredDuringExecution": { "clusterSelectorTerms": [term] } } } })
             }
             Self::Fixed(names) => json!({ "placementType": "PickFixed", "clusterNames": names }),
         }

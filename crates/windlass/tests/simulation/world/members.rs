@@ -53,6 +53,8 @@ impl World {
                 .windlass(&format!("resume cluster/{member}"))
                 .await
                 .ok()?,
+            Incident::Mislabel => label(self.hub(), member, &json!({ "name": "other" })),
+            Incident::Relabel => self.label_members(),
             Incident::Leave if !self.migrating.contains(member) => {
                 self.windlass(&format!("leave {member} --timeout=60s"))
                     .await

@@ -311,7 +311,6 @@ impl Model {
             // Affinity and taints only count when the hub selects a cluster.
             (Policy::All(_), _) if target.is_bound => Selected::Yes,
             (Policy::All(Some(env)), _) if !cluster.envs.contains(env) => Selected::No,
-            (Policy::All(Some(env)), _) if cluster.envs.last() != Some(env) => Selected::Maybe,
             (Policy::All(_), _) if cluster.is_tainted => Selected::Maybe,
             (Policy::All(_), _) => Selected::Yes,
         }

@@ -18,6 +18,15 @@ impl Case<'_> {
         self.pauses_since(cluster, self.entry.since) == [true]
     }
 
+    /// Whether a cluster had wrong labels, in each state that the hub may have seen.
+    fn mislabels(&self, cluster: Cluster) -> Vec<bool> {
+        let since = self.entry.since;
+        self.past.values_since(since, |event| match event {
+            Event::Mislabelled(of, is_so) if *of == cluster => Some(*is_so),
+            _ => None,
+        })
+    }
+
     pub(super) fn was_paused_during(&self, run: &Run, cluster: Cluster) -> bool {
         let created = self.past.created(run);
         let first = self.past.all().find(|it| it.at >= created);
@@ -29,6 +38,14 @@ impl Case<'_> {
         let mut members = self.wish.members.keys();
         let goes_on = members.any(|it| self.is_known_paused(it));
         self.count(Situation::WentOnWithoutPausedCluster, goes_on);
+        let mut members = self.wish.members.keys();
+        let goes_on = members.any(|it| self.mislabels(it) == [true]);
+        self.count(Situation::WentOnWithoutMislabelledCluster, goes_on);
+        self.require(
+            Rule::MislabelledClusterChanged,
+            self.mislabels(assigned.cluster) != [true],
+            "a cluster whose labels no longer match gets a version",
+        );
         let is_paused = self.is_known_paused(assigned.cluster);
         self.require(
             Rule::PausedClusterChanged,
@@ -48,7 +65,9 @@ impl Case<'_> {
                 _ => None,
             });
         let is_asked = !self.wish.is_placed || self.is_dismissed(cluster);
-        let must_stay = self.is_known_paused(cluster) && deselections == [true] && !is_asked;
+        // Wrong labels hold no removal.
+        let is_held = self.is_known_paused(cluster) && !self.mislabels(cluster).contains(&true);
+        let must_stay = is_held && deselections == [true] && !is_asked;
         self.require(
             Rule::PausedClusterChanged,
             !must_stay,
