@@ -9,7 +9,7 @@ use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_cluster::clock;
+use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::lease::unused;
 use windlass_hub::FIELD_MANAGER;
 use windlass_views::table;
@@ -17,10 +17,15 @@ use windlass_views::table;
 use crate::kubernetes::wait;
 use crate::stdio;
 
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a hub that has just started may take to correct a status.
+const SETTLE_TIME: Duration = Duration::from_secs(5);
+/// How long a renewal that a wait has seen counts.
+const TRUSTED: Duration = Duration::from_secs(30);
+
 /// A warning if the hub's lease has not been renewed. Empty if the lease is missing or can't be read.
 pub async fn warning(client: &Client, now: Timestamp) -> String {
-    let api: Api<Lease> = Api::namespaced(client.clone(), HUB_NAMESPACE);
-    let lease = api.get_opt(FIELD_MANAGER).await;
+    let lease = read(client).await;
     let stopped = lease.ok().flatten().and_then(|lease| stopped(&lease, now));
     stopped.map_or_else(String::new, |since| format!("\n{}\n", describe(since, now)))
 }
@@ -31,6 +36,62 @@ fn describe(stopped: Timestamp, now: Timestamp) -> String {
          hub runs again.",
         table::age(stopped, now)
     )
+}
+
+/// Tells whether a hub vouches for its statuses. One that has stopped doesn't, even before [`stopped`] can be sure.
+#[derive(Default)]
+pub struct Pulse {
+    /// A renewal that this process has seen arrive. It counts even if the clocks differ.
+    witnessed: Option<Instant>,
+}
+
+impl Pulse {
+    /// The last renewal, if a hub may have stopped since. None if the lease is missing or can't be read.
+    pub async fn silent_since(&self, client: &Client) -> Option<Timestamp> {
+        if self.witnessed.is_some_and(|it| it.elapsed() < TRUSTED) {
+            return None;
+        }
+        silent_since(&read(client).await.ok()??, clock::now())
+    }
+
+    /// Returns when a hub has renewed the lease after this time, and has had time to check its statuses.
+    pub async fn until_renewed(&mut self, client: &Client, mut last: Timestamp) {
+        loop {
+            clock::sleep(POLL_INTERVAL).await;
+            let Ok(lease) = read(client).await else {
+                continue;
+            };
+            match lease
+                .as_ref()
+                .map(|it| (it, silent_since(it, clock::now())))
+            {
+                Some((lease, Some(renewed))) if renewed == last || is_released(lease) => {
+                    last = renewed;
+                }
+                _ => break,
+            }
+        }
+        clock::sleep(SETTLE_TIME).await;
+        self.witnessed = Some(clock::monotonic());
+    }
+}
+
+fn is_released(lease: &Lease) -> bool {
+    let spec = lease.spec.as_ref();
+    spec.is_some_and(|it| it.holder_identity.as_deref() == Some(""))
+}
+
+async fn read(client: &Client) -> kube::Result<Option<Lease>> {
+    let api: Api<Lease> = Api::namespaced(client.clone(), HUB_NAMESPACE);
+    api.get_opt(FIELD_MANAGER).await
+}
+
+/// The last renewal, if the lease was released, or if half of its duration has passed since.
+fn silent_since(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
+    let spec = lease.spec.as_ref().filter(|_| !unused::is_marked(lease))?;
+    let renewed = spec.renew_time.as_ref()?.0;
+    let lasts = SignedDuration::from_secs(i64::from(spec.lease_duration_seconds.unwrap_or(15)));
+    (is_released(lease) || now.duration_since(renewed) > lasts / 2).then_some(renewed)
 }
 
 /// Does some work that waits for the hub. Meanwhile, it prints a warning each time that the hub stops.
@@ -91,6 +152,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_a_fresh_lease_with_a_holder_vouches_for_a_status() {
+        let renewed: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
+        for (holder, seconds, is_silent) in [("a", 4, false), ("a", 6, true), ("", 0, true)] {
+            let spec = json!({"renewTime": "2026-01-01T00:00:00.000000Z", "leaseDurationSeconds": 10,
+                "holderIdentity": holder});
+            let lease = serde_json::from_value(json!({ "spec": spec })).unwrap();
+            let found = silent_since(&lease, renewed + SignedDuration::from_secs(seconds));
+            assert_eq!(found.is_some(), is_silent, "{holder} {seconds}");
+        }
+    }
 
     #[test]
     fn hub_counts_as_stopped_after_two_lease_durations() {

@@ -3,6 +3,7 @@
 mod changes;
 pub mod deletions;
 pub mod ending;
+mod failures;
 pub mod files;
 pub mod gates;
 pub mod input;
@@ -39,7 +40,9 @@ use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
 use windlass_plan::planner::observed_state::ClusterShortage;
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_views::placement::mismatch;
 
+use self::failures::Obstacles;
 use self::files::Others;
 use self::gates::Gates;
 use self::input::Input;
@@ -88,6 +91,8 @@ pub struct View {
     left_out: Vec<left_out::Row>,
     #[serde(skip)]
     scheduling: SchedulingProblems,
+    #[serde(skip)]
+    obstacles: Obstacles,
     /// The placement after the proposed change.
     #[serde(skip)]
     placement: Arc<Placement>,
@@ -98,14 +103,18 @@ pub struct View {
 struct SchedulingProblems {
     /// Why the policy finds too few clusters.
     shortage: Option<String>,
+    /// Waiting doesn't end that shortage.
+    needs_change: bool,
     notes: Vec<String>,
 }
 
 impl SchedulingProblems {
     fn of(live: &HubState) -> Self {
         let goal = DesiredPlacement::of(&live.picture);
+        let shortage = ClusterShortage::of(&live.picture, &goal.schedule);
         Self {
-            shortage: ClusterShortage::of(&live.picture, &goal.schedule).map(|it| it.cause),
+            needs_change: shortage.as_ref().is_some_and(|it| it.needs_change),
+            shortage: shortage.map(|it| it.cause),
             notes: preview::scheduling_notes(live, &goal),
         }
     }
@@ -155,6 +164,11 @@ impl View {
             .collect();
         warnings
             .extend(fleeting_marks::of_placement(client, &live.picture.placement, selected).await);
+        let obstacles = Obstacles::of(&live);
+        // A user who can't read the clusters learns that from the status.
+        let reported = mismatch(&live.picture.placement).filter(|_| visible.refusal.is_some());
+        let reported = reported.map(|it| it.message.clone());
+        warnings.extend(obstacles.mismatch.clone().or(reported));
         let mut view = match visible.refusal {
             None => Self::compute_with_clusters(client, live, gates, others, own).await?,
             Some(refusal) => {
@@ -162,6 +176,7 @@ impl View {
             }
         };
         view.warnings.splice(..0, warnings);
+        view.obstacles = obstacles;
         if is_hypothetical {
             for deletion in &mut view.deletions {
                 deletion.effect.suppose_deletion();
@@ -319,6 +334,7 @@ impl View {
             warnings: deletions.warnings,
             left_out: Vec::new(),
             scheduling: SchedulingProblems::default(),
+            obstacles: Obstacles::default(),
             placement,
         })
     }

@@ -86,6 +86,7 @@ pub use fields::is_vouched;
 pub use idle::Placed;
 pub use object::{ObjectId, is_cluster_scoped};
 pub use overrides::{Override, effects};
+pub use patch::everywhere::certain_failure;
 pub use scope::{Scope, is_confined, refusal};
 pub use subject::{PlacementKey, Subject};
 

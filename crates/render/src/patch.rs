@@ -1,5 +1,6 @@
 //! Applies JSON patches to one manifest.
 
+pub(crate) mod everywhere;
 mod numbers;
 mod slash;
 
@@ -65,38 +66,46 @@ fn apply(
     patch: &JsonPatchOverride,
     object: &mut Value,
 ) -> Result<(), String> {
+    let path = checked_path(patch)?;
+    let mut value = Value::Null;
+    if patch.op != JsonPatchOperator::Remove {
+        let written = patch.value.as_ref().map_or(&Value::Null, |value| &value.0);
+        value = substitute(written, view.cluster)?;
+        numbers::convert_variables(written, &mut value, &patch.path, object, source.edition)?;
+    }
+    // A ResourceOverride must change no protected field. An administrator's overrides are not checked.
+    let before = source.is_confined.then(|| object.clone());
+    execute(&path, patch.op, value, object)?;
+    let change = before.map_or(Ok(()), |it| view.confinement.change(&it, object));
+    change.map_err(|refusal| refusal.to_string())
+}
+
+/// The path of a patch, if overrides may change it.
+fn checked_path(patch: &JsonPatchOverride) -> Result<PointerBuf, String> {
     let path = PointerBuf::parse(patch.path.as_str()).map_err(|_| {
         "this is not a JSON pointer: start it with /, and in a key, write ~ as ~0 and / as ~1"
             .to_owned()
     })?;
-    if let Some(why) = forbidden_path_error(&path) {
-        return Err(why);
-    }
-    let value = || {
-        let written = patch.value.as_ref().map_or(&Value::Null, |value| &value.0);
-        let mut filled = substitute(written, view.cluster)?;
-        numbers::convert_variables(written, &mut filled, &patch.path, object, source.edition)
-            .map(|()| filled)
+    forbidden_path_error(&path).map_or(Ok(path), Err)
+}
+
+fn execute(
+    at: &Pointer,
+    op: JsonPatchOperator,
+    value: Value,
+    object: &mut Value,
+) -> Result<(), String> {
+    let path = at.to_buf();
+    let operation = match op {
+        JsonPatchOperator::Add => PatchOperation::Add(AddOperation { path, value }),
+        JsonPatchOperator::Replace => PatchOperation::Replace(ReplaceOperation { path, value }),
+        JsonPatchOperator::Remove => PatchOperation::Remove(RemoveOperation { path }),
     };
-    let op = match patch.op {
-        JsonPatchOperator::Add => PatchOperation::Add(AddOperation {
-            path: path.clone(),
-            value: value()?,
-        }),
-        JsonPatchOperator::Replace => PatchOperation::Replace(ReplaceOperation {
-            path: path.clone(),
-            value: value()?,
-        }),
-        JsonPatchOperator::Remove => PatchOperation::Remove(RemoveOperation { path: path.clone() }),
-    };
-    // A ResourceOverride must change no protected field. An administrator's overrides are not checked.
-    let before = source.is_confined.then(|| object.clone());
-    if json_patch::patch_unsafe(object, std::slice::from_ref(&op)).is_err() {
-        let why = slash::escaping_advice(&path, patch.op, object);
-        return Err(why.unwrap_or_else(|| explain_patch_failure(&path, patch.op, object)));
+    if json_patch::patch_unsafe(object, &[operation]).is_err() {
+        let why = slash::escaping_advice(at, op, object);
+        return Err(why.unwrap_or_else(|| explain_patch_failure(at, op, object)));
     }
-    let change = before.map_or(Ok(()), |it| view.confinement.change(&it, object));
-    change.map_err(|refusal| refusal.to_string())
+    Ok(())
 }
 
 /// Returns an error message if overrides may not change this path. They can't change the object's identity, its status,

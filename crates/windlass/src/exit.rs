@@ -2,6 +2,9 @@
 
 use windlass_client::Failure;
 
+/// The exit code if a version is stalled, or can't run without a change.
+pub(crate) const STALLED: u8 = 4;
+
 /// An error that ends a command with a specific exit code.
 #[derive(Debug)]
 pub(crate) struct ExitError {

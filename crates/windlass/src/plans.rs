@@ -12,6 +12,7 @@ use windlass_views::groups::WIDE_HINT;
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;
 
+use crate::exit::{ExitError, STALLED};
 use crate::terminal::output::Output;
 
 /// Output format.
@@ -77,7 +78,7 @@ struct PlansReport<'a> {
 }
 
 impl PlanPrintOptions {
-    /// Prints the plans, and the warnings about their files. Fails if one has no decision.
+    /// Prints the plans, and the warnings about their files. Fails if one has no decision, or a version that can't run.
     pub(crate) fn print(
         self,
         mut plans: Vec<View>,
@@ -121,13 +122,11 @@ impl PlanPrintOptions {
                 )?;
             }
         }
-        match plans
-            .iter()
-            .all(|it| it.is_decided() || it.preview.deleting.is_some())
-        {
-            true => Ok(()),
-            false => Err("no decision is possible; the plan says why".into()),
+        let is_made = |it: &View| it.is_decided() || it.preview.deleting.is_some();
+        if !plans.iter().all(is_made) {
+            return Err("no decision is possible; the plan says why".into());
         }
+        fail_for(plans.iter().find_map(View::version_failure))
     }
 
     fn whole_text(self, plans: &[View], warnings: &[String]) -> Result<String, Failure> {
@@ -154,6 +153,14 @@ impl PlanPrintOptions {
         }
         Ok(warning_lines(&warnings) + &texts.join("\n"))
     }
+}
+
+/// Ends a preview with the exit code that the rollout would have.
+pub(crate) fn fail_for(obstacle: Option<String>) -> Result<(), Failure> {
+    obstacle.map_or(Ok(()), |why| {
+        let message = format!("the rollout would fail: {}", line(&why));
+        Err(ExitError::failure(STALLED, Some(message.into())))
+    })
 }
 
 /// Counts the requests so far, by verb.

@@ -27,6 +27,7 @@ use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
+use windlass_client::lease::Pulse;
 use windlass_client::runs::refused;
 use windlass_client::{Failure, api_failure, lease, objects};
 use windlass_cluster::{ApiError, clock};
@@ -45,15 +46,14 @@ use self::assessment::{Assessment, Assessor};
 use self::dead_end::{GracePeriod, IfMissing};
 use self::namespaces::NeededNamespaces;
 use self::progress::{PrintTime, ProgressLog, Urgency};
-use self::rollback::AcceptedRollbacks;
 use self::tolerance::{MaxUnreachable, UnreachableCount};
-use crate::exit::ExitError;
+use crate::exit::{ExitError, STALLED};
 use crate::flags::app::AppName;
 use crate::flags::values;
 
 const TIMED_OUT: u8 = 3;
-const STALLED: u8 = 4;
 const NO_ANSWER: &str = "The API server has not answered";
+const NO_HUB: &str = "The status may be outdated, because no hub renews its Lease";
 /// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
 /// comparison is repeated, after a delay that doubles from the first value to the second.
 const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
@@ -93,13 +93,13 @@ impl WaitFlags {
         let criteria = ReadinessCriteria {
             if_missing: IfMissing::Fail,
             namespaces: Some(&namespaces),
-            ..self.criteria(filter, AcceptedRollbacks::None)
+            ..self.criteria(filter)
         };
         lease::warn_during(hub, wait_for_result(hub, key, criteria, self.timeout)).await
     }
 
-    /// As [`Self::wait_until_ready`], for a placement or an Addon. A complete rollback may end the wait, too. It
-    /// goes on while a cluster, a class or another object is missing.
+    /// As [`Self::wait_until_ready`], for a placement or an Addon. It goes on while a cluster, a class or another
+    /// object is missing.
     ///
     /// # Errors
     /// As there.
@@ -109,7 +109,7 @@ impl WaitFlags {
         name: &AppName,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
-        let criteria = self.criteria(filter, AcceptedRollbacks::OfLatestVersion);
+        let criteria = self.criteria(filter);
         let (mut subject, mut last) = (format!("app {name}"), waiting_readiness(NO_ANSWER));
         let waiting = async {
             let until = clock::monotonic() + wait::SYNC_TIMEOUT;
@@ -129,15 +129,11 @@ impl WaitFlags {
         conclude(&subject, &last, self.timeout)
     }
 
-    fn criteria<'a>(
-        &self,
-        filter: &'a ApiFilter,
-        rollbacks: AcceptedRollbacks,
-    ) -> ReadinessCriteria<'a> {
+    fn criteria<'a>(&self, filter: &'a ApiFilter) -> ReadinessCriteria<'a> {
         ReadinessCriteria {
             filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
-            rollbacks,
+            goal: WaitGoal::LatestVersion,
             if_missing: IfMissing::Wait,
             namespaces: None,
         }
@@ -180,13 +176,21 @@ fn conclude(name: &str, last: &Readiness, timeout: Duration) -> Result<String, F
     ))
 }
 
+/// What ends a wait with success.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WaitGoal {
+    LatestVersion,
+    /// The rollback that the caller has asked for.
+    Rollback,
+}
+
 /// The criteria for readiness.
 #[derive(Clone, Copy)]
 struct ReadinessCriteria<'a> {
     /// The filter for reading the selected objects. If `None`, only statuses are read.
     filter: Option<&'a ApiFilter>,
     tolerance: MaxUnreachable,
-    rollbacks: AcceptedRollbacks,
+    goal: WaitGoal,
     if_missing: IfMissing,
     /// Known only to the command that has read the files.
     namespaces: Option<&'a NeededNamespaces>,
@@ -210,7 +214,7 @@ async fn wait_until_ready_or_stalled(
     })?;
     let mut assessor = Assessor::new(hub, criteria, notifier);
     let (mut log, mut warned) = (ProgressLog::new(clock::monotonic()), BTreeSet::new());
-    let mut grace = GracePeriod::default();
+    let (mut grace, mut pulse) = (GracePeriod::default(), Pulse::default());
     loop {
         changes.mark_unchanged();
         let placement = objects::current(&cache, key)?
@@ -240,6 +244,9 @@ async fn wait_until_ready_or_stalled(
         if may_be_outdated {
             pause = RECHECK.0;
         } else if last.state != State::Reconciling {
+            if wait_for_absent_hub(hub, &mut pulse, last).await {
+                continue;
+            }
             cache.stop();
             warn_about_what_clusters_lack(&placement);
             return Ok(());
@@ -247,6 +254,16 @@ async fn wait_until_ready_or_stalled(
         let changed = tokio::time::timeout(pause, changes.changed()).await;
         assessor.is_quiet = changed.is_err();
     }
+}
+
+/// Only a hub that runs can vouch for a status. If there is none, this waits for one, and returns true.
+async fn wait_for_absent_hub(hub: &Client, pulse: &mut Pulse, last: &mut Readiness) -> bool {
+    let Some(renewed) = pulse.silent_since(hub).await else {
+        return false;
+    };
+    *last = waiting_readiness(NO_HUB);
+    pulse.until_renewed(hub, renewed).await;
+    true
 }
 
 /// Prints what the placement waits for, and the warnings that are not in `warned`. Returns when a line will be due.
@@ -298,6 +315,7 @@ fn warn_about_what_clusters_lack(placement: &Placement) {
         condition_types::PODS_OUTDATED,
         condition_types::TRACKED_ON_CLUSTER,
         condition_types::CRDS_KEPT,
+        condition_types::LABELS_MISMATCHED,
     ];
     for found in types.into_iter().filter_map(|it| condition(placement, it)) {
         warn(&ObjectKey::of(placement), &found.message);

@@ -285,7 +285,6 @@ fn addon_shows_the_chart_version_that_runs(bed: &Bed) {
 
     windlass("rollback addon/db --wait");
     assert_eq!(bed.value("db"), "1.0.0");
-    windlass("wait addon-db");
     bed.says("db", "RolledBack", "1 of 1 cluster has version 0");
     eventually("only the old chart runs", || running() == "1.0.0");
     assert_eq!(fleet.get("hub", "addon db", "{.status.version}"), "1.1.0");

@@ -1,5 +1,6 @@
 //! `windlass place`: from files to clusters, in one version per run.
 
+mod failures;
 mod folders;
 mod mistakes;
 mod namespaces;
@@ -25,6 +26,8 @@ pub(crate) fn tests() -> Vec<Group> {
         rollback_and_protection_work_across_a_merge_of_envelopes,
         refusals_of_reserved_namespaces_name_the_way,
         app_brings_its_own_reserved_namespace,
+        failures::an_override_that_cannot_work_is_refused_before_any_write,
+        failures::a_dry_run_fails_where_place_would,
         mistakes::every_command_refuses_a_mistake_with_its_line,
         mistakes::unknown_field_gets_one_warning_in_every_format,
         namespaces::created_namespace_stays_while_objects_are_in_it,

@@ -349,6 +349,7 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
         "{{{API}, kind: ResourceEnvelope, metadata: {{name: all, namespace: $NS}}, data: {{a: {INVALID}}}}}"
     )]);
     app.says("ChangeRequired");
+    App::new(fleet, "steady").place(&[], "");
     fleet.kill_hub();
     let app = App::new(fleet, "stale");
     app.kubectl("hub", "delete resourceenvelope all");
@@ -359,6 +360,8 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
     );
     for (command, code) in [
         ("wait $NS --timeout 7s", 3),
+        ("wait steady --timeout 2s", 3),
+        ("wait steady --status-only --timeout 2s", 3),
         ("status $NS --watch --timeout 2s", 1),
     ] {
         let output = expect(app, &format!("windlass {command}"), code, &[]);
@@ -368,4 +371,5 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
     eventually("the fix is seen", || {
         !App::new(fleet, "stale").status().contains("ChangeRequired")
     });
+    App::new(fleet, "steady").wait();
 }

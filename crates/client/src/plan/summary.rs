@@ -138,7 +138,9 @@ impl View {
         let Some(scheduled) = &self.preview.scheduled else {
             return Vec::new();
         };
-        let SchedulingProblems { shortage, notes } = &self.scheduling;
+        let SchedulingProblems {
+            shortage, notes, ..
+        } = &self.scheduling;
         if scheduled.status != "True" && shortage.is_none() {
             return vec![scheduled.message.clone()];
         }

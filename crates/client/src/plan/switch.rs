@@ -51,6 +51,11 @@ impl ClusterSwitchEffect {
     pub(super) const fn has_objects(&self) -> bool {
         !self.objects.is_empty()
     }
+
+    pub(super) fn refuses_object(&self) -> bool {
+        let mut objects = self.objects.iter();
+        objects.any(|it| it.action == SwitchAction::NotApplied)
+    }
 }
 
 /// The effect of switching from ReportDiff to an apply on one object.

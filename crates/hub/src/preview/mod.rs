@@ -463,6 +463,14 @@ fn refusals_by_cluster(variants: &[Variant]) -> Broken {
     broken.collect_map()
 }
 
+/// Why no cluster can apply one of the selected objects.
+#[must_use]
+pub fn first_rejection(live: &HubState) -> Option<String> {
+    let selection = live.selection.as_ref().ok()?;
+    let latest = DesiredPlacement::of(&live.picture).latest;
+    rejection_messages(&variants::snapshot_content(live, &latest, selection)).next()
+}
+
 /// A message for each object that no cluster can apply.
 fn rejection_messages(content: &Content) -> impl Iterator<Item = String> {
     content.manifests.iter().filter_map(|manifest| {

@@ -4,8 +4,11 @@
 //! - has failed or timed out on a cluster
 //! - needs a user's action, other than the end of a pause
 //! - has an update run that is stuck, or that has failed to roll out the latest version
+//! - has had its latest version rolled back
 //! - lacks clusters, objects, its class or a dependency, or a cluster blocks it
 //! - is on a cluster that doesn't answer
+//!
+//! An app that is on a cluster whose labels no longer match is unhealthy, too, and its message says so beside any other.
 //!
 //! A rollout that progresses, or that waits for an approval, a window, a dependency or a run, is healthy.
 
@@ -25,7 +28,7 @@ use super::{FleetObjects, FleetSubject};
 use crate::addon::printed_message;
 use crate::app_summary::{AppState, addon_badge, addon_conditions, addon_fault, is_dead_end};
 use crate::overview::{ClusterContext, CopyState, Overview};
-use crate::placement::{of_placement, readiness};
+use crate::placement::{mismatch, of_placement, readiness, rollback};
 use crate::run::{newest_first, view};
 use crate::tone::{Badge, Tone};
 
@@ -111,7 +114,11 @@ fn add_addon(all: &mut Vec<UnhealthyApp>, addon: &Addon, why: &str) {
 }
 
 fn of_overview(overview: &Overview<'_>) -> Option<UnhealthyApp> {
-    let message = trouble(overview)?;
+    let mismatch = mismatch(overview.placement).map(|it| it.message.clone());
+    let message = match (trouble(overview), mismatch) {
+        (Some(other), Some(labels)) if !other.contains(&labels) => format!("{labels}. {other}"),
+        (other, labels) => other.or(labels)?,
+    };
     // The placement's status learns of a silent cluster later than that of the cluster.
     let is_silent = overview.states.contains_key(&CopyState::Unreachable);
     let state = match AppState::of(overview.placement).badge {
@@ -158,6 +165,12 @@ fn trouble(overview: &Overview<'_>) -> Option<String> {
     }
     if let Some(why) = failed_run(overview).filter(|_| readiness.state != State::Ready) {
         return Some(why);
+    }
+    if let Some(index) = rollback::undone_index(placement) {
+        return Some(format!(
+            "Version {index} was rolled back. {}",
+            readiness.message
+        ));
     }
     if is_dead_end(placement) || readiness.is_blocked() {
         return Some(readiness.message);

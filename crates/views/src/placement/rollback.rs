@@ -19,6 +19,12 @@ pub(super) fn condition(placement: &Placement) -> Option<&Condition> {
     })
 }
 
+/// The number of the version on the hub, if a user or a run has rolled that back.
+pub(crate) fn undone_index(placement: &Placement) -> Option<u64> {
+    condition(placement)?;
+    Some(placement.rollback()?.undoes.as_ref()?.index)
+}
+
 /// `RollingBack`, `RolledBack` or `RollbackFailed`.
 #[must_use]
 pub(crate) fn state(placement: &Placement) -> Option<&str> {

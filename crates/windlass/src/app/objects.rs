@@ -240,18 +240,14 @@ impl AppObjects {
         fail_on_problems(duplicates(&all))?;
         let admitted = Vec::from_iter(results.into_iter().flatten());
         overrides::check_total_size(&admitted)?;
-        let idle = all
-            .iter()
-            .zip(&admitted)
-            .filter_map(|(file, one)| Some((file, overrides::idle_warning(one, &self.objects)?)));
-        match &self.placement {
-            // Under a GitOps tool, nobody would read a warning.
-            Some(placement) => {
-                let idle = idle.filter(|it| !placement.may_select_target_of(&it.0.value));
-                fail_on_problems(idle.map(|(file, why)| (&file.at, why)))?;
-            }
-            None => self.warnings.extend(idle.map(|it| it.1)),
-        }
+        let refused = all.iter().zip(&admitted).filter_map(|(file, one)| {
+            let placement = self.placement.as_ref();
+            let may_be_for_hub = placement.is_some_and(|it| it.may_select_target_of(&file.value));
+            let idle = overrides::idle_reason(one, &self.objects).filter(|_| !may_be_for_hub);
+            let why = idle.or_else(|| overrides::failure(one, &admitted, &self.objects))?;
+            Some((&file.at, why))
+        });
+        fail_on_problems(refused)?;
         self.overrides = all.into_iter().map(|it| it.value).collect();
         Ok(())
     }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
-use windlass_render::ObjectId;
 use windlass_render::app_overrides::{AppOverride, is_override};
+use windlass_render::{ObjectId, certain_failure};
 
 /// A snapshot has the outlines in an annotation, and the hub caches those of all snapshots.
 const LARGEST_OUTLINES: usize = 64 * 1024;
@@ -55,7 +55,7 @@ pub(super) fn admit(
     AppOverride::read(object, limit, limit.is_none())
 }
 
-/// The CEL rules of the CRDs without which an override would silently do nothing.
+/// The mistakes with which an override would silently do nothing. The CEL rules of the CRDs refuse most of them.
 fn broken_rule(spec: &Value) -> Option<String> {
     let items = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
     let lacks_name = |it: &Value| it["name"].as_str().is_none_or(str::is_empty);
@@ -72,6 +72,9 @@ fn broken_rule(spec: &Value) -> Option<String> {
             |it: &Value| it["labelSelector"].is_object() && it["propertySelector"].is_null();
         let why = if (rule["overrideType"] == "Delete") != rule["jsonPatchOverrides"].is_null() {
             "it needs either jsonPatchOverrides or overrideType Delete"
+        } else if rule["clusterSelector"].is_null() {
+            "without a clusterSelector, it applies to no cluster; for all clusters, add \
+             clusterSelector: {clusterSelectorTerms: []}"
         } else if !terms.iter().all(is_by_labels) {
             "each of its clusterSelectorTerms needs a labelSelector, and can't select by properties"
         } else {
@@ -94,8 +97,17 @@ pub(super) fn check_total_size(all: &[AppOverride]) -> Result<(), String> {
     }
 }
 
-/// A warning for an override that selects none of the objects.
-pub(super) fn idle_warning(one: &AppOverride, objects: &[Value]) -> Option<String> {
+/// Why an override fails on every cluster that its rule is for.
+pub(super) fn failure(one: &AppOverride, all: &[AppOverride], objects: &[Value]) -> Option<String> {
+    let view = one.as_override();
+    let all = Vec::from_iter(all.iter().map(AppOverride::as_override));
+    let mut failures = objects.iter();
+    let why = failures.find_map(|it| certain_failure(&view, &all, it))?;
+    Some(format!("{one}: {why}"))
+}
+
+/// Says that an override selects none of the objects.
+pub(super) fn idle_reason(one: &AppOverride, objects: &[Value]) -> Option<String> {
     let view = one.as_override();
     let is_idle = !objects.iter().any(|it| view.selects(&ObjectId::of(it)));
     is_idle.then(|| {

@@ -27,7 +27,9 @@ use windlass_client::plan::review::{ProposedApplyOptions, ProposedFiles};
 use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::Writer;
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::app_overrides::is_override;
 use windlass_views::naming::placement_text;
+use windlass_views::placement::mismatch;
 use windlass_views::table::line;
 
 use self::class::PlacementDraft;
@@ -42,7 +44,7 @@ use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
 use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::plans::{Format, PlanPrintOptions};
+use crate::plans::{Format, PlanPrintOptions, fail_for};
 use crate::ready::WaitFlags;
 use crate::ready::dead_end::missing_clusters_warning;
 use crate::ready::namespaces::NeededNamespaces;
@@ -63,8 +65,7 @@ Run it again to change the app. It keeps its flags for clusters and namespaces.
 To remove the app: windlass remove NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled or can't
-succeed without a change. With --dry-run, the code is 0 even if the preview warns that an override fails or that
-data would be deleted.")]
+succeed without a change. With --dry-run, 0 means that the version can run, even if it would delete data.")]
 pub(crate) struct PlaceArgs {
     /// The app: NAME, NAMESPACE/NAME, crp/NAME or rp/NAME. Default: the name of the placement among the files.
     #[arg(value_name = "APP")]
@@ -189,7 +190,9 @@ async fn preview(
         manifests: false,
         deletes: false,
     };
-    shown.print(vec![plan], warnings, &registry)
+    let obstacle = plan.fleet_failure();
+    shown.print(vec![plan], warnings, &registry)?;
+    fail_for(obstacle)
 }
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
@@ -239,6 +242,33 @@ fn describe_objects(
     }
 }
 
+/// Refuses overrides that fail only with the labels or values of a cluster. Others were refused with the files.
+async fn check_overrides(
+    client: &Client,
+    draft: &PlacementDraft<'_>,
+    filter: &ApiFilter,
+) -> Result<(), Failure> {
+    if !draft.version.objects().any(is_override) {
+        return Ok(());
+    }
+    let planned = plan(
+        client,
+        draft.version,
+        draft.manifest.clone(),
+        filter.clone(),
+    );
+    // A user who may not preview can still place, and the wait then names the failure.
+    let planned = Box::pin(planned).await.ok();
+    match planned.as_ref().and_then(|it| it.0.override_failure()) {
+        Some(why) => Err(format!(
+            "nothing was changed, because an override fails: {}",
+            line(why)
+        )
+        .into()),
+        None => Ok(()),
+    }
+}
+
 /// Finds what the version drops. Without `--prune`, it asks first.
 async fn check_losses(
     args: &PlaceArgs,
@@ -281,6 +311,7 @@ async fn place(
     let stored = StoredApp::read(hub, version).await?;
     let existing = stored.placement.clone();
     let draft = draft_placement(client, version, existing.as_ref(), &args.policy).await?;
+    check_overrides(client, &draft, filter).await?;
     let dropped = check_losses(args, client, &stored, &draft, filter).await?;
     prerequisites::create_namespace(hub, version).await?;
     let name = placement_text(key);
@@ -292,6 +323,16 @@ async fn place(
     let reported = draft.first_report(client).await?;
     if args.no_wait {
         reported.iter().for_each(class::print_warnings);
+        // An edit of the policy removes such clusters.
+        let unedited = existing
+            .as_ref()
+            .filter(|it| it.spec.policy == draft.wanted.spec.policy);
+        warn(
+            unedited
+                .and_then(mismatch)
+                .map(|it| it.message.clone())
+                .as_slice(),
+        );
         warn(
             missing_clusters_warning(client, &draft.wanted)
                 .await

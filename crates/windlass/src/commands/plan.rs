@@ -48,7 +48,9 @@ use crate::plans::{Format, PlanPrintOptions};
   windlass plan --without east                  preview what happens to all placements if cluster east fails
 
 The command changes nothing. It does not check rules that only the API server can check; for these, use
-kubectl apply --dry-run=server.")]
+kubectl apply --dry-run=server.
+
+Exit codes: 0 if the version can run, 1 after an error, 4 if a cluster can't get the version.")]
 pub(crate) struct PlanArgs {
     /// The app: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon. Without it, the plan is about the apps that
     /// --file has or changes.

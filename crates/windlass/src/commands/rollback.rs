@@ -85,7 +85,9 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
         }
         roll_back_rolling_update(hub, placement, &request, args.reason.as_deref(), &flags).await?;
         if !args.patience.wait {
-            print_line(&format!("To wait for it: windlass wait {app}{flags}"));
+            print_line(&format!(
+                "To follow it: windlass status {app} --watch{flags}"
+            ));
         }
         return Ok(());
     }

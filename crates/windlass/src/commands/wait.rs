@@ -1,5 +1,4 @@
-//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster, or until their
-//! rollback is complete.
+//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster.
 
 use futures::TryStreamExt;
 use futures::stream::FuturesUnordered;
@@ -14,10 +13,8 @@ use crate::ready::WaitFlags;
 #[command(after_help = "Example:
   kubectl apply -f app.yaml && windlass wait web --timeout 10m
 
-After a rollback, it waits until the clusters are back, unless the hub has a newer version.
-
-Exit codes: 0 if all are ready or rolled back, 1 after an error, 3 after the timeout, 4 if one is stalled or
-can't succeed without a change.")]
+Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled, was rolled back, or
+can't succeed without a change. To wait for a rollback, use windlass rollback --wait.")]
 pub(crate) struct WaitArgs {
     /// The apps: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon.
     #[arg(required = true, value_name = "APP")]

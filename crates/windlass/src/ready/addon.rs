@@ -14,6 +14,7 @@ use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
+use windlass_client::lease::Pulse;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_status::conditions::{find, is_true};
@@ -136,7 +137,7 @@ pub(super) async fn wait_until_ready_or_stalled(
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let mut addon = WatchedAddon::start(hub, name).await?;
-    let mut log = ProgressLog::new(clock::monotonic());
+    let (mut log, mut pulse) = (ProgressLog::new(clock::monotonic()), Pulse::default());
     loop {
         let (generation, progress) = addon.read()?;
         let urgency = match progress {
@@ -145,7 +146,12 @@ pub(super) async fn wait_until_ready_or_stalled(
         };
         match progress {
             AddonProgress::Unseen => *last = waiting_readiness(UNSEEN),
-            AddonProgress::Held(found) => *last = found,
+            AddonProgress::Held(found) => {
+                *last = found;
+                if super::wait_for_absent_hub(hub, &mut pulse, last).await {
+                    continue;
+                }
+            }
             AddonProgress::Rendered(message) if is_missing(hub, placement).await? => {
                 *last = waiting_readiness(&message);
             }

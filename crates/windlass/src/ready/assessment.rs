@@ -13,10 +13,10 @@ use windlass_client::Failure;
 use windlass_hub::preview::{Proposal, tenant};
 
 use super::namespaces::NeededNamespaces;
-use super::rollback::RollbackFollower;
 use super::runs::{self, RunWatch};
 use super::{
-    RECHECK, ReadinessCriteria, dead_end, first_status, reported_readiness, verify_readiness,
+    RECHECK, ReadinessCriteria, WaitGoal, dead_end, first_status, reported_readiness, rollback,
+    verify_readiness,
 };
 
 pub(super) struct Assessment {
@@ -34,10 +34,25 @@ impl From<Readiness> for Assessment {
     }
 }
 
+impl Assessment {
+    /// A user has rolled the version back, so it doesn't count even where it still runs.
+    fn after_rollback_of(self, index: u64) -> Self {
+        let found = &self.readiness;
+        let message = format!("Version {index} was rolled back. {}", found.message);
+        match found.state {
+            State::Stalled => Readiness::new(State::Stalled, &found.reason, &message).into(),
+            // The hub may not have seen a resume, or another run.
+            State::Ready | State::Reconciling => Self {
+                readiness: Readiness::new(State::Reconciling, rollback::ROLLED_BACK, &message),
+                needs_change: true,
+            },
+        }
+    }
+}
+
 pub(super) struct Assessor<'a> {
     hub: &'a Client,
     criteria: ReadinessCriteria<'a>,
-    follower: RollbackFollower,
     runs: RunWatch,
     namespaces: Option<NeededNamespaces>,
     rechecks: u32,
@@ -56,7 +71,6 @@ impl<'a> Assessor<'a> {
         Self {
             hub,
             criteria,
-            follower: RollbackFollower::Undecided,
             runs: RunWatch::new(hub.clone(), notifier),
             namespaces: criteria.namespaces.cloned(),
             rechecks: 0,
@@ -67,12 +81,18 @@ impl<'a> Assessor<'a> {
 
     pub(super) async fn assess(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
         self.pause = Duration::MAX;
-        let rollback = self.follower.readiness(self.hub, placement, self.criteria);
-        if let Some(rollback) = rollback.await? {
+        if self.criteria.goal == WaitGoal::Rollback {
             self.recheck_later();
-            return Ok(rollback.into());
+            let found = rollback::readiness(self.hub, placement, self.criteria.tolerance).await?;
+            return Ok(found.into());
         }
         let mut found = self.assess_version(placement).await?;
+        if let Some(index) =
+            rollback::undone_index(self.hub, placement, self.criteria.filter).await?
+        {
+            self.recheck_later();
+            return Ok(found.after_rollback_of(index));
+        }
         let (reason, message) = (&found.readiness.reason, &mut found.readiness.message);
         if reason == GateReason::RunInProgress.as_str()
             && let Some(wait) = self.runs.describe_wait(placement)

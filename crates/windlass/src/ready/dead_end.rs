@@ -32,12 +32,13 @@ pub(super) enum IfMissing {
 impl IfMissing {
     /// Whether a dead end with this reason ends the wait.
     pub(crate) fn ends_wait(self, reason: &str) -> bool {
-        const MISSING: [&str; 5] = [
+        const MISSING: [&str; 6] = [
             reasons::NO_CLUSTER_SELECTED,
             Reason::SchedulingPolicyUnfulfilled.as_str(),
             reasons::NO_RESOURCE_SELECTED,
             GateReason::ClassNotFound.as_str(),
             GateReason::RunNotStarted.as_str(),
+            GateReason::ClusterPaused.as_str(),
         ];
         self == Self::Fail || !MISSING.contains(&reason)
     }

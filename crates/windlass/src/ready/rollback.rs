@@ -1,7 +1,4 @@
-//! Waits for a rollback that a user has asked for.
-//!
-//! A pipeline must not take that for the success of its own version. So `windlass wait` follows a rollback only if it
-//! was asked for before the wait began, and only while the hub has the very version that it undoes.
+//! Rollbacks that users ask for. `windlass rollback --wait` follows one, and any other wait fails because of one.
 
 use std::time::Duration;
 
@@ -10,9 +7,8 @@ use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::placement::{RollbackStatus, UndoneVersion};
-use windlass_api::registry::keys::AUTO_RUN_RECORD;
+use windlass_api::registry::reasons;
 use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
-use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, api_failure, decisions, lease, objects, suggest};
 use windlass_cluster::ApiError;
@@ -32,8 +28,8 @@ use windlass_views::run::has_ended;
 
 use super::dead_end::IfMissing;
 use super::tolerance::{MaxUnreachable, UnreachableCount};
-use super::{ReadinessCriteria, STALLED, waiting_readiness};
-use crate::exit::ExitError;
+use super::{ReadinessCriteria, WaitGoal, waiting_readiness};
+use crate::exit::{ExitError, STALLED};
 use crate::flags::values;
 
 /// The reason of a wait that has ended with a complete rollback.
@@ -71,7 +67,7 @@ impl RollbackWaitFlags {
         let criteria = ReadinessCriteria {
             filter: None,
             tolerance: self.max_unreachable,
-            rollbacks: AcceptedRollbacks::All,
+            goal: WaitGoal::Rollback,
             if_missing: IfMissing::Wait,
             namespaces: None,
         };
@@ -80,140 +76,58 @@ impl RollbackWaitFlags {
     }
 }
 
-/// Which complete rollbacks end a wait with success.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AcceptedRollbacks {
-    /// The caller has placed the version on the hub.
-    None,
-    /// Those of the version on the hub.
-    OfLatestVersion,
-    /// The caller has asked for the rollback.
-    All,
-}
-
 /// A rollback according to the placement's annotations or its runs. The status may not show it yet.
 struct RequestedRollback {
     id: String,
     /// Its run, if that has ended.
     ended: Option<UpdateRun>,
-    is_aborted: bool,
 }
 
-/// Remembers whether a wait is about a rollback.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum RollbackFollower {
-    Undecided,
-    Following,
-    NotFollowing,
-}
-
-impl RollbackFollower {
-    /// The state of the rollback; none if the wait is for the version on the hub.
-    pub(super) async fn readiness(
-        &mut self,
-        hub: &Client,
-        placement: &Placement,
-        criteria: ReadinessCriteria<'_>,
-    ) -> Result<Option<Readiness>, Failure> {
-        if *self == Self::NotFollowing || criteria.rollbacks == AcceptedRollbacks::None {
-            return Ok(None);
-        }
-        match self.read(hub, placement, criteria).await {
-            Ok(found) => {
-                *self = if found.is_some() {
-                    Self::Following
-                } else {
-                    Self::NotFollowing
-                };
-                Ok(found)
-            }
-            Err(error) if error.is_outage() => Ok(Some(waiting_readiness(error.message()))),
-            Err(ApiError::Rejected(why)) => {
-                Err(format!("{why}; to read only the placement, use --status-only").into())
-            }
-            Err(error) => Err(api_failure("reading the hub", &error)),
-        }
-    }
-
-    async fn read(
-        self,
-        hub: &Client,
-        placement: &Placement,
-        criteria: ReadinessCriteria<'_>,
-    ) -> Result<Option<Readiness>, ApiError> {
-        let is_own = criteria.rollbacks == AcceptedRollbacks::All;
-        let requested = read_request(hub, placement).await?;
-        // Whoever waits after an abort wants the version on the hub again.
-        let is_over = |it: &RequestedRollback| {
-            is_resumed(placement, it) || it.is_aborted && self == Self::Undecided
-        };
-        let Some(requested) = requested.filter(|it| is_own || !is_over(it)) else {
-            let message = "The rollback was called off";
-            return Ok((self == Self::Following)
-                .then(|| Readiness::new(State::Stalled, reasons::ROLLBACK_FAILED, message)));
-        };
-        let Some(live) = objects::placement(hub, &ObjectKey::of(placement)).await? else {
-            return Ok(None);
-        };
-        let reported = live.rollback().filter(|it| it.id == requested.id);
-        let Some(reported) = reported else {
-            return Ok(match requested.ended {
-                Some(_) if !is_own && self == Self::Undecided => None,
-                Some(run) if !has_succeeded(&run) => {
-                    let message = format!(
-                        "The rollback has failed; to see why: windlass run show {}",
-                        ObjectKey::of(&run)
-                    );
-                    Some(Readiness::new(
-                        State::Stalled,
-                        reasons::ROLLBACK_FAILED,
-                        &message,
-                    ))
-                }
-                _ => Some(waiting_readiness(
-                    "The hub has not reported on the rollback yet",
-                )),
-            });
-        };
-        let found = reported_state(&live, reported, criteria.tolerance);
-        let is_accepted = match (&reported.undoes, criteria.filter) {
-            _ if is_own => true,
-            (None, _) => false,
-            (Some(undone), Some(filter)) if found.state != State::Reconciling => {
-                is_on_hub(hub, &live, filter, undone).await?
-            }
-            (Some(_), _) => true,
-        };
-        Ok(is_accepted.then_some(found))
+/// The state of the rollback that the caller has asked for.
+pub(super) async fn readiness(
+    hub: &Client,
+    placement: &Placement,
+    tolerance: MaxUnreachable,
+) -> Result<Readiness, Failure> {
+    match read_readiness(hub, placement, tolerance).await {
+        Ok(found) => Ok(found),
+        Err(error) if error.is_outage() => Ok(waiting_readiness(error.message())),
+        Err(error) => Err(api_failure("reading the hub", &error)),
     }
 }
 
-/// With automatic runs, a `resume` ends the rollback. Its run stays the last one.
-fn is_resumed(placement: &Placement, requested: &RequestedRollback) -> bool {
-    requested.ended.is_some()
-        && placement.annotations().contains_key(AUTO_RUN_RECORD)
-        && !decisions::is_paused(placement)
+async fn read_readiness(
+    hub: &Client,
+    placement: &Placement,
+    tolerance: MaxUnreachable,
+) -> Result<Readiness, ApiError> {
+    let failed = |why: &str| Readiness::new(State::Stalled, reasons::ROLLBACK_FAILED, why);
+    let live = objects::placement(hub, &ObjectKey::of(placement)).await?;
+    let live = live.as_ref().unwrap_or(placement);
+    let Some(requested) = read_request(hub, live).await? else {
+        return Ok(failed("The rollback was called off"));
+    };
+    let reported = live.rollback().filter(|it| it.id == requested.id);
+    Ok(match (reported, requested.ended) {
+        (Some(reported), _) => reported_state(live, reported, tolerance),
+        (None, Some(run)) if !has_succeeded(&run) => failed(&format!(
+            "The rollback has failed; to see why: windlass run show {}",
+            ObjectKey::of(&run)
+        )),
+        (None, _) => waiting_readiness("The hub has not reported on the rollback yet"),
+    })
 }
 
 async fn read_request(
     hub: &Client,
     placement: &Placement,
 ) -> Result<Option<RequestedRollback>, ApiError> {
-    let open = |id| RequestedRollback {
-        id,
-        ended: None,
-        is_aborted: false,
-    };
+    let open = |id| RequestedRollback { id, ended: None };
     if !placement.uses_runs() {
         return Ok(rollback_target_of(placement).map(|it| open(rolling_rollback_id(&it))));
     }
     let key = ObjectKey::of(placement);
-    let runs = match objects::list::<UpdateRun>(&api_in(hub.clone(), &key.namespace), None).await {
-        Ok(runs) => runs,
-        Err(error) if error.is_outage() => return Err(error),
-        // Without the runs, such a user waits for the version on the hub.
-        Err(_) => return Ok(None),
-    };
+    let runs = objects::list::<UpdateRun>(&api_in(hub.clone(), &key.namespace), None).await?;
     let own = runs.iter().filter(|it| it.spec.placement_name == key.name);
     let Some(run) = deciding_run(placement, own) else {
         return Ok(None);
@@ -228,7 +142,6 @@ async fn read_request(
     Ok(run.uid().filter(|_| goes_back).map(|id| RequestedRollback {
         id,
         ended: has_ended(run).then(|| run.clone()),
-        is_aborted: run.annotations().contains_key(keys::ABORT_BY),
     }))
 }
 
@@ -306,37 +219,50 @@ async fn is_on_hub(
     Ok(is_same && !desired.is_new && state.pending.is_empty() && state.selection.is_ok())
 }
 
-/// Fails if the version on the hub is one that a user has rolled back. The `windlass wait` that follows a
-/// `windlass place --no-wait` could not tell that somebody has asked for this version again.
+/// The number of the version on the hub, if a user has rolled that back. Without a filter, only the status counts.
+pub(super) async fn undone_index(
+    hub: &Client,
+    placement: &Placement,
+    filter: Option<&ApiFilter>,
+) -> Result<Option<u64>, Failure> {
+    // After these, the clusters may have the version on the hub, and the condition Ready decides.
+    let over = [reasons::ROLLBACK_FAILED, reasons::ON_LATEST_VERSION];
+    let is_in_force = rollback_condition(placement).is_some_and(|it| !over.contains(&&*it.reason));
+    let requested = placement
+        .rollback()
+        .filter(|it| is_in_force && it.index.is_some());
+    let Some(undone) = requested.and_then(|it| it.undoes.as_ref()) else {
+        return Ok(None);
+    };
+    let is_latest = match filter {
+        Some(filter) => is_on_hub(hub, placement, filter, undone).await,
+        None => Ok(true),
+    };
+    match is_latest {
+        Ok(is_latest) => Ok(is_latest.then_some(undone.index)),
+        // The status doesn't call such a version ready anyway.
+        Err(error) if error.is_outage() || matches!(error, ApiError::Rejected(_)) => Ok(None),
+        Err(error) => Err(api_failure("reading the hub", &error)),
+    }
+}
+
+/// Fails if the placement is paused, because a user has rolled back the version on the hub.
 pub(crate) async fn refuse_undone_version(
     hub: &Client,
     key: &ObjectKey,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
-    let is_undone = async {
-        let Some(live) = objects::placement(hub, key).await? else {
-            return Ok(false);
-        };
-        let requested = live.rollback().filter(|it| it.index.is_some());
-        match requested
-            .and_then(|it| it.undoes.as_ref())
-            .filter(|_| decisions::is_paused(&live))
-        {
-            Some(undone) => is_on_hub(hub, &live, filter, undone).await,
-            None => Ok(false),
-        }
+    let paused = objects::existing(hub, key).await?;
+    let Some(placement) = paused.filter(decisions::is_paused) else {
+        return Ok(());
     };
-    match is_undone.await {
-        Ok(true) => {
-            let message = format!(
-                "{} is stalled: this version was rolled back; place a fix, and then continue: windlass resume {key}{}",
-                placement_text(key),
-                suggest::flags()
-            );
-            Err(ExitError::failure(STALLED, Some(message.into())))
-        }
-        // The objects are placed, and a user who can't read them all can't use `wait` on them either.
-        Ok(false) | Err(ApiError::Rejected(_)) => Ok(()),
-        Err(error) => Err(api_failure("reading the hub", &error)),
+    if undone_index(hub, &placement, Some(filter)).await?.is_none() {
+        return Ok(());
     }
+    let message = format!(
+        "{} is stalled: this version was rolled back; place a fix, and then continue: windlass resume {key}{}",
+        placement_text(key),
+        suggest::flags()
+    );
+    Err(ExitError::failure(STALLED, Some(message.into())))
 }

@@ -106,13 +106,14 @@ pub(super) fn wait_is_about_the_latest_spec_of_an_addon(bed: &mut Bed) {
     expect(bed, "windlass wait addon/fresh", 0, &[]);
     assert_eq!(bed.value("fresh"), "four");
 
-    expect(bed, "windlass rollback fresh", 0, &["windlass wait fresh"]);
     expect(
         bed,
-        "windlass wait fresh",
+        "windlass rollback fresh --wait",
         0,
-        &["Addon fresh is rolled back"],
+        &["is rolled back"],
     );
+    let stalled = ["Addon fresh is stalled", "was rolled back"];
+    expect(bed, "windlass wait fresh", 4, &stalled);
     assert_eq!(bed.value("fresh"), "three");
 
     // The chart can't compare a list with its text.

@@ -80,10 +80,16 @@ pub(super) fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
         expect(
             app,
             &format!("windlass wait $NS {flags}"),
-            0,
-            "is rolled back",
+            4,
+            "Version 1 was rolled back",
         );
     }
+    expect(
+        app,
+        "windlass status $NS --unhealthy",
+        0,
+        "Version 1 was rolled back",
+    );
     has_all(
         &app.run("windlass status $NS").unwrap(),
         &[
@@ -133,18 +139,15 @@ pub(super) fn rollback_run_counts_the_clusters_that_are_back(fleet: &Fleet) {
         expect(app, "windlass run list $NS | grep rollback", 0, " 1/2 ");
         expect(
             app,
-            "windlass wait $NS --timeout 1s",
+            "windlass rollback $NS --wait --timeout 1s",
             3,
             "1 of 2 clusters has version 0",
         );
-        expect(
-            app,
-            "windlass rollback $NS --now >/dev/null && windlass wait $NS",
-            0,
-            ALL_BACK,
-        );
+        expect(app, "windlass rollback $NS --now --wait", 0, ALL_BACK);
         until_versions(app, ["0"; 2]);
         app.says(ALL_BACK);
+        expect(app, "windlass wait $NS", 4, "Version 1 was rolled back");
+        expect(app, "windlass status $NS --unhealthy", 0, "olled back");
         assert_eq!(
             fleet.condition(&format!("crp {name}"), "Ready", "status"),
             "False"
@@ -203,6 +206,7 @@ pub(super) fn aborted_run_counts_back_and_is_no_success(fleet: &Fleet) {
     let all_back = "2 of 2 clusters have an earlier version.";
     until_rollback(app, "RolledBack", all_back);
     expect(app, "windlass wait $NS", 4, all_back);
+    expect(app, "windlass status $NS --unhealthy", 0, all_back);
     push(app, "0");
     app.wait();
     until_rollback(app, "", "");
@@ -234,13 +238,9 @@ pub(super) fn rollback_of_an_override_in_a_namespace_is_counted(fleet: &Fleet) {
     };
     tune("bad");
     expect(app, "windlass wait $NS/app", 0, "is ready");
-    expect(
-        app,
-        "windlass rollback $NS/app >/dev/null && windlass wait $NS/app",
-        0,
-        ALL_BACK,
-    );
+    expect(app, "windlass rollback $NS/app --wait", 0, ALL_BACK);
     assert_eq!(app.on(MEMBERS[1], "cm settings", "{.data.key}"), "0");
+    expect(app, "windlass wait $NS/app", 4, "was rolled back");
     tune("fixed");
     expect(app, "windlass wait $NS/app", 4, "is stalled");
 }
@@ -272,7 +272,8 @@ pub(super) fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
         "the rollback has timed out",
         || fleet.condition("crp failing", "RollbackComplete", "reason") == "RollbackFailed",
     );
-    expect(app, "windlass wait $NS", 4, "The rollback has failed");
+    expect(app, "windlass wait $NS", 4, "is stalled");
+    expect(app, "windlass status $NS", 0, "Rollback failed");
 }
 
 pub(super) fn run_of_an_earlier_index_counts_towards_that_index(fleet: &Fleet) {
@@ -331,13 +332,13 @@ pub(super) fn unreachable_cluster_keeps_a_rollback_open(fleet: &Fleet) {
     );
     expect(
         app,
-        "windlass wait $NS --timeout 1s",
+        "windlass rollback $NS --wait --timeout 1s",
         3,
         "--max-unreachable 1",
     );
     expect(
         app,
-        "windlass wait $NS --max-unreachable 1",
+        "windlass rollback $NS --wait --max-unreachable 1",
         0,
         "is rolled back",
     );

@@ -97,6 +97,7 @@ fn update(clusters: &[String]) -> View {
         warnings: Vec::new(),
         left_out: Vec::new(),
         scheduling: SchedulingProblems::default(),
+        obstacles: Default::default(),
         placement: Arc::default(),
     }
 }

@@ -200,8 +200,9 @@ fn tenant_has_only_overrides_of_its_own_namespace() {
             "{error}"
         );
     }
-    let idle = read("tenant", &[MAP, &own.replace("name: a", "name: b")], asked).unwrap();
-    assert!(idle.warnings[0].starts_with("ResourceOverride shop/o selects no object"));
+    let idle = read("tenant", &[MAP, &own.replace("name: a", "name: b")], asked);
+    let error = idle.err().unwrap();
+    assert!(error.contains("shop/o selects no object"), "{error}");
 }
 
 #[test]
