@@ -8,11 +8,13 @@ use serde_json::Value;
 use windlass_api::division::Shares;
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::Confinement;
+use windlass_render::config::uses_config;
 use windlass_render::confine::Privilege;
 use windlass_render::manifest::Manifest;
 
 use crate::content::Content;
 use crate::images::images_that_stay;
+use crate::planner::checksums;
 use crate::planner::cluster::ClusterPlan;
 use crate::planner::context::PlanContext;
 use crate::planner::version::ResolvedVersion;
@@ -82,9 +84,22 @@ impl<'a> VersionComparison<'a> {
             return true;
         };
         let shares = cluster.record.shares();
-        let is_changed =
-            has.is_some_and(|it| it.apply != next.apply) || !only_scales(&before, &after);
+        let is_changed = has.is_some_and(|it| it.apply != next.apply)
+            || !only_scales(&before, &after)
+            || self.adds_checksums(cluster, next, &after);
         is_changed && after.iter().any(|it| runs_pods(it, shares))
+    }
+
+    /// A first checksum restarts Pods, which may then read values that none has tried.
+    fn adds_checksums(
+        &self,
+        cluster: &ClusterPlan<'_>,
+        next: &ResolvedVersion,
+        manifests: &[Arc<Manifest>],
+    ) -> bool {
+        cluster.record.config_checksums.is_none()
+            && checksums::for_new_version(self.context.observed, next.apply).is_some()
+            && manifests.iter().any(|it| uses_config(it))
     }
 
     /// None if a snapshot is lost, if the overrides fail, or if they have seen labels that have changed since.
