@@ -17,7 +17,8 @@ use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
 use windlass_client::{Failure, objects};
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
-use windlass_plan::selection::listed::{is_allowed_app_namespace, namespace_of};
+use windlass_plan::selection::listed::{AppEnvelopeList, is_allowed_app_namespace, namespace_of};
+use windlass_plan::selection::matcher::{self, Term};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::app_overrides::is_override;
 use windlass_render::fields::{annotation, is_secret};
@@ -26,7 +27,7 @@ use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 use super::kept::{KeptFlags, NamespaceFlags};
 use super::mistakes::{Mistakes, fail_on_problems};
 use super::namespaces::{bare_namespace, missing_namespaces_warning};
-use super::placement::{PlacementFile, RequestedApp};
+use super::placement::{PlacementFile, RequestedApp, may_select_target_of};
 use super::{argo_cd, hooks, overrides, secrets};
 
 /// The most objects of one app.
@@ -93,6 +94,8 @@ struct AppObjectRules<'a> {
     key: &'a ObjectKey,
     flags: &'a NamespaceFlags,
     filter: &'a ApiFilter,
+    /// The selectors of the app on the hub. They stay unless the files have a placement.
+    kept_terms: &'a [Term],
 }
 
 impl AppObjects {
@@ -106,14 +109,34 @@ impl AppObjects {
     ) -> Result<Self, Failure> {
         let existing = objects::existing(hub, &asked.key_among(&all, flags)?).await?;
         let flags = KeptFlags::of(flags, existing.as_ref())?;
-        Ok(Self::of(all, asked, &flags, filter)?)
+        let selectors = existing.map(|it| it.spec.resource_selectors);
+        // Only an app from files keeps its other selectors.
+        let kept = selectors.filter(|all| all.iter().any(|it| AppEnvelopeList::of(it).is_some()));
+        let terms = kept.and_then(|it| matcher::read(&it).ok());
+        Ok(Self::read(
+            all,
+            asked,
+            &flags,
+            filter,
+            &terms.unwrap_or_default(),
+        )?)
     }
 
     pub(crate) fn of(
+        all: Vec<LocatedManifest>,
+        asked: RequestedApp<'_>,
+        kept_flags: &KeptFlags,
+        filter: &ApiFilter,
+    ) -> Result<Self, String> {
+        Self::read(all, asked, kept_flags, filter, &[])
+    }
+
+    fn read(
         mut all: Vec<LocatedManifest>,
         asked: RequestedApp<'_>,
         kept_flags: &KeptFlags,
         filter: &ApiFilter,
+        kept_terms: &[Term],
     ) -> Result<Self, String> {
         let flags = &kept_flags.reading;
         if all.len() > MOST {
@@ -130,7 +153,12 @@ impl AppObjects {
                 windlass_render::reserved_namespace_advice(namespace)
             ));
         }
-        let rules = AppObjectRules { key, flags, filter };
+        let rules = AppObjectRules {
+            key,
+            flags,
+            filter,
+            kept_terms,
+        };
         // Files without a placement may be from a release that placed Helm's hooks as ordinary objects.
         let mut warnings = match placement {
             Some(_) => argo_cd::convert_helm_hooks(&mut all),
@@ -241,8 +269,10 @@ impl AppObjects {
         let admitted = Vec::from_iter(results.into_iter().flatten());
         overrides::check_total_size(&admitted)?;
         let refused = all.iter().zip(&admitted).filter_map(|(file, one)| {
-            let placement = self.placement.as_ref();
-            let may_be_for_hub = placement.is_some_and(|it| it.may_select_target_of(&file.value));
+            let may_be_for_hub = match &self.placement {
+                Some(placement) => placement.may_select_target_of(&file.value),
+                None => may_select_target_of(rules.kept_terms, &file.value),
+            };
             let idle = overrides::idle_reason(one, &self.objects).filter(|_| !may_be_for_hub);
             let why = idle.or_else(|| overrides::failure(one, &admitted, &self.objects))?;
             Some((&file.at, why))

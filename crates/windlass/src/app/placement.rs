@@ -17,6 +17,17 @@ use super::kept::NamespaceFlags;
 
 const BOUNDING: Option<SelectionScope> = Some(SelectionScope::NamespaceWithResourceSelectors);
 
+/// Whether an override may be meant for an object that these terms select on the hub.
+pub(super) fn may_select_target_of(terms: &[Term], one: &Value) -> bool {
+    terms.iter().any(|term| {
+        term.scope == Some(SelectionScope::NamespaceWithResources)
+            || selectors_of(one).any(|it| {
+                it["kind"] == term.kind.kind
+                    && !matches!(&term.choice, Choice::Name(name) if it["name"] != *name)
+            })
+    })
+}
+
 /// What the arguments say about an app's placement.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct RequestedApp<'a> {
@@ -170,13 +181,7 @@ impl PlacementFile {
 
     /// Whether an override may be meant for an object on the hub.
     pub(super) fn may_select_target_of(&self, one: &Value) -> bool {
-        self.terms.iter().any(|term| {
-            term.scope == Some(SelectionScope::NamespaceWithResources)
-                || selectors_of(one).any(|it| {
-                    it["kind"] == term.kind.kind
-                        && !matches!(&term.choice, Choice::Name(name) if it["name"] != *name)
-                })
-        })
+        may_select_target_of(&self.terms, one)
     }
 
     /// The namespace on the hub from which the selectors choose objects, if they do. A ClusterResourcePlacement gets a
