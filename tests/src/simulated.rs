@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use windlass_cluster::simulated::Wire;
-use windlass_sim::{Backup, Certificate, Node, Server, Workloads, text};
+use windlass_sim::{Backup, Certificate, Node, Server, Workloads, WriteFault, text};
 
 use crate::time::{self, Tasks};
 
@@ -100,6 +100,15 @@ impl Simulated {
             "resume" => server.set_frozen(false),
             // Otherwise, a workload that waits for a node gets another try only when it is written.
             "reschedule" => server.set_workloads(Workloads::default()),
+            // `hack/fleet` has none of the next six.
+            "break-webhook" => server.set_write_fault(Some(WriteFault::WebhookDown)),
+            "fill-storage" => server.set_write_fault(Some(WriteFault::StorageFull(None))),
+            "fill-config-maps" => {
+                server.set_write_fault(Some(WriteFault::StorageFull(Some("configmaps"))));
+            }
+            "accept-writes" => server.set_write_fault(None),
+            "report-1.32" => server.set_minor_version(32),
+            "report-1.33" => server.set_minor_version(33),
             "backup" => drop(self.backups.insert(name.to_owned(), server.backup())),
             "restore" => server.restore(&self.backups[name]),
             other => panic!("{other} is not simulated"),

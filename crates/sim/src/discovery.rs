@@ -12,10 +12,11 @@ use crate::call::ResponseFormat;
 use crate::kinds::{Kind, ServedVersion, Subresource};
 use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
+use crate::state::ServerState;
 use crate::types::{FieldSchema, ListItemIdentity, ListSchema, Scalar, Type};
 
 /// The Kubernetes minor version from which the built-in kinds were recorded.
-const MINOR: &str = "36";
+const MINOR: u32 = 36;
 
 /// Maps the letters in `builtin.txt` to verbs.
 const VERBS: [(char, &str); 8] = [
@@ -70,11 +71,12 @@ pub(crate) fn aggregated_answer(
 }
 
 /// Serves a discovery, version or OpenAPI path. Returns NotFound for any other path.
-pub(crate) fn serve_path(kinds: &KindRegistry, path: &str) -> Result<Value, StatusError> {
+pub(crate) fn serve_path(state: &ServerState, path: &str) -> Result<Value, StatusError> {
+    let (kinds, minor) = (&state.kinds, state.minor_version.unwrap_or(MINOR));
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     match parts.as_slice() {
         ["version"] => Ok(json!({
-            "major": "1", "minor": MINOR, "gitVersion": format!("v1.{MINOR}.0+simulated"), "gitCommit": "",
+            "major": "1", "minor": minor.to_string(), "gitVersion": format!("v1.{minor}.0+simulated"), "gitCommit": "",
             "gitTreeState": "clean", "buildDate": "", "goVersion": "", "compiler": "", "platform": "",
         })),
         ["api"] => Ok(

@@ -39,6 +39,7 @@ mod defaults;
 mod delete;
 mod discovery;
 mod events;
+mod faults;
 mod fields;
 pub mod jsonpath;
 mod kinds;
@@ -72,6 +73,7 @@ mod workloads;
 mod write;
 
 pub use contents::Contents;
+pub use faults::WriteFault;
 pub use kinds::text;
 pub use listen::Certificate;
 pub use server::{Answer, Backup, Node, Server};

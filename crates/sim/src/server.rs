@@ -20,6 +20,7 @@ use windlass_cluster::signal::Flag;
 use crate::action::RequestAttributes;
 use crate::call::{self, PatchType, Path, Query, ResponseFormat};
 use crate::delete::DeleteRequestOptions;
+use crate::faults::WriteFault;
 use crate::kinds::{JsonObjectExt, ServedVersion, text};
 use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
@@ -236,6 +237,16 @@ impl Server {
         self.shared.frozen.set(is_frozen);
     }
 
+    /// Starts or ends a fault of writes. The simulated controllers are not affected.
+    pub fn set_write_fault(&self, fault: Option<WriteFault>) {
+        self.shared.state().write_fault = fault;
+    }
+
+    /// Makes the server report another version of Kubernetes 1. Its behaviour stays the same.
+    pub fn set_minor_version(&self, minor: u32) {
+        self.shared.state().minor_version = Some(minor);
+    }
+
     /// Delays each request that arrives over the network, to simulate a distant cluster.
     pub fn set_delay(&self, delay: std::time::Duration) {
         *self.shared.delay.lock() = delay;
@@ -351,7 +362,7 @@ impl Server {
                     ..Reply::ok(text)
                 }));
             }
-            let answer = discovery::serve_path(&state.kinds, path)?;
+            let answer = discovery::serve_path(&state, path)?;
             return Ok(Ok(Reply::ok(answer.to_string())));
         };
         let kind = state.kinds.find(&path.group, &path.resource).cloned();
@@ -379,6 +390,9 @@ impl Server {
             &user,
             &RequestAttributes::of(verb, &path).with_selected_name(&query),
         )?;
+        if let Some(fault) = state.write_fault {
+            fault.check(verb, &path.resource)?;
+        }
         let applies = verb == 'p' && call::patch_type(&parts.headers) == Some(PatchType::Apply);
         if applies && state.read(&at).is_err() {
             state.authorize(&user, &RequestAttributes::of('c', &path))?;

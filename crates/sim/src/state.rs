@@ -13,6 +13,7 @@ use windlass_member::manifest::ManifestId;
 
 use crate::call::FieldValidation;
 use crate::decode::{DecodedObject, decode};
+use crate::faults::WriteFault;
 use crate::kinds::{Kind, ServedVersion, text};
 use crate::refusal::StatusError;
 use crate::registry::KindRegistry;
@@ -113,6 +114,9 @@ pub(crate) struct ServerState {
     pub(crate) is_up: bool,
     /// Increases each time the server is stopped or restored, which ends all watches.
     pub(crate) epoch: u64,
+    pub(crate) write_fault: Option<WriteFault>,
+    /// The minor version of Kubernetes that `/version` reports, if it is not that of the recordings.
+    pub(crate) minor_version: Option<u32>,
 }
 
 /// The object or collection that a request addresses.
@@ -237,6 +241,8 @@ impl ServerState {
             served: RequestCounters::default(),
             is_up: true,
             epoch: 0,
+            write_fault: None,
+            minor_version: None,
         }
     }
 

@@ -231,12 +231,7 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
                 ],
             })
         }
-        "StatefulSet" => json!({
-            "replicas": wanted, "readyReplicas": ready("readyReplicas"), "availableReplicas": ready("availableReplicas"),
-            "currentReplicas": ready("currentReplicas"), "updatedReplicas": ready("updatedReplicas"),
-            "currentRevision": if is_ready { json!(revision(object)) } else { kept("currentRevision") },
-            "updateRevision": revision(object), "collisionCount": 0,
-        }),
+        "StatefulSet" => stateful_set_status(object, &wanted, is_ready),
         "DaemonSet" => json!({
             "currentNumberScheduled": wanted, "desiredNumberScheduled": wanted, "numberMisscheduled": 0,
             "numberReady": ready("numberReady"), "numberAvailable": ready("numberAvailable"),
@@ -274,6 +269,28 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
         map.retain(|field, value| *value != 0 || required.contains(&&**field));
     }
     status
+}
+
+/// An update looks as if the first Pod were stopping: that still counts as available, and no Pod as updated.
+fn stateful_set_status(object: &Value, wanted: &Value, is_ready: bool) -> Value {
+    let (old, update) = (&object["status"], json!(revision(object)));
+    let count = |field: &str| match is_ready {
+        true => wanted.clone(),
+        false => old.get(field).cloned().unwrap_or(json!(0)),
+    };
+    let updated = match is_ready || old["updateRevision"] == update {
+        true => count("updatedReplicas"),
+        false => json!(0),
+    };
+    let current = old
+        .get("currentRevision")
+        .filter(|_| !is_ready)
+        .unwrap_or(&update);
+    json!({
+        "replicas": wanted, "readyReplicas": count("readyReplicas"), "availableReplicas": count("availableReplicas"),
+        "currentReplicas": if *current == update { updated.clone() } else { count("currentReplicas") },
+        "updatedReplicas": updated, "currentRevision": current, "updateRevision": update, "collisionCount": 0,
+    })
 }
 
 fn available_condition(is_available: bool) -> Value {
