@@ -37,7 +37,12 @@ pub(super) fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
         job(app, name, "1");
     }
     app.place("");
-    app.expect(&["Available True"]);
+    app.expect(&[
+        "Available False",
+        "ManifestNotAvailableYet completes",
+        "ManifestNotAvailableYet fails",
+        "ManifestNotAvailableYet unseen",
+    ]);
     let uid = || app.get("job completes", "{.metadata.uid}");
     let first = uid();
     app.kubectl("delete job completes");
@@ -48,8 +53,11 @@ pub(super) fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
     start(app, "completes");
     start(app, "fails");
     app.wait_for("jobs", NAMES, "unseen");
-    let failed = ["Available False", "Failed fails"];
-    app.expect(&failed);
+    app.expect(&[
+        "Available False",
+        "Failed fails",
+        "ManifestNotAvailableYet unseen",
+    ]);
 
     fleet.kill_hub();
     let app = App { fleet, name: NAME };
@@ -63,12 +71,12 @@ pub(super) fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
     );
     app.config("hub", "c", &json!({"k": "1"}));
     app.wait_for("cm c", "{.data.k}", "1");
-    app.expect(&failed);
+    app.expect(&["Available False", "Failed fails"]);
     assert_eq!(prints(fleet, "windlass diff jobs", 0, &[]), "");
 
     // Changing a label reruns only the Job that has failed.
     job(app, "completes", "2");
     job(app, "fails", "2");
-    app.expect(&["Available True"]);
+    app.expect(&["Available False", "ManifestNotAvailableYet fails"]);
     assert_eq!(app.get("jobs", NAMES), "fails");
 }

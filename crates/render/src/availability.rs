@@ -2,7 +2,8 @@
 //!
 //! | object | available |
 //! |---|---|
-//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are available and need no update |
+//! | a Deployment, StatefulSet or DaemonSet | when all Pods are available and updated, unless OnDelete or a partition keeps them |
+//! | a Job | once a Pod is ready or has succeeded, unless the Job has failed |
 //! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
 //! | an APIService | when its condition Available is True |
 //! | a kind of the Gateway API | see `gateway` |
@@ -27,6 +28,8 @@
 //! [`crate::cause`] finds the reasons that are only in Pods and events.
 
 mod gateway;
+#[cfg(test)]
+mod job_tests;
 #[cfg(test)]
 mod own_cause_tests;
 
@@ -270,6 +273,8 @@ fn deployment_availability(live: &DynamicObject) -> Availability {
     );
     let ready = available == wanted
         && updated == wanted
+        // An old Pod that is about to stop can stand in for a new one in the count of available ones.
+        && integer_or_zero(live, "/status/replicas") <= updated
         && integer_or_zero(live, "/status/unavailableReplicas") == 0;
     available_if(ready, || {
         let paused = is_held_by_pause(live).then(|| format!("it {PAUSED}"));
@@ -346,18 +351,26 @@ fn stateful_set_availability(live: &DynamicObject) -> Availability {
         return generation_not_observed();
     }
     let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
-    let updated = integer_or_zero(live, "/status/updatedReplicas");
-    let is_settled = match integer_or_zero(live, "/spec/updateStrategy/rollingUpdate/partition") {
-        _ if has_on_delete_strategy(&live.data) => true,
-        0 => {
-            let status = &live.data["status"];
-            integer_or_zero(live, "/status/currentReplicas") == updated
-                && status["currentRevision"] == status["updateRevision"]
-        }
-        partition => updated >= wanted.saturating_sub(partition),
-    };
+    // A Pod that is stopping still counts as available, but no longer as updated.
+    let is_settled = integer_or_zero(live, "/status/replicas") <= wanted
+        && integer_or_zero(live, "/status/updatedReplicas") >= replicas_to_update(live, wanted);
     let available = integer_or_zero(live, "/status/availableReplicas");
     pod_count_availability(available, wanted, "replica", is_settled)
+}
+
+/// How many Pods of a StatefulSet have its template once its controller is done.
+fn replicas_to_update(live: &DynamicObject, wanted: i64) -> i64 {
+    let partition = integer_or_zero(live, "/spec/updateStrategy/rollingUpdate/partition");
+    let status = &live.data["status"];
+    let current = status["currentRevision"].as_str();
+    if has_on_delete_strategy(&live.data) || partition >= wanted {
+        0
+    } else if current.is_some() && current == status["updateRevision"].as_str() {
+        // After going back, the Pods below the partition count as updated, too.
+        wanted
+    } else {
+        wanted.saturating_sub(partition)
+    }
 }
 
 fn daemon_set_availability(live: &DynamicObject) -> Availability {
@@ -379,8 +392,8 @@ fn daemon_set_availability(live: &DynamicObject) -> Availability {
         ));
     }
     let is_settled = has_on_delete_strategy(&live.data)
-        || integer_or_zero(live, "/status/currentNumberScheduled")
-            == integer_or_zero(live, "/status/updatedNumberScheduled");
+        || integer_or_zero(live, "/status/updatedNumberScheduled")
+            >= integer_or_zero(live, "/status/currentNumberScheduled").max(available);
     pod_count_availability(available, wanted, "pod", is_settled)
 }
 
@@ -466,14 +479,25 @@ fn pdb_availability(live: &DynamicObject) -> Availability {
     available_if(consistent, || "its status is not up to date yet".to_owned())
 }
 
-/// KubeFleet does not track Jobs. Report only those that have failed.
 fn job_availability(live: &DynamicObject) -> Availability {
-    match find_condition(live, "Failed").filter(|condition| condition["status"] == "True") {
-        Some(condition) => Availability::Failed(truncate_message(
-            condition["message"].as_str().unwrap_or("the Job failed"),
-        )),
-        None => Availability::NotTrackable,
+    // FailureTarget comes first, while the Job's Pods are still stopping.
+    let failure = ["Failed", "FailureTarget"]
+        .into_iter()
+        .filter_map(|type_| find_condition(live, type_))
+        .find(|condition| condition["status"] == "True");
+    if let Some(failure) = failure {
+        let why = failure["message"].as_str().unwrap_or("the Job failed");
+        return Availability::Failed(truncate_message(why));
     }
+    // `active` also counts pending Pods. A Pod that has just succeeded is in neither of the two counts.
+    let has_started = holds(live, "Complete")
+        || integer_or_zero(live, "/status/ready") > 0
+        || integer_or_zero(live, "/status/succeeded") > 0
+        || live.data["status"]["uncountedTerminatedPods"]["succeeded"][0].is_string();
+    available_if(has_started, || match live.data["spec"]["suspend"] == true {
+        true => "it is suspended; resume it, or add a health rule for Jobs".to_owned(),
+        false => format!("none of its Pods is ready or has succeeded{EVENTS}"),
+    })
 }
 
 #[cfg(test)]

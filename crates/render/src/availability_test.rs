@@ -137,11 +137,8 @@ fn unavailable_workload_reports_why_its_pods_are_rejected() {
     }
     // These objects report no rejection, so they don't block a rollout.
     let claim = json!({"metadata": {}, "spec": {"accessModes": ["ReadWriteOnce"]}, "status": {"phase": "Pending"}});
-    let job = json!({"metadata": {"generation": 1}, "status": {"startTime": "2026-01-01T00:00:00Z", "active": 0,
-                     "ready": 0, "terminating": 0, "uncountedTerminatedPods": {}}});
     for (id, live) in [
         (id("", "PersistentVolumeClaim"), claim),
-        (id("batch", "Job"), job),
         (id("apps", "ReplicaSet"), bare(Value::Null)),
     ] {
         assert_eq!(judge(&id, &live), Availability::NotTrackable, "{live}");
@@ -364,7 +361,7 @@ fn services_crds_and_jobs_have_their_own_availability_rules() {
             json!({"metadata": {}}),
             None,
         ),
-        ("batch", "Job", json!({"metadata": {}}), Some(NotTrackable)),
+        ("batch", "Job", json!({"metadata": {}}), None),
         (
             "example.com",
             "Thing",
@@ -427,6 +424,38 @@ fn stateful_set_availability_respects_partition_and_on_delete() {
         let live = serde_json::from_value(live).unwrap();
         assert_eq!(has_earlier_pods(&id, &live), updated < 3);
     }
+}
+
+#[test]
+fn stateful_set_that_goes_back_waits_for_each_pod_that_it_replaces() {
+    // Both revisions are the same again, and a Pod that is stopping counts as available.
+    for (partition, all, updated, expected) in [
+        (0, 4, 1, false),
+        (0, 4, 3, false),
+        (0, 4, 4, true),
+        (0, 5, 4, false),
+        (2, 4, 2, false),
+        (2, 4, 4, true),
+        (4, 4, 2, true),
+    ] {
+        let live = json!({"metadata": {"generation": 3},
+            "spec": {"replicas": 4, "updateStrategy": {"rollingUpdate": {"partition": partition}}},
+            "status": {"observedGeneration": 3, "replicas": all, "availableReplicas": 4,
+                       "updatedReplicas": updated, "currentReplicas": updated,
+                       "currentRevision": "good", "updateRevision": "good"}});
+        let found = judge(&id("apps", "StatefulSet"), &live);
+        assert_eq!(found == Availability::Available, expected, "{live}");
+    }
+}
+
+#[test]
+fn old_replica_does_not_stand_in_for_a_new_one() {
+    let live = json!({"metadata": {"generation": 2}, "spec": {"replicas": 1},
+        "status": {"observedGeneration": 2, "replicas": 2, "updatedReplicas": 1, "availableReplicas": 1}});
+    assert_eq!(
+        judge(&id("apps", "Deployment"), &live),
+        Availability::NotYet("1 old replica is still running".to_owned())
+    );
 }
 
 #[test]

@@ -13,7 +13,7 @@
 //! For all other kinds, the API reports NotTrackable, which means Available=True after a while. Custom resources
 //! among them that have standard conditions ([`is_tracked`]) are available only while they are Current here. So a
 //! version is not rolled out further if its own status reports a problem. Kinds without a reliable status stay
-//! NotTrackable, and so do the built-in kinds, including Jobs, pods and claims, as in the API.
+//! NotTrackable, and so do other built-in kinds, such as pods and claims, as in the API.
 
 use std::borrow::Cow;
 

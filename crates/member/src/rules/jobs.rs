@@ -93,7 +93,7 @@ impl JobState {
             Self::Failed => Availability::Failed(
                 "the Job failed, and was deleted on the cluster; change it on the hub to run it again".to_owned(),
             ),
-            Self::Unfinished | Self::Finished | Self::Awaited => Availability::NotTrackable,
+            Self::Unfinished | Self::Finished | Self::Awaited => Availability::Available,
         }
     }
 

@@ -133,7 +133,7 @@ impl Report<'_> {
             _ => None,
         });
         available.message = match (unavailable.clone().min(), unavailable.count()) {
-            // The availability of a Job that has not ended is not tracked.
+            // A Job is available even if only some of its Pods can run.
             (None, _) => format!("{sentence}. {}", available.message),
             (Some((_, true)), _) if cause == Cause::ObjectFailed => return,
             (_, 1) => sentence.to_owned(),

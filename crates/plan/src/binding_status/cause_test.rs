@@ -66,7 +66,7 @@ fn failure_cause_appears_in_conditions_and_failed_placements() {
         Availability::Failed("Too late.".to_owned()),
         None,
     );
-    let running = ("Job", "b", Availability::NotTrackable, found());
+    let running = ("Job", "b", Availability::Available, found());
     let denied = "no right to list pods on the cluster";
     let pull = format!("True ImagePull: {SENTENCE}");
     let among_others = format!("{SENTENCE}. 2 objects are not available");

@@ -62,7 +62,7 @@ fn only_compares(binding: &Binding) -> bool {
 fn has_started(status: &BindingStatus) -> bool {
     let all = conditions_in(status);
     let is_available = is_true(all, Stage::Available.as_str())
-        // A Job counts as available even if its Pods can't run.
+        // A Job is available even if only some of its Pods can run.
         && !is_true(all, WORKLOAD_FAILING)
         && !is_true(all, condition_types::STATUS_PENDING);
     is_available && !has_outdated_pods(status)

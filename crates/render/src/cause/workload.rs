@@ -115,8 +115,8 @@ impl Workload {
         };
         let state = match assess(id, live) {
             Availability::Failed(_) => State::Failed,
-            Availability::NotYet(_) => State::Waiting,
             _ if kind == WorkloadKind::Job => state_of_job(live, lacks_pods),
+            Availability::NotYet(_) => State::Waiting,
             _ => State::Healthy,
         };
         let stalled =

@@ -263,7 +263,7 @@ fn healthy_workloads_cause_no_diagnostic_requests() {
         scene.place();
         pass(600).await;
         assert!(
-            scene.says("Available").contains("Trackable"),
+            scene.says("Available").contains("AllWorkAreAvailable"),
             "{}",
             scene.says("Available")
         );
