@@ -3,9 +3,10 @@
 //! A Service without endpoints may be healthy, so only its past shows a mistake. Before a change is applied,
 //! [`RouteRecord::add_endangered`] records each port that leads to Pods and may stop doing so. [`Route::judge`] then
 //! decides until the port leads to Pods again. It never reads EndpointSlices, because nothing shows whether they are
-//! about the current version.
+//! about the current version. A [`SidecarPort`] needs no past, because the cluster's version decides.
 
 mod route;
+mod sidecars;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -15,6 +16,7 @@ use serde_json::json;
 use windlass_api::registry::keys;
 
 pub use self::route::{PodEvidence, PodQuery, Route, RouteState};
+pub use self::sidecars::{SidecarPort, resolves_sidecar_ports};
 pub use self::topology::{Topology, is_service};
 use crate::manifest::ManifestId;
 

@@ -143,7 +143,8 @@ impl Delivery {
                     }
                 };
                 let next = mirror::next_round(copied.as_ref());
-                Ok(next.sooner(late).sooner(pending).sooner(verdicts.retry))
+                let retry = verdicts.retry.into_iter().chain(services.retry).min();
+                Ok(next.sooner(late).sooner(pending).sooner(retry))
             }
             Err(error) => self.handle_work_write_error(binding, digest, error).await,
         }

@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
@@ -21,12 +22,18 @@ use windlass_render::services::{
 
 use super::{Delivery, PreparedDelivery};
 use crate::caches::BY_WORKING_SNAPSHOT;
+use crate::members::sidecars::cut_off_sidecar_ports;
 use crate::pull::deliver::is_report_diff;
+
+/// How often to look whether a cluster that doesn't find a sidecar's port has been upgraded.
+const UPGRADE_POLL: Duration = Duration::from_secs(30);
 
 pub(super) struct CheckedServices<'a> {
     /// The binding with its current record.
     pub binding: Cow<'a, Binding>,
     pub cut_off: Vec<ManifestOutcome>,
+    /// When to check again, although no event reports a change.
+    pub retry: Option<Duration>,
 }
 
 impl Delivery {
@@ -75,6 +82,7 @@ impl Delivery {
         let mut checked = CheckedServices {
             binding: Cow::Borrowed(binding),
             cut_off: Vec::new(),
+            retry: None,
         };
         let (key, stored) = (ObjectKey::of(binding), RouteRecord::of(&binding.metadata));
         let known = self.pull.topologies.remove(&key).map(|(_, digest)| digest);
@@ -83,6 +91,17 @@ impl Delivery {
             return Ok(checked);
         }
         let (cluster, after) = (&binding.spec.target_cluster, &Topology::of(manifests));
+        let known_cluster = self.world.cluster(cluster);
+        for port in known_cluster
+            .iter()
+            .flat_map(|it| cut_off_sidecar_ports(it, after))
+        {
+            let service = manifests.iter().find(|it| it.id == port.service);
+            checked
+                .cut_off
+                .extend(service.map(|it| failed(it, &port.why)));
+            checked.retry = Some(UPGRADE_POLL);
+        }
         let (mut record, digest) = (stored.clone(), after.digest());
         let is_written = known == Some(digest) || self.pull.plan(cluster, desired).is_written();
         if is_written {

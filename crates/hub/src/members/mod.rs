@@ -24,6 +24,7 @@ pub(crate) mod profiles;
 pub mod pull;
 mod replaced;
 mod serving;
+pub(crate) mod sidecars;
 pub mod status;
 mod tokens;
 mod trial;

@@ -1,6 +1,7 @@
 //! The connection to one cluster.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -15,6 +16,7 @@ use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Gate, Writer};
 use windlass_render::manifest::ManifestId;
+use windlass_render::services::resolves_sidecar_ports;
 use windlass_render::volumes::Owner;
 
 use crate::client::applier::Applier;
@@ -42,6 +44,8 @@ pub(crate) struct MemberApiConnection {
     concurrency: usize,
 
     owners: KnownOwners,
+    /// Clusters are only upgraded, so once this is true it needs no more requests.
+    resolves_sidecar_ports: AtomicBool,
 }
 
 impl MemberApiConnection {
@@ -57,6 +61,7 @@ impl MemberApiConnection {
             concurrency: concurrency.max(1),
 
             owners: KnownOwners::default(),
+            resolves_sidecar_ports: AtomicBool::new(false),
         }
     }
 
@@ -71,8 +76,21 @@ impl MemberApiConnection {
 
     /// Checks that the API server responds.
     pub(crate) async fn check_reachable(&self) -> Result<(), ApiError> {
+        self.kubernetes_version().await.map(drop)
+    }
+
+    /// Whether a named `targetPort` leads to a sidecar on this cluster.
+    pub(crate) async fn resolves_sidecar_ports(&self) -> Result<bool, ApiError> {
+        let resolves = self.resolves_sidecar_ports.load(Ordering::Relaxed)
+            || resolves_sidecar_ports(&self.kubernetes_version().await?);
+        self.resolves_sidecar_ports
+            .store(resolves, Ordering::Relaxed);
+        Ok(resolves)
+    }
+
+    async fn kubernetes_version(&self) -> Result<String, ApiError> {
         match tokio::time::timeout(PROBE_TIMEOUT, self.writer.client().apiserver_version()).await {
-            Ok(Ok(_)) => Ok(()),
+            Ok(Ok(version)) => Ok(version.git_version),
             Ok(Err(error)) => Err(ApiError::from_kube(error)),
             Err(_) => Err(ApiError::transient(format!(
                 "cluster {} does not answer",

@@ -92,6 +92,7 @@ impl ServiceChecker<'_> {
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
+        self.judge_sidecar_ports(items).await?;
         let watches = &self.watchers.unmarked.service_pods;
         let routes = RouteRecord::of(&facts.work.metadata).routes;
         if routes.is_empty() {
@@ -133,6 +134,29 @@ impl ServiceChecker<'_> {
             watches.retain_watches(facts.work_name(), &[]);
         }
         self.store(&record, facts).await
+    }
+
+    async fn judge_sidecar_ports(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+        if !items.iter().any(|it| is_service(it.id())) {
+            return Ok(());
+        }
+        let mut app = Topology::default();
+        for item in &*items {
+            add_current(&mut app, item);
+        }
+        let ports = app.sidecar_ports();
+        if ports.is_empty() || self.connection.resolves_sidecar_ports().await? {
+            return Ok(());
+        }
+        for port in ports {
+            let service = items.iter_mut().find(|it| *it.id() == port.service);
+            if let Some(service) = service.filter(|it| it.verdict.is_none()) {
+                service.verdict = Some(Availability::Failed(port.why));
+                // No watch reports the cluster's upgrade.
+                service.retry = service.retry.or(Some(COMPARE_INTERVAL));
+            }
+        }
+        Ok(())
     }
 
     async fn inherit_routes(

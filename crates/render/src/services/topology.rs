@@ -204,6 +204,14 @@ impl<'a> PodSource<'a> {
         }
     }
 
+    /// The ports that its regular containers declare.
+    pub(super) fn ports_without_sidecars(&self) -> Vec<NamedPort> {
+        let ports = items(&self.spec["containers"]).flat_map(|it| items(&it["ports"]));
+        ports
+            .filter_map(|it| NamedPort::of(it, "containerPort"))
+            .collect()
+    }
+
     /// False for a custom resource that only has labels for its Pods.
     pub(crate) fn has_containers(&self) -> bool {
         self.spec["containers"].is_array()

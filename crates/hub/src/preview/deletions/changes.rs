@@ -22,6 +22,7 @@ use super::dropped::{
     DropDetectionInputs, RolloutEndState, delivered_manifests, has_delivered, reports_diff,
     snapshots_on_cluster,
 };
+use crate::members::sidecars::cut_off_sidecar_ports;
 
 /// How many workloads and clusters a warning names.
 const NAMED: usize = 10;
@@ -100,10 +101,14 @@ pub(super) fn change_warnings(live: &HubState, earlier: &DropDetectionInputs) ->
             clusters.extend((!restarted.is_empty()).then(|| cluster.to_owned()));
             workloads.extend(restarted);
         }
-        cut_off.extend(cut_off_warnings(
-            &Topology::of(before),
-            &Topology::of(after),
-        ));
+        let app = &Topology::of(after);
+        cut_off.extend(cut_off_warnings(&Topology::of(before), app));
+        let mut clusters = live.picture.clusters.iter();
+        let member = clusters.find(|it| it.metadata.name.as_deref() == Some(cluster));
+        let ports = member
+            .into_iter()
+            .flat_map(|it| cut_off_sidecar_ports(it, app));
+        cut_off.extend(ports.map(|it| format!("on some clusters, {}: {}", it.service, it.why)));
     });
     let restart = (!workloads.is_empty()).then(|| {
         format!(
