@@ -458,6 +458,39 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              failures:
+                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                properties:
+                  objects:
+                    description: The objects that are not applied or not available.
+                    items:
+                      properties:
+                        content:
+                          description: Start of the digest of the object's content, after overrides.
+                          type: string
+                        old:
+                          description: It had already failed with this content under the previous version.
+                          type: boolean
+                        waitingSince:
+                          description: Since when the object has not been available. Unset if it is refused, or has failed.
+                          format: date-time
+                          type: string
+                      required:
+                      - content
+                      type: object
+                    maxItems: 100
+                    type: array
+                  onlyOldSince:
+                    description: Since when only objects that had failed before are not available.
+                    format: date-time
+                    type: string
+                  version:
+                    description: Start of the digest of the version that the cluster has last reported on.
+                    type: string
+                required:
+                - objects
+                - version
+                type: object
               keptVersion:
                 description: |-
                   Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
@@ -1060,6 +1093,39 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              failures:
+                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                properties:
+                  objects:
+                    description: The objects that are not applied or not available.
+                    items:
+                      properties:
+                        content:
+                          description: Start of the digest of the object's content, after overrides.
+                          type: string
+                        old:
+                          description: It had already failed with this content under the previous version.
+                          type: boolean
+                        waitingSince:
+                          description: Since when the object has not been available. Unset if it is refused, or has failed.
+                          format: date-time
+                          type: string
+                      required:
+                      - content
+                      type: object
+                    maxItems: 100
+                    type: array
+                  onlyOldSince:
+                    description: Since when only objects that had failed before are not available.
+                    format: date-time
+                    type: string
+                  version:
+                    description: Start of the digest of the version that the cluster has last reported on.
+                    type: string
+                required:
+                - objects
+                - version
+                type: object
               keptVersion:
                 description: |-
                   Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition

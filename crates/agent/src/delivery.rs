@@ -335,6 +335,28 @@ impl Delivery {
             self.copies.delete(name).await?;
             return Ok(Next::Event);
         }
+        let synced = self.carry_out(name, head.clone()).await;
+        if let (Err(error), Some(head)) = (&synced, &head) {
+            self.report_error(head, error);
+        }
+        synced
+    }
+
+    /// Tells the hub why a desired state can't be carried out, for example because its copy can't be stored.
+    fn report_error(&self, head: &HubWork, error: &ApiError) {
+        let known = self.placements.lock().get(head.name()).cloned();
+        let progress = known.filter(|it| it.loaded.matches_work(head)).or_else(|| {
+            let loaded = LoadedDesiredState::of(&self.stored_desired_state(head)?, &self.rules)?;
+            Some(PlacementSyncState::new(loaded))
+        });
+        if let Some(progress) = progress {
+            let result = self.engine.result_of_error(&progress, error);
+            self.reporter.enqueue_result(head.name(), result);
+        }
+    }
+
+    /// Runs a sync for the desired state on `head`, or else for the last one.
+    async fn carry_out(&self, name: &str, head: Option<Arc<HubWork>>) -> Result<Next, ApiError> {
         if let Some(head) = &head {
             self.load_desired_state(head).await?;
         }

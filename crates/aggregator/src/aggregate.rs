@@ -10,7 +10,7 @@ use windlass_api::placement::{
     ResourceIdentifier, RolloutStrategyType,
 };
 use windlass_api::raw::stored_size;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::registry::condition_types::{DELIVERY_FAILING, WORKLOAD_FAILING};
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, text};
@@ -216,7 +216,7 @@ fn aggregate_decisions(
             if view.status_form != StatusForm::KubeFleet {
                 short::trim_redundant_messages(&mut cluster.entry);
             }
-            add_workload_failure_cause(view, &mut cluster);
+            add_failure_causes(view, &mut cluster);
             reachable::mark(&mut cluster.entry, unreachable, view.generation);
             cluster
         })
@@ -286,7 +286,9 @@ fn prioritize(view: &AggregateView<'_>, cluster: ClusterStatusEntry<'_>) -> Prio
     };
     let entry = cluster.entry;
     let list = entry.conditions.as_deref().unwrap_or_default();
-    let class = if conditions::is_true(list, WORKLOAD_FAILING) {
+    let class = if conditions::is_true(list, WORKLOAD_FAILING)
+        || conditions::is_true(list, DELIVERY_FAILING)
+    {
         EntryPriority::Failing
     } else if reachable::mark_of(&entry).is_some() {
         class.min(EntryPriority::Changing)
@@ -298,16 +300,17 @@ fn prioritize(view: &AggregateView<'_>, cluster: ClusterStatusEntry<'_>) -> Prio
     PrioritizedEntry::new(class, entry)
 }
 
-/// Copies the condition that says why a workload is not available.
-fn add_workload_failure_cause(view: &AggregateView<'_>, cluster: &mut ClusterStatusEntry<'_>) {
-    if view.status_form == StatusForm::KubeFleet || cluster.status(Stage::Available).is_none() {
-        return;
-    }
+/// Copies the conditions that say why a workload is not available, and why the delivery keeps failing.
+fn add_failure_causes(view: &AggregateView<'_>, cluster: &mut ClusterStatusEntry<'_>) {
     let binding = view.bindings.get(cluster.name);
-    let cause = binding.and_then(|found| {
-        Report::of(found.binding, found.desired_digest).workload_failing_condition()
-    });
-    if let Some(cause) = cause {
+    let Some(found) = binding.filter(|_| view.status_form != StatusForm::KubeFleet) else {
+        return;
+    };
+    let workload = Report::of(found.binding, found.desired_digest)
+        .workload_failing_condition()
+        .filter(|_| cluster.status(Stage::Available).is_some());
+    let delivery = conditions::find(found.binding.conditions(), DELIVERY_FAILING);
+    for cause in workload.into_iter().chain(delivery) {
         let copy = Condition {
             observed_generation: Some(view.generation),
             ..cause.clone()

@@ -1,5 +1,6 @@
 //! ClusterResourceBinding: one placement on one cluster.
 
+mod failures;
 mod running;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -14,6 +15,7 @@ use crate::placement::{
 use crate::schema;
 use crate::snapshot::ClusterDecision;
 
+pub use self::failures::*;
 pub use self::running::*;
 
 /// ClusterResourceBinding records which version of a placement one cluster runs, and its status there.
@@ -164,6 +166,9 @@ pub struct BindingStatus {
     /// VersionKept or CopyFound is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept_version: Option<String>,
+    /// Extension: which objects have failed with this version, and which before it. Unset if all are available.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failures: Option<FailureRecord>,
     /// Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_replicas: Option<ObservedReplicas>,

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use dashmap::{DashMap, DashSet};
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
+use windlass_api::registry::condition_types::DELIVERY_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 
@@ -67,12 +68,14 @@ impl ConfirmedStatuses {
     }
 }
 
-/// Hashes the observed digest and the conditions of a status, without their messages.
+/// Hashes the observed digest and the conditions of a status, without their messages. An error that lasts says
+/// nothing about the state of the cluster.
 fn hash(status: Option<&BindingStatus>) -> u64 {
     let Some(status) = status else { return 0 };
     let mut hasher = DefaultHasher::new();
     status.observed_digest.hash(&mut hasher);
-    for condition in status.conditions.iter().flatten() {
+    let all = status.conditions.iter().flatten();
+    for condition in all.filter(|it| it.type_ != DELIVERY_FAILING) {
         (&condition.type_, &condition.status, &condition.reason).hash(&mut hasher);
         condition.last_transition_time.0.hash(&mut hasher);
     }

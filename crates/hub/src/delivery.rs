@@ -11,11 +11,13 @@ mod budget;
 pub(crate) mod clock;
 mod data;
 mod dependents;
+mod errors;
 mod found;
 mod health_rules;
 pub(crate) mod kept;
 mod late_hooks;
 mod migrate;
+mod old_failures;
 mod prepare;
 mod pull;
 mod push;
@@ -40,6 +42,7 @@ use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::clock::precise_now;
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_plan::binding_status::errors::has_lasting_error;
 use windlass_plan::binding_status::found::waiting_copy;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission::Effect;
@@ -58,6 +61,7 @@ use windlass_status::digest::Digest;
 
 use self::budget::{ByteReservation, DeliveryByteBudget};
 use self::dependents::RemovalWaiters;
+use self::errors::DeliveryErrors;
 use self::health_rules::BindingHealthRules;
 use self::references::LastPlacementCacheCheck;
 use self::sizes::ManifestSizes;
@@ -88,6 +92,7 @@ pub(crate) struct Delivery {
     pull: Pull,
     watched: LastPlacementCacheCheck,
     waiting: RemovalWaiters,
+    errors: DeliveryErrors,
     discovery: Discovery,
 }
 
@@ -118,6 +123,7 @@ impl Delivery {
             confinement,
             watched: LastPlacementCacheCheck::default(),
             waiting: RemovalWaiters::default(),
+            errors: DeliveryErrors::default(),
         }
     }
 
@@ -158,8 +164,14 @@ impl Delivery {
         let traces = &self.world.observer.traces;
         let step = traces.start_span(&placement, "deliver", precise_now());
         let step = step.with_cluster(&binding.spec.target_cluster);
+        let had_error = has_lasting_error(&binding);
         // The future is large, and many calls end before it is needed.
-        step.finish(Box::pin(self.reconcile(binding, share)).await)
+        let result = step.finish(Box::pin(self.reconcile(binding, share)).await);
+        if let Err(error) = &result {
+            self.errors.note(key.clone(), error.message());
+        }
+        let reported = Box::pin(self.report_lasting_error(key, had_error)).await;
+        result.and_then(|next| reported.map(|()| next))
     }
 
     /// Cleans up after a deleted binding.
@@ -167,6 +179,7 @@ impl Delivery {
         self.members.note_held(key, false);
         self.world.confirmed.forget(key);
         self.world.awaited.forget(key);
+        self.errors.forget(key);
         self.pull.forget(key);
         self.lanes.cancel_wait(key);
         self.wake_dependencies(key);
@@ -225,7 +238,10 @@ impl Delivery {
             self.estimate_bytes(&sending, kind),
         );
         let delivered = share.run_within_budget(&key, bytes, delivery).await;
-        delivered.unwrap_or(Ok(Next::Event))
+        delivered.unwrap_or_else(|| {
+            self.errors.keep(&key);
+            Ok(Next::Event)
+        })
     }
 
     /// About how many bytes of JSON a delivery handles.

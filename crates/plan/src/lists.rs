@@ -161,7 +161,12 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
     }
     let mut list = status.conditions.iter_mut().flatten().rev();
     let last = list.find(|condition| {
-        ![STATUS_REPORTED_BACK, condition_types::DIFF_INCOMPLETE].contains(&&*condition.type_)
+        ![
+            STATUS_REPORTED_BACK,
+            condition_types::DIFF_INCOMPLETE,
+            condition_types::DELIVERY_FAILING,
+        ]
+        .contains(&&*condition.type_)
     });
     if let Some(last) = last {
         let why = shortened(why, MESSAGE);

@@ -174,6 +174,9 @@ pub struct Findings {
     /// The copy because of which the sync has changed nothing ([`ApplyTerms::may_replace`]).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<FoundCopy>,
+    /// The first request about an object that has failed, although the object doesn't count as failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 fn is_default(replicas: &ReplicaReport) -> bool {
@@ -194,6 +197,7 @@ impl Findings {
             kept_crds,
             without_status,
             found: _,
+            error: _,
         } = self;
         outdated_pods.retain(|it| is_placed(&it.id));
         tracked.retain(&is_placed);

@@ -7,6 +7,7 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::Stage;
+use windlass_api::registry::condition_types::DELIVERY_FAILING;
 use windlass_api::scoped::Binding;
 
 use crate::conditions;
@@ -80,10 +81,10 @@ pub fn lag(binding: &Binding) -> i64 {
 /// Whether a binding asks for a version, and its status is not about its current spec yet.
 #[must_use]
 pub fn is_unreported(binding: &Binding) -> bool {
-    let status = binding.status.as_ref();
+    let mut all = binding.conditions().iter();
     !binding.spec.resource_snapshot_name.is_empty()
         && binding.metadata.deletion_timestamp.is_none()
-        && (status.is_none_or(|status| status.conditions.is_none()) || lag(binding) > 0)
+        && (all.all(|it| it.type_ == DELIVERY_FAILING) || lag(binding) > 0)
 }
 
 #[cfg(test)]

@@ -31,7 +31,8 @@ use crate::placement::gates::Gates;
 use crate::placement::replicas::Replicas;
 use crate::placement::view;
 use crate::placement::{
-    cluster_summary_condition, entries, has_failing_workload, observed_index, of_placement,
+    cluster_summary_condition, entries, has_failing_workload, lasting_error, observed_index,
+    of_placement,
 };
 use crate::run;
 use crate::running::ClusterRunning;
@@ -475,7 +476,7 @@ fn cluster_copy_view<'a>(
     }
     let state = match summary {
         _ if unreachable.is_some() => CopyState::Unreachable,
-        _ if has_failing_workload(entry) => CopyState::Failed,
+        _ if has_failing_workload(entry) || lasting_error(entry).is_some() => CopyState::Failed,
         None | Some((Stage::RolloutStarted, _)) if version.is_none() => CopyState::Waiting,
         None => CopyState::Unknown,
         Some((last @ (Stage::Available | Stage::DiffReported), condition))

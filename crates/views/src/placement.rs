@@ -17,7 +17,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_deleting, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::registry::condition_types;
-use windlass_api::registry::condition_types::{SCHEDULED, WORKLOAD_FAILING};
+use windlass_api::registry::condition_types::{DELIVERY_FAILING, SCHEDULED, WORKLOAD_FAILING};
 use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
@@ -277,8 +277,8 @@ pub(crate) fn cluster_details(entry: &PerClusterPlacementStatus) -> impl Iterato
             || shown.type_ == Stage::DiffReported.as_str()
             || entry.scaled_to_zero
     };
-    let message = cluster_summary_condition(entry)
-        .filter(shows_message)
+    let message = lasting_error(entry)
+        .or_else(|| cluster_summary_condition(entry).filter(shows_message))
         .map(|shown| line(&shown.message));
     let message = unlisted_objects(entry).map(str::to_owned).or(message);
     let leftovers = entry.leftover_placements.as_deref().unwrap_or_default();
@@ -301,6 +301,11 @@ pub(crate) fn cluster_details(entry: &PerClusterPlacementStatus) -> impl Iterato
 pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
     let conditions = entry.conditions.as_deref().unwrap_or_default();
     is_true(conditions, WORKLOAD_FAILING)
+}
+
+/// The condition that says why the delivery to a cluster keeps failing.
+pub(crate) fn lasting_error(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
+    find(entry.conditions.as_deref()?, DELIVERY_FAILING)
 }
 
 /// The condition that summarizes the state of a cluster.

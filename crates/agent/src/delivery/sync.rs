@@ -23,6 +23,8 @@ use super::work::HubWork;
 
 /// How long the first report on a desired state waits for objects to become available. This usually saves a write.
 const SETTLING: Duration = Duration::from_secs(1);
+/// The hub reports an error after 10 seconds, so the agent must find out sooner whether it is over.
+const ERROR_RETRY: Duration = Duration::from_secs(5);
 
 /// What the agent remembers about a placement between syncs.
 #[derive(Clone)]
@@ -172,6 +174,22 @@ impl AgentSyncEngine {
         (result, next)
     }
 
+    /// The result for an error that has kept a sync from starting.
+    pub(super) fn result_of_error(
+        &self,
+        progress: &PlacementSyncState,
+        error: &ApiError,
+    ) -> AgentSyncResult {
+        let (report, objects) = self.report_for_hub(progress, failure_report(error));
+        AgentSyncResult {
+            loaded: Arc::clone(&progress.loaded),
+            report,
+            objects,
+            resources: BTreeMap::new(),
+            not_before: None,
+        }
+    }
+
     /// Abridges the engine's report, and adds what only an agent reports. Also returns the whole results.
     fn report_for_hub(
         &self,
@@ -305,7 +323,10 @@ fn next_sync(report: &Report) -> Next {
         State::Removing(_) | State::Blocked(_) => {
             report.retry.map_or(Next::Backoff(None), Next::After)
         }
-        _ => Next::Event.sooner(report.retry),
+        _ => {
+            let after_error = report.findings.error.is_some().then_some(ERROR_RETRY);
+            Next::Event.sooner(report.retry).sooner(after_error)
+        }
     }
 }
 

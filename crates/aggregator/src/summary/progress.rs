@@ -4,6 +4,7 @@
 //! |---|---|
 //! | the cluster does not answer | Unreachable |
 //! | the binding has no version yet | Waiting |
+//! | an error of its delivery lasts, and it has not timed out | Failing |
 //! | it reports a failure for its version, even if that is not the latest | Failing |
 //! | it lacks the latest version, and objects of its own are not applied or not available | Unavailable |
 //! | it lacks the latest version | Waiting |
@@ -16,7 +17,7 @@ use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::FailedResourcePlacement;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::registry::condition_types::{DELIVERY_FAILING, WORKLOAD_FAILING};
 use windlass_api::scoped::Binding;
 use windlass_status::Digest;
 use windlass_status::conditions::{find, status};
@@ -75,11 +76,23 @@ impl<'a> Report<'a> {
     pub fn progress(self, is_latest: bool, unreachable_since: Option<Timestamp>) -> Progress {
         let reported = self.reported_progress(is_latest);
         match unreachable_since {
-            None => reported,
+            None => self.with_lasting_error(reported),
             Some(since) => Progress::Unreachable {
                 since,
                 is_awaited: is_latest && reported != Progress::Updated,
             },
+        }
+    }
+
+    fn with_lasting_error(self, reported: Progress) -> Progress {
+        let is_final = matches!(reported, Progress::Failing { is_final: true, .. });
+        match find(self.binding.conditions(), DELIVERY_FAILING) {
+            Some(error) if !is_final => Progress::Failing {
+                cause: Cause::SyncFailed,
+                text: error.message.clone(),
+                is_final,
+            },
+            _ => reported,
         }
     }
 
@@ -100,7 +113,7 @@ impl<'a> Report<'a> {
         let unmet = open.and_then(|(stage, found)| Some((stage, found?)));
         let unmet = unmet.filter(|(_, found)| status(found) == Status::False);
         let problem = match (open, unmet) {
-            // A Job counts as available even if its Pods can't run.
+            // A Job is available even if only some of its Pods can run.
             (None, _) => self.workload_failure_cause(),
             (_, unmet) => unmet.and_then(|(stage, found)| self.problem(stage, found)),
         };

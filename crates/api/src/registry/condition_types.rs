@@ -109,6 +109,9 @@ entries! {
             /// True while an object fails on the cluster. The reason is [the cause](failure-causes.md#causes). The
             /// cluster's entry in the placement has a copy.
             WORKLOAD_FAILING = "WorkloadFailing", Condition;
+            /// True while [an error of its delivery](failure-causes.md#errors-that-last) has lasted for 10 seconds;
+            /// absent otherwise. The cluster's entry in the placement has a copy.
+            DELIVERY_FAILING = "DeliveryFailing", Condition;
             /// The replicas on the cluster, if they are divided, or if the placement has a class and a workload is not
             /// available. `status.observedReplicas` has the numbers.
             REPLICAS_AVAILABLE = "ReplicasAvailable", Condition;

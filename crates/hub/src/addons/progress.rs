@@ -10,7 +10,7 @@ use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::registry::condition_types::{DELIVERY_FAILING, WORKLOAD_FAILING};
 use windlass_api::registry::reasons::{CLUSTER_UNREACHABLE, READY_WHERE_REACHABLE};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
@@ -147,7 +147,7 @@ fn applying_state(placement: &Placement, conditions: &[Condition]) -> Option<Pla
         && !is_timeout(first)
         && entries
             .iter()
-            .all(|it| failing_entry(it).is_none() && !has_failing_workload(it));
+            .all(|it| failing_entry(it).is_none() && !has_known_problem(it));
     is_applying.then(|| {
         let subject = PlacementSubject::of(placement);
         Placed::Progressing(
@@ -158,11 +158,9 @@ fn applying_state(placement: &Placement, conditions: &[Condition]) -> Option<Pla
     })
 }
 
-fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
-    is_true(
-        entry.conditions.as_deref().unwrap_or_default(),
-        WORKLOAD_FAILING,
-    )
+fn has_known_problem(entry: &PerClusterPlacementStatus) -> bool {
+    let conditions = entry.conditions.as_deref().unwrap_or_default();
+    is_true(conditions, WORKLOAD_FAILING) || is_true(conditions, DELIVERY_FAILING)
 }
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.

@@ -10,6 +10,7 @@ use windlass_api::values::labels_and_values;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::clock::{About, Terms, timeout_of};
+use windlass_plan::binding_status::errors::{keep_lasting_error, new_refusal};
 use windlass_plan::binding_status::report::Report;
 use windlass_plan::binding_status::workloads::complete_running;
 use windlass_plan::snapshots::cluster_rules_of;
@@ -99,8 +100,8 @@ impl Delivery {
         digest: Digest,
         why: &str,
     ) -> Result<(), ApiError> {
+        self.errors.note(ObjectKey::of(binding), why);
         let terms = self.clock_inputs(binding);
-
         match terms.after_transient_error(binding, digest, why) {
             Some(mut status) => {
                 self.set_app_overrides(binding, &mut status);
@@ -161,6 +162,17 @@ impl Delivery {
     pub(super) async fn put_status(
         &self,
         binding: &Binding,
+        mut status: BindingStatus,
+        is_known: bool,
+    ) -> Result<(), ApiError> {
+        keep_lasting_error(binding, &mut status);
+        self.send_status(binding, status, is_known).await
+    }
+
+    /// As [`Self::put_status`], and may also change the error that lasts.
+    pub(super) async fn send_status(
+        &self,
+        binding: &Binding,
         status: BindingStatus,
         is_known: bool,
     ) -> Result<(), ApiError> {
@@ -193,6 +205,10 @@ impl Delivery {
         }
         if written.is_none() {
             skipped(Skipped::Binding(Scope::of(binding)));
+        }
+        let stored = written.as_ref().and_then(|it| it.status.as_ref());
+        if let Some(error) = stored.and_then(|it| new_refusal(binding, it)) {
+            tracing::warn!(error, "the delivery has failed");
         }
         if is_known {
             self.confirm_status(written.as_ref().unwrap_or(binding));

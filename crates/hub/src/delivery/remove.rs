@@ -196,8 +196,11 @@ impl Delivery {
             self.wants_for_removal(binding, live, mode),
         );
         let parent = self.parent_of(cluster, placement.clone());
-        self.merge_applied_works(&member, binding, &parent).await?;
-        let report = match member.work_name(&parent).await {
+        let work_name = match self.merge_applied_works(&member, binding, &parent).await {
+            Ok(()) => member.work_name(&parent).await,
+            Err(error) => Err(error),
+        };
+        let report = match work_name {
             Ok(work_name) => {
                 let known = self.world.cluster(cluster);
                 let removal = Removal {

@@ -14,6 +14,7 @@ use windlass_plan::works::agent::report::unreadable_report_message;
 use windlass_plan::{report_back, shares};
 use windlass_render::sync::{Findings, Report, State, SyncedObjects};
 
+use super::old_failures::delivered_version;
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 use crate::mirror;
@@ -110,10 +111,18 @@ impl Delivery {
                 .copy(&key, &content.placement, &placed, statuses);
             copied = Some(copy.await);
         }
+        if let Some(error) = &findings.error {
+            self.errors.note(ObjectKey::of(binding), error);
+        }
+        let elsewhere = Box::pin(self.objects_of_other_clusters(sending)).await?;
         let mut pending = None;
         let late = self
             .write_status(binding, About::Given(digest, content), |status| {
                 pending = self.fill_status(status, sending, &objects, findings);
+                status.record_failures(
+                    &delivered_version(sending, elsewhere.as_deref()),
+                    &objects.manifests,
+                );
                 status.reported_back(mirror::copy_result(copied.as_ref()));
             })
             .await?;
@@ -141,6 +150,7 @@ impl Delivery {
             kept_crds,
             without_status,
             found: _,
+            error: _,
         } = findings;
         let SyncedObjects {
             manifests,

@@ -48,9 +48,10 @@ pub(crate) async fn ignore_autoscaled_replicas(
             Ok(scaled) => scaled,
             Err(error) => {
                 let why = format!("can't list the autoscalers: {}", error.message());
-                items
-                    .into_iter()
-                    .for_each(|item| item.mark_waiting(why.clone()));
+                for item in items {
+                    item.mark_waiting(why.clone());
+                    item.error = Some(why.clone());
+                }
                 continue;
             }
         };

@@ -39,7 +39,7 @@ use crate::sync::hook_objects::HookObjects;
 use crate::sync::hook_runner::HookRunner;
 use crate::sync::hooks::EventHooks;
 use crate::sync::inspect::{Inspector, rule_out_outage};
-use crate::sync::item::{SyncItem, WAIT, build_sync_items, delivery_report};
+use crate::sync::item::{SyncItem, WAIT, build_sync_items, delivery_report, first_error};
 use crate::sync::new_namespaces::SyncInterruption;
 use crate::sync::order::Desired;
 use crate::sync::pods::{delete_stuck_pods, judge_crashes};
@@ -389,6 +389,7 @@ impl WorkSync<'_> {
             findings.hooks = hooks.report(facts, &watchers.causes.diagnoses(name));
             hooks.return_to_items(&mut items);
         }
+        findings.error = first_error(&items);
         findings.without_status = first_without_status(&connection.discovery, &items).await?;
         findings.kept_crds = Vec::from_iter(unplaced.iter().filter_map(UnplacedObject::kept_crd));
         let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;

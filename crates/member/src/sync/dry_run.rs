@@ -24,7 +24,7 @@ use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_render::config::set_checksum;
 use windlass_render::differences::{DiffKind, FieldDiffs};
-use windlass_render::manifest::Manifest;
+use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use crate::client::applier::{is_conversion_error, is_duplicate_key_error};
@@ -272,10 +272,7 @@ impl DriftComparer<'_> {
         reason: ManifestReason,
         error: &ApiError,
     ) {
-        let message = format!(
-            "can't compare it with its manifest: {}",
-            explain_apply_error(item.id(), error)
-        );
+        let message = explain_comparison_error(item.id(), error);
         item.fail(self.memory, self.facts, reason, error, message);
     }
 
@@ -304,7 +301,12 @@ impl DriftComparer<'_> {
                         &error,
                     );
                 }
-                Err(error) => item.schedule_comparison_retry(&error),
+                Err(error) => {
+                    item.schedule_comparison_retry(
+                        &error,
+                        explain_comparison_error(item.id(), &error),
+                    );
+                }
             }
             if self.facts.apply.keeps_drift() && item.differences().is_some() {
                 item.todo = ItemAction::KeepDrift(None);
@@ -370,4 +372,11 @@ async fn strip_webhook_stamps(
 fn is_rejection(error: &ApiError) -> bool {
     matches!(error, ApiError::Rejected(_) | ApiError::Conflict(_))
         || is_schema_mismatch(error.message())
+}
+
+pub(crate) fn explain_comparison_error(id: &ManifestId, error: &ApiError) -> String {
+    format!(
+        "can't compare it with its manifest: {}",
+        explain_apply_error(id, error)
+    )
 }

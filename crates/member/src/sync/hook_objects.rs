@@ -151,7 +151,7 @@ impl HookObjects<'_> {
             facts.attempt_digest(),
             clock::monotonic(),
         ) {
-            item.skip_with_problem(problem.reason, problem.message, Some(left));
+            item.wait_after_failure(problem, left);
             return Ok(());
         }
         item.todo = ItemAction::Apply(PreApplyState {

@@ -15,6 +15,7 @@ use crate::client::works::AppliedWorkStore;
 use crate::rules::takeover::explain_overwrite;
 use crate::sync::autoscalers::ignore_autoscaled_replicas;
 use crate::sync::dry_run::DriftComparer;
+use crate::sync::dry_run::explain_comparison_error;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::planner::SyncPlanner;
@@ -166,7 +167,12 @@ impl Inspector<'_> {
             match answer {
                 Ok(()) => self.planner().decide_existing(item, &live),
                 // The object has everything in its manifest, so it still counts as applied.
-                Err(error) if !item.is_conditional => item.schedule_comparison_retry(&error),
+                Err(error) if !item.is_conditional => {
+                    item.schedule_comparison_retry(
+                        &error,
+                        explain_comparison_error(item.id(), &error),
+                    );
+                }
                 Err(error) => comparer.record_comparison_failure(item, reason, &error),
             }
         }

@@ -133,6 +133,8 @@ pub(crate) struct SyncItem<'a> {
     pub retry: Option<Duration>,
     /// Whether the item failed with an error that may mean that the cluster is unreachable.
     pub outage: bool,
+    /// Why a request has failed that is only retried, and doesn't make the object fail.
+    pub error: Option<String>,
 }
 
 /// One item per manifest. If two are for the same object, the first one counts.
@@ -168,6 +170,7 @@ pub(crate) fn build_sync_items<'a>(
             fight: None,
             retry: None,
             outage: false,
+            error: None,
         };
         if item.problem.is_none() {
             let first = *seen.entry(manifest.id.any_version()).or_insert(ordinal);
@@ -214,6 +217,12 @@ pub(crate) fn delivery_report(items: &[SyncItem<'_>], again: Option<Duration>) -
     )
 }
 
+/// See [`windlass_render::sync::Findings::error`].
+pub(crate) fn first_error(items: &[SyncItem<'_>]) -> Option<String> {
+    let mut all = items.iter();
+    all.find_map(|item| Some(format!("{}: {}", item.id(), item.error.as_ref()?)))
+}
+
 impl SyncItem<'_> {
     /// Skips the item in this sync.
     pub(crate) fn skip_with_problem(
@@ -252,8 +261,15 @@ impl SyncItem<'_> {
             error.retry_after(),
             clock::monotonic(),
         );
-        self.skip_with_problem(problem.reason, problem.message, Some(wait));
+        self.wait_after_failure(problem, wait);
         self.outage = error.is_outage();
+    }
+
+    /// Skips the item until its failed request may be sent again.
+    pub(crate) fn wait_after_failure(&mut self, problem: Problem, wait: Duration) {
+        let is_tolerated = problem.reason == ManifestReason::PreparingToProcess;
+        self.error = is_tolerated.then(|| problem.message.clone());
+        self.skip_with_problem(problem.reason, problem.message, Some(wait));
     }
 
     /// As [`Self::fail`], for a write. Returns the error if the cluster no longer accepts the credentials.
@@ -273,7 +289,8 @@ impl SyncItem<'_> {
     }
 
     /// Schedules a retry of a failed comparison. The object still counts as applied.
-    pub(crate) fn schedule_comparison_retry(&mut self, error: &ApiError) {
+    pub(crate) fn schedule_comparison_retry(&mut self, error: &ApiError, message: String) {
+        self.error = Some(message);
         (self.todo, self.retry, self.outage) = (
             ItemAction::Nothing,
             Some(COMPARE_INTERVAL),

@@ -92,7 +92,7 @@ impl SyncPlanner<'_> {
         } else if let Some((problem, left)) =
             held.filter(|_| item.is_namespace() || !self.mark_if_shared(item))
         {
-            item.skip_with_problem(problem.reason, problem.message, Some(left));
+            item.wait_after_failure(problem, left);
         } else if needs_schema || !self.mark_if_shared(item) {
             (item.todo, item.is_shared) = (ItemAction::Read, false);
         }

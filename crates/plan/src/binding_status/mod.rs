@@ -4,6 +4,7 @@ pub mod app_overrides;
 mod cause;
 pub mod clock;
 mod differences;
+pub mod errors;
 
 pub mod first_status;
 pub mod found;
@@ -12,7 +13,7 @@ mod hooks;
 pub mod incomplete;
 pub mod kept;
 mod missing;
-pub(crate) mod old_failures;
+pub mod old_failures;
 pub mod proven;
 pub mod refused;
 pub mod replicas;

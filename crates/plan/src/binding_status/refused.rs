@@ -10,6 +10,7 @@ use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Left, left};
 
+use super::old_failures;
 use super::report::{Report, apply_or_diff_condition};
 use crate::render::Refusal;
 
@@ -99,7 +100,10 @@ pub(crate) fn filled(
         previous: &conditions,
 
         now,
-        status: BindingStatus::default(),
+        status: BindingStatus {
+            failures: previous.failures.map(old_failures::without_report),
+            ..BindingStatus::default()
+        },
     };
     fill(&mut report);
     let mut status = report.status;

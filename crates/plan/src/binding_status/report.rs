@@ -264,7 +264,7 @@ pub fn desired_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) ->
 
 /// Digest of the version that a binding asks for ([`Assignment::digest`]). Scaling does not change it.
 #[must_use]
-pub(crate) fn version_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
+pub fn version_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
     Assignment::of(&binding.spec).digest(snapshot_hash, &effect.variables())
 }
 

@@ -27,6 +27,7 @@ use super::apps::{self, AppIdentity};
 use crate::app_summary::addon_fault;
 use crate::naming::AppNames;
 use crate::overview::{ClusterContext, ClusterCopyView, CopyState, Overview};
+use crate::placement::lasting_error;
 use crate::placement::{cluster_summary_condition, entries, rollback};
 use crate::run::has_ended;
 use crate::running::{self, ClusterRunning};
@@ -296,6 +297,8 @@ pub(super) fn reported_cause(copy: &ClusterCopyView<'_>) -> Option<String> {
     let entry = copy.entry;
     let failing = find(entry.conditions.as_deref()?, WORKLOAD_FAILING);
     let open = cluster_summary_condition(entry).filter(|it| it.status != "True");
-    let cause = open.or(failing).filter(|it| !it.message.is_empty());
-    cause.map(|it| it.message.clone())
+    let cause = lasting_error(entry).or(open).or(failing);
+    cause
+        .filter(|it| !it.message.is_empty())
+        .map(|it| it.message.clone())
 }

@@ -11,7 +11,7 @@ use super::gates::{Gates, has_pending_rollout};
 use super::replicas::Replicas;
 use super::{
     cluster_summary_condition, count_available_and_selected, entries, has_failing_workload,
-    not_ready_condition, observed_index, of_placement, sorted_entries,
+    lasting_error, not_ready_condition, observed_index, of_placement, sorted_entries,
 };
 use crate::left_data;
 use crate::running::{ClusterRunning, RunningByCluster};
@@ -180,7 +180,9 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
 /// Whether every cluster answers and has no failing workload, no gate holds a change back, and
 /// [`is_reported_complete`].
 pub fn is_complete(placement: &Placement) -> bool {
-    let is_well = |entry| mark_of(entry).is_none() && !has_failing_workload(entry);
+    let is_well = |entry| {
+        mark_of(entry).is_none() && !has_failing_workload(entry) && lasting_error(entry).is_none()
+    };
     is_reported_complete(placement)
         && entries(placement).iter().all(is_well)
         && !has_pending_rollout(placement)
