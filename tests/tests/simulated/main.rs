@@ -9,6 +9,7 @@
 mod agent_process;
 mod architecture;
 mod authored;
+mod availability;
 mod bad_input;
 mod bake;
 mod brake;
@@ -92,6 +93,7 @@ fn main() -> std::process::ExitCode {
         agent_process::tests(),
         architecture::tests(),
         authored::tests(),
+        availability::tests(),
         bad_input::tests(),
         bake::tests(),
         brake::tests(),

@@ -7,6 +7,7 @@ use windlass_tests::{Group, pulled};
 
 pub(crate) fn tests() -> Vec<Group> {
     let suites = [
+        pulled(crate::availability::tests(), &[]),
         pulled(crate::bad_input::tests(), &[]),
         pulled(crate::bake::tests(), &[]),
         pulled(crate::causes::tests(), &[]),

@@ -6,6 +6,7 @@
 //! | module | its rule |
 //! |---|---|
 //! | `status`, `ready` | a status names exactly the version that the cluster runs, and `Ready` is true |
+//! | `deliveries` | available means that the version has run, and an error that lasts is in the status |
 //! | `gates` | no cluster gets a version past a gate that has failed or was not measured |
 //! | `availability` | no step of the hub lowers the available copies or replicas below what the user asked for |
 //! | `moves`, `brake` | a failover has a cause, and keeps its timers |
@@ -31,6 +32,7 @@ mod charts;
 pub(crate) mod conduct;
 pub(crate) mod data;
 pub(crate) mod deletions;
+mod deliveries;
 mod departures;
 mod gates;
 mod goal;

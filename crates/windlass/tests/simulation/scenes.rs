@@ -150,3 +150,28 @@ fn deletion_never_overtakes_an_earlier_edit_of_another_kind() {
         );
     });
 }
+
+/// The cause used to appear only when the rollout timed out.
+#[test]
+fn member_that_refuses_all_writes_is_reported_once() {
+    in_both_modes(async |world| {
+        take(world, "web place").await;
+        until_ready(world).await;
+        for member in ["member-1", "member-2", "member-3"] {
+            take(world, &format!("{member} fail how=refuses seconds=400")).await;
+        }
+        take(world, "web publish quality=good, fleet wait seconds=25").await;
+        let stage = world.stage.clone();
+        let placement = || view::placement(stage.fleet.server(HUB), "web").unwrap();
+        let reported = placement();
+        let ready = view::find(&reported["status"], "Ready");
+        assert!(
+            ready.to_string().contains("failed calling webhook"),
+            "{ready}"
+        );
+        let changes = stage.net.changes();
+        take(world, "fleet wait seconds=300").await;
+        assert_eq!(stage.net.changes(), changes);
+        until_ready(world).await;
+    });
+}

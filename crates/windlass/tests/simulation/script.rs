@@ -442,11 +442,16 @@ pub(crate) enum Failure {
     Nodes,
     /// The hub gets its tokens from a credential provider from now on, and that fails for a while.
     LockedOut,
+    /// The server answers, but a webhook that is down keeps it from accepting writes. No seed draws this.
+    Refuses,
 }
 
 impl Failure {
     pub(crate) const fn is_silent(self) -> bool {
-        matches!(self, Self::Down | Self::Hangs | Self::Cut | Self::LockedOut)
+        matches!(
+            self,
+            Self::Down | Self::Hangs | Self::Cut | Self::LockedOut | Self::Refuses
+        )
     }
 }
 

@@ -18,6 +18,7 @@ macro_rules! rules {
 rules! {
     // A status names exactly the version that the cluster runs.
     StatusAhead StatusStale StatusInexact StatusSilent FalseReady CutOffAvailable UnsoundCondition Leftover
+    AvailableTooEarly ErrorHidden ErrorOutlasts
     ValueNeverTried UnsoundLog
     // No cluster gets a version past a gate that has failed or was not measured.
     NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured

@@ -9,6 +9,7 @@ use super::availability::Availability;
 use super::bake::Bake;
 use super::charts::{self, Hooks};
 use super::data::NamedData;
+use super::deliveries::Deliveries;
 use super::departures::Departures;
 use super::history::{self, Assigner, Cluster, Entry, Event, Past, Phase, RACE};
 use super::moves::Moves;
@@ -70,6 +71,7 @@ pub(super) struct Memory {
     turns: Turns,
     hooks: Hooks,
     pub statuses: Statuses,
+    deliveries: Deliveries,
     readiness: Readiness,
     services: ServiceRoutes,
     values: PodValues,
@@ -187,6 +189,7 @@ impl Watched {
             .judge_dependents(scene, &before, &it.departures, needed, verdicts);
         it.statuses
             .judge(scene, &it.departures, &it.objects, verdicts);
+        it.deliveries.judge(scene, verdicts);
         it.readiness.judge(scene, verdicts);
         it.services.judge(scene, verdicts);
         it.values.judge(scene, verdicts);

@@ -41,6 +41,12 @@ fn condition(type_: &str, reason: &str) -> Value {
     json!({ "conditions": [{ "type": type_, "status": "True", "reason": reason, "message": "", "lastTransitionTime": TIME }] })
 }
 
+fn available_in(generation: u64) -> Value {
+    let mut status = condition("Available", "AllWorkAreAvailable");
+    status["conditions"][0]["observedGeneration"] = json!(generation);
+    status
+}
+
 /// A strategy without tasks, whose stages have the clusters with these labels.
 fn stages(labels: [&str; 2]) -> Value {
     let stage = |(name, label)| json!({ "name": name, "labelSelector": { "matchLabels": { "stage": label } } });
@@ -79,6 +85,9 @@ fn statuses() -> Vec<Row> {
         row(StatusSilent, 1, "", [Stop, Status(entry("")), Steps("fleet rest")]),
         row(Rule::ValueNeverTried, 1, "restarts", [Steps("web class edit=frozen, fleet rest, web rotate, fleet rest"), Placement(marks(&json!({ "windlass.dev/restart-on-config-change": "false", "windlass.dev/class": null }))), Steps("fleet wait seconds=20")]),
         row(Rule::CutOffAvailable, 1, "service", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "template": { "metadata": { "labels": { "role": null } } } } }))]),
+        row(Rule::AvailableTooEarly, 0, "", [Steps("web publish quality=missing, fleet wait seconds=20"), Stop, BindingStatus(1, available_in(2))]),
+        row(Rule::ErrorHidden, 0, "", [Steps("member-1 fail how=refuses seconds=900, web publish quality=good, fleet wait seconds=5"), Stop, Steps("fleet wait seconds=40"), Status(json!({}))]),
+        row(Rule::ErrorOutlasts, 0, "", [Steps("fleet wait seconds=200"), Stop, BindingStatus(1, condition("DeliveryFailing", "SyncFailed"))]),
         row(Leftover, 1, "", [Stop, Patch(1, WORKLOAD, tuned), Steps("fleet rest")]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "lastTransitionTime": TIME }))]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "observedGeneration": 9 }))]),

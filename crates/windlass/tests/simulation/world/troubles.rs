@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::Workloads;
+use windlass_sim::{Workloads, WriteFault};
 
 use super::Stage;
 use crate::fleet::{Delivery, HUB, add_node, delete, merge, workloads};
@@ -87,6 +87,7 @@ impl Troubles {
         match how {
             Failure::Down => server.set_up(false),
             Failure::Hangs => server.set_frozen(true),
+            Failure::Refuses => server.set_write_fault(Some(WriteFault::WebhookDown)),
             Failure::Cut if name == HUB || self.stage.fleet.delivery(name) == Delivery::Push => {
                 self.stage.net.part(Some(name));
             }
@@ -136,6 +137,7 @@ impl Troubles {
         match how {
             Failure::Down => server.set_up(true),
             Failure::Hangs => server.set_frozen(false),
+            Failure::Refuses => server.set_write_fault(None),
             Failure::LockedOut => {}
             Failure::Cut => {
                 net.part(None);
