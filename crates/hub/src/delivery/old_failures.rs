@@ -11,6 +11,7 @@ use windlass_plan::binding_status::old_failures::{
 use windlass_plan::binding_status::report::version_digest;
 use windlass_render::manifest::Manifest;
 
+use super::prepare::with_checksums_if_due;
 use super::{Delivery, PreparedDelivery};
 
 pub(super) fn delivered_version<'a>(
@@ -45,6 +46,7 @@ impl Delivery {
             .contents
             .get(&ObjectKey::namespaced(&placement.namespace, master))
             .await?;
-        Ok(content.and_then(|it| self.apply_overrides(binding, &it).manifests.ok()))
+        let manifests = content.and_then(|it| self.apply_overrides(binding, &it).manifests.ok());
+        Ok(manifests.map(|it| with_checksums_if_due(binding, it)))
     }
 }

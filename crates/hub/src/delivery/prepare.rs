@@ -42,6 +42,17 @@ pub(super) struct OverriddenContent {
     pub manifests: Result<Arc<[Arc<Manifest>]>, Refusal>,
 }
 
+/// A binding from before the checksums gets them with its next version.
+pub(super) fn with_checksums_if_due(
+    binding: &Binding,
+    manifests: Arc<[Arc<Manifest>]>,
+) -> Arc<[Arc<Manifest>]> {
+    match CONFIG_CHECKSUMS.get(binding) {
+        Some(_) => with_checksums(manifests),
+        None => manifests,
+    }
+}
+
 impl Delivery {
     /// The version to send. If there is none, the cluster keeps its current one.
     pub(super) async fn prepare<'a>(
@@ -143,8 +154,7 @@ impl Delivery {
         let effect = permission::granted(binding).unwrap_or(overridden.effect);
         let digest = desired_digest(binding, &content.hash, effect);
         let manifests = match overridden.manifests {
-            Ok(manifests) if CONFIG_CHECKSUMS.get(binding).is_some() => with_checksums(manifests),
-            Ok(manifests) => manifests,
+            Ok(manifests) => with_checksums_if_due(binding, manifests),
             Err(refusal) => {
                 let about = About::Refused(digest, &content);
                 self.write_status(binding, about, |report| report.refused(&refusal))
