@@ -175,7 +175,7 @@ async fn prepare_placement_tab(
         .map(|all| all.by_index(BY_PARENT, &key.to_string()))
         .unwrap_or_default();
     let mut observed = ObservedState::of(placement, clock::now());
-    let runs = match observed.is_external() {
+    let runs = match observed.uses_runs() {
         true => reader.read_owned_by::<UpdateRun>(&key).await,
         false => Ok(Vec::new()),
     };

@@ -278,7 +278,7 @@ fn has_open_change(observed: &ObservedState) -> bool {
     has_new_content(observed)
         || reported.reason == Reason::SchedulePending.as_str()
         || reported.state == State::Ready
-            && !observed.is_external()
+            && !observed.uses_runs()
             && !behind(&observed.bindings, &latest, &observed.overrides, None).is_empty()
 }
 

@@ -40,7 +40,7 @@ impl ChangeForecast {
         let next = forecast::settle(live.picture.clone(), source);
         let end = forecast::settle(state_without_runs(ended.observed), source);
         // A run starts from the present state. A rolling update continues until a gate stops it.
-        let decisive = if observed.is_external() { &next } else { &end };
+        let decisive = if observed.uses_runs() { &next } else { &end };
         Self {
             rollout: ended.rollout,
             moves,

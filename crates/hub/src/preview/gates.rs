@@ -227,7 +227,7 @@ impl GateState {
         let is_new_class = class_of(&*observed.placement).is_some()
             && observed.class().is_none()
             && observed.placement.status.is_none();
-        observed.is_external() || is_new_class
+        observed.uses_runs() || is_new_class
     }
 
     /// What the preview leaves out because the user may not read it.

@@ -348,7 +348,7 @@ impl Simulation {
     }
 
     fn end_reason(&self, start: &ObservedState, plan: &PlacementPlan, broken: &Broken) -> End {
-        if start.is_external() {
+        if start.uses_runs() {
             return End::External;
         }
         let clusters = |wanted: &dyn Fn(&Binding) -> bool| -> Vec<String> {

@@ -56,7 +56,7 @@ pub fn bake_time(observed: &ObservedState) -> Option<SignedDuration> {
 /// As [`bake_time`], but also for a placement with one cluster, because a second one may join.
 fn configured_bake_time(observed: &ObservedState) -> Option<SignedDuration> {
     let length = period_of(&observed.placement).min(MAX_BAKE_TIME);
-    let is_on = length.is_positive() && !observed.is_external();
+    let is_on = length.is_positive() && !observed.uses_runs();
     (is_on && observed.manifests.iter().any(|it| has_pods(it))).then_some(length)
 }
 

@@ -143,7 +143,7 @@ impl<'a> ClusterPlan<'a> {
         };
         // A new binding stops such a removal, and takes over the remaining objects.
         let is_stopped = |it| {
-            let waits_for_run = context.observed.is_external() && !is_frozen();
+            let waits_for_run = context.observed.uses_runs() && !is_frozen();
             can_be_called_off(it, waits_for_run)
         };
         let ending = context.deleting_bindings(&name);
@@ -153,7 +153,7 @@ impl<'a> ClusterPlan<'a> {
         let stopped_removal = ending
             .iter()
             .find(|it| {
-                context.observed.is_external() && removes_objects(&context.observed.placement, it)
+                context.observed.uses_runs() && removes_objects(&context.observed.placement, it)
             })
             .map(|it| it.name_any());
         // Creating the same binding twice causes a conflict, and not a duplicate.

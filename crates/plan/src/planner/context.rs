@@ -177,7 +177,7 @@ impl<'a> PlanContext<'a> {
         let uid = binding.metadata.uid.as_deref()?;
         let stored = self.stored.get(*self.ending_positions.get(uid)?)?;
         // Another tool that writes bindings also decides about the next one.
-        let is_hubs_choice = !self.observed.is_external()
+        let is_hubs_choice = !self.observed.uses_runs()
             || stored.record.update_run.is_some()
             || stored.record.provisional.is_some()
             || self.observed.class.is_some();

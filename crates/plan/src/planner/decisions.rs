@@ -44,7 +44,7 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         if version != SKIP_ENDED {
             let which = match version == SKIP_LATEST || version == context.latest_version().digest {
                 true => format!("Version {}", context.latest.index),
-                false if !context.observed.is_external() => "The rollback".to_owned(),
+                false if !context.observed.uses_runs() => "The rollback".to_owned(),
                 false => "The version of the active run".to_owned(),
             };
             let user = by_user_suffix(next.get(gate.skipped_by_annotation()));
@@ -97,7 +97,7 @@ fn gate_skip_after_plan(
     if let Some(rollback) = observed
         .decided
         .rollback_digest()
-        .filter(|_| !observed.is_external())
+        .filter(|_| !observed.uses_runs())
     {
         let mut waits = draft.clusters.iter().flat_map(|it| &it.waits_for);
         if value == rollback || value == SKIP_LATEST && waits.any(|it| it.is_skipped(&[gate])) {

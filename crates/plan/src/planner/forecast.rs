@@ -169,7 +169,7 @@ pub fn add_snapshots(observed: &mut ObservedState, plan: &PlacementPlan) {
 pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
     // Only an automatic run waits for these writes, and in a rolling update they would be the rollout itself.
     observed.read_gates(source);
-    if observed.is_external() {
+    if observed.uses_runs() {
         let first = execute_steps(&observed, ROLLOUT);
         add_snapshots(&mut observed, &first);
         observed.bindings = first.bindings.after(&observed.bindings, observed.now);
@@ -246,7 +246,7 @@ impl Settled {
 
     /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
     fn blocking_gates(&self, context: &PlanContext<'_>, run: Option<&Run>) -> BlockingGates {
-        if !self.observed.is_external() {
+        if !self.observed.uses_runs() {
             return self.plan.report.held.clone();
         }
         let returning = self
@@ -292,7 +292,7 @@ impl Settled {
     }
 
     fn new_clusters(&self) -> Option<NewClusters> {
-        let observed = Some(&self.observed).filter(|observed| observed.is_external())?;
+        let observed = Some(&self.observed).filter(|observed| observed.uses_runs())?;
         let empty = selected(&observed.bindings);
         let empty = empty.filter(|binding| binding.spec.resource_snapshot_name.is_empty());
         let mut empty: BTreeSet<String> = empty.map(|binding| binding.name_any()).collect();

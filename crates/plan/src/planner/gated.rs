@@ -57,7 +57,7 @@ fn version_for_runs(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<
 fn waiting_version(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<String> {
     let (observed, held) = (context.observed, &draft.plan.report.held);
     let known = observed.gated.waiting_version.as_ref();
-    if observed.is_external() {
+    if observed.uses_runs() {
         return None;
     }
     if !context.is_latest_known() {

@@ -149,7 +149,7 @@ pub(super) fn failover_fallback_snapshots(
 
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
 pub(super) fn pinned_snapshot(observed: &ObservedState) -> Option<String> {
-    if !observed.is_external() {
+    if !observed.uses_runs() {
         return decided::rollback_snapshot_name(
             observed,
             &Decided::of(observed).rollback_target()?,

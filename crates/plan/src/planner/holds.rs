@@ -21,7 +21,7 @@ use crate::overrides::resolved::Lists;
 
 pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
-    let (skipped, is_settling) = match observed.is_external() {
+    let (skipped, is_settling) = match observed.uses_runs() {
         true => (Vec::new(), false),
         false => (
             skipped_gates(context),
@@ -41,7 +41,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             .holds
             .extend(is_resuming.then_some(RolloutHold::Settling));
         // An update run waits for overrides before it starts.
-        if !observed.is_external() && observed.overrides.waits(&cluster.spec()) {
+        if !observed.uses_runs() && observed.overrides.waits(&cluster.spec()) {
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
@@ -75,7 +75,7 @@ fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let (observed, decided) = (context.observed, &context.observed.decided);
     let has_ended = !decided.is_paused() && paused_condition(&observed.placement).is_some();
     if !has_ended
-        || observed.is_external()
+        || observed.uses_runs()
         || observed.unselected.is_some()
         || observed.refused.is_some()
     {
@@ -162,7 +162,7 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
             // waiting for a window.
             let spec = &old.binding.spec;
             let has_overrides =
-                observed.is_external() || Lists::of(spec) == observed.overrides.lists(spec);
+                observed.uses_runs() || Lists::of(spec) == observed.overrides.lists(spec);
             cluster.record.lost_snapshot = old
                 .version
                 .as_ref()

@@ -65,7 +65,7 @@ pub(super) fn report_lag_to_dependents<'a>(
 fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let (observed, record) = (context.observed, &context.auto_runs);
     if observed.auto_run_settings().is_none() {
-        return observed.is_external() && has_failed(context, draft);
+        return observed.uses_runs() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
         !is_catch_up(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
@@ -79,7 +79,7 @@ fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> 
 
 fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let observed = context.observed;
-    if !observed.is_external() {
+    if !observed.uses_runs() {
         let is_broken = |it: &StoredBinding<'_>| {
             matches!(
                 it.served.readiness,

@@ -55,7 +55,7 @@ pub(super) fn hold_last_copy<'a>(context: &'a PlanContext<'a>, draft: &mut PlanD
         .iter()
         .map(|it| &*it.cluster_name);
     if let Some(last) = LastCopy::among_deselected(context, &selected.collect()) {
-        let way_out = match context.observed.is_external() {
+        let way_out = match context.observed.uses_runs() {
             true => "delete its binding",
             false => "set spec.strategy.rollingUpdate.maxSurge to 0",
         };
@@ -219,7 +219,7 @@ impl Successor<'_> {
 
 /// Why a selected cluster has no version yet. Gates report their own waits.
 fn first_version_obstacle(context: &PlanContext<'_>, cluster: &str) -> Option<String> {
-    if context.observed.is_external() {
+    if context.observed.uses_runs() {
         return Some("waits for an update run".to_owned());
     }
     let mut removals = context.stored.iter().filter(|it| it.is_deleting());
@@ -328,7 +328,7 @@ fn can_take_over(
             && may_serve(context, copy)
     };
     // Update runs have no period for objects that can't be tracked, except for a first status.
-    let skips_period = context.observed.is_external() && pending_status(copy.binding).is_none();
+    let skips_period = context.observed.uses_runs() && pending_status(copy.binding).is_none();
     let readiness = match copy.served.readiness {
         Readiness::ReadyAt(_) if skips_period => Readiness::Ready,
         readiness => readiness,

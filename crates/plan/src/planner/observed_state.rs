@@ -306,7 +306,7 @@ impl ObservedState {
     /// Whether update runs roll the placement out: its strategy is External, its class has `autoRun`, or its latest
     /// version is from a time when the class had that.
     #[must_use]
-    pub fn is_external(&self) -> bool {
+    pub fn uses_runs(&self) -> bool {
         self.placement.has_external_strategy()
             || self.auto_run_settings().is_some()
             || self.gated.version_for_runs.is_some()

@@ -49,7 +49,7 @@ pub(super) fn catch_up_after_pause<'a>(context: &'a PlanContext<'a>, draft: &mut
     let clusters = draft.clusters.iter_mut();
     for cluster in clusters.filter(|it| is_concerned(it) && it.has_binding_after_plan()) {
         let before = cluster.record.paused_since;
-        if !context.observed.is_external() {
+        if !context.observed.uses_runs() {
             cluster.record.paused_since = None;
         } else if cluster.pause().is_some() {
             cluster.record.paused_since = before.or(Some(time(context.observed.now).0));

@@ -127,7 +127,7 @@ fn compute_readiness(
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
     let pause = why_no_run_progresses(observed, plan)
-        .filter(|_| observed.is_external() && !outdated.is_empty() && !is_done);
+        .filter(|_| observed.uses_runs() && !outdated.is_empty() && !is_done);
     let gate = match is_done {
         true => gates.readiness_blocker(),
         false => gates.rollout_blocker(pause.is_some()),

@@ -32,7 +32,7 @@ pub(super) fn removal_messages(observed: &ObservedState) -> Vec<String> {
         let cluster = binding.spec.target_cluster.as_str();
         if binding.metadata.deletion_timestamp.is_some() {
             begun.insert(cluster, removal_progress_message(observed, binding));
-        } else if !observed.is_external() {
+        } else if !observed.uses_runs() {
             // Under External, another note names these bindings.
             planned.insert(cluster, why_removal_not_started(observed, cluster));
         }
@@ -46,7 +46,7 @@ pub(super) fn removal_messages(observed: &ObservedState) -> Vec<String> {
 
 /// Under External, says which run will empty which deselected clusters; none if no run will empty any.
 pub(super) fn removals_by_runs_message(observed: &ObservedState) -> Option<String> {
-    if !observed.is_external() || protects_all(&observed.placement) {
+    if !observed.uses_runs() || protects_all(&observed.placement) {
         return None;
     }
     let waiting = bindings_being_removed(observed)

@@ -84,7 +84,7 @@ impl ReferencedSnapshots {
                 .chain(gates::failover_fallback_snapshots(observed))
                 .collect(),
             reported: reported.collect(),
-            rolled_out: match observed.is_external() {
+            rolled_out: match observed.uses_runs() {
                 true => named.union(&observed.brought).cloned().collect(),
                 false => BTreeSet::new(),
             },

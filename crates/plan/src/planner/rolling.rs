@@ -36,7 +36,7 @@ use crate::record::{LastGoodVersion, Provisional};
 
 pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
-    if observed.unselected.is_some() || observed.is_external() {
+    if observed.unselected.is_some() || observed.uses_runs() {
         return;
     }
     let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {

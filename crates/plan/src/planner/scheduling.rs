@@ -99,7 +99,7 @@ pub(crate) fn set_roles_from_schedule(
             }
             None if context.is_leaving(stored.cluster)
                 || !stored.has_copy()
-                || stored.version.is_none() && context.observed.is_external()
+                || stored.version.is_none() && context.observed.uses_runs()
                 // As with an eviction, a user has asked for this very removal, so it needs no turn and no run.
                 || dismissed.contains(stored.cluster)
                     && !context.are_replicas_still_needed(stored) =>

@@ -137,7 +137,7 @@ fn held_bindings<'a>(
     observed: &ObservedState,
     plan: &'a PlacementPlan,
 ) -> Cow<'a, BTreeSet<String>> {
-    if !observed.is_external() || observed.placement.has_external_strategy() {
+    if !observed.uses_runs() || observed.placement.has_external_strategy() {
         return Cow::Borrowed(&plan.bindings.held);
     }
     let overrides = &observed.overrides;

@@ -26,7 +26,7 @@ pub(super) fn outdated_clusters<'a>(
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
 ) -> HashSet<&'a str> {
-    let lack_overrides = match observed.is_external() {
+    let lack_overrides = match observed.uses_runs() {
         true => &behind(&observed.bindings, latest, &observed.overrides, None),
         false => held,
     };
@@ -118,7 +118,7 @@ fn summarize_bindings<'a>(
         )
     });
     let apply = observed.apply_strategy();
-    let strategy = match observed.is_external() {
+    let strategy = match observed.uses_runs() {
         true => RolloutStrategyType::External,
         false => RolloutStrategyType::RollingUpdate,
     };

@@ -62,7 +62,7 @@ pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'
 /// binding, which looks up to date if only its overrides or its apply strategy change.
 fn is_update_unwritten(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
     context.observed.writes != Writes::Expected
-        && !context.observed.is_external()
+        && !context.observed.uses_runs()
         && cluster.update.is_some()
 }
 
@@ -105,7 +105,7 @@ impl<'a> NextBinding<'a> {
             next.record.delete_strategy =
                 wants_abandon(observed.strategy()).then_some(AbandonMarker);
         }
-        if is_decided && observed.is_external() {
+        if is_decided && observed.uses_runs() {
             next.pin_labels();
         }
         if is_decided || cluster.update.is_some() {
@@ -196,7 +196,7 @@ impl<'a> NextBinding<'a> {
             self.record.config_checksums =
                 checksums::for_new_version(self.context.observed, version.apply);
         }
-        let is_rolling = !self.context.observed.is_external();
+        let is_rolling = !self.context.observed.uses_runs();
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
         match &update.origin {

@@ -109,7 +109,7 @@ impl<'a> Admission<'a> {
             },
             Some(_) if asked == RolloutChange::CatchUp && is_update() => RolloutChange::Update,
             Some(run) => gated_change(self.context, run, asked),
-            None if self.context.observed.is_external() => return Err(vec![RolloutHold::Stage]),
+            None if self.context.observed.uses_runs() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.
             None if asked == RolloutChange::Rollback => RolloutChange::CatchUp,
             None => RolloutChange::Update,
@@ -146,7 +146,7 @@ impl<'a> Admission<'a> {
                 .lost_binding(context)
                 .is_some_and(|it| it.binding.spec.resource_snapshot_name == version.snapshot);
         };
-        if !context.observed.is_external() {
+        if !context.observed.uses_runs() {
             return *lost == version.snapshot;
         }
         let known = self.evidence.last_success().zip(cluster.stored);
@@ -164,7 +164,7 @@ impl<'a> Admission<'a> {
         let (evidence, stored, record) = (&self.evidence, cluster.stored, &cluster.record);
         let (has, is_rolling) = (
             cluster.version_after_plan(),
-            !self.context.observed.is_external(),
+            !self.context.observed.uses_runs(),
         );
         match asked {
             RolloutChange::Settings => {

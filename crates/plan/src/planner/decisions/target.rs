@@ -47,7 +47,7 @@ pub(in crate::planner) fn report_current_target<'a>(
         return;
     }
     let finder = TargetFinder { context, draft };
-    draft.plan.report.target = match context.observed.is_external() {
+    draft.plan.report.target = match context.observed.uses_runs() {
         true => finder.of_runs(),
         false => finder.of_rolling_update(),
     };

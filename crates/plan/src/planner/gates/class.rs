@@ -30,7 +30,7 @@ impl ObservedState {
             Some(Ok(class)) if class.spec().auto_run.is_some() => {}
             Some(Ok(class)) => {
                 self.forget_replaced_versions();
-                if class.has_deciding_checks() && !self.is_external() {
+                if class.has_deciding_checks() && !self.uses_runs() {
                     self.class = Some(Err(checks_need_runs(&class)));
                     self.last_valid_class = Some(class);
                 }
@@ -71,7 +71,7 @@ impl ObservedState {
 
     fn removed_class_problem(&self) -> Option<Problem> {
         let key = self.key();
-        let message = if self.is_external() {
+        let message = if self.uses_runs() {
             let name = self.gated.waiting_run.as_ref()?;
             self.runs.iter().find(|it| it.run.name_any() == *name)?;
             format!(

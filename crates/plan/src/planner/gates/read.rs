@@ -74,7 +74,7 @@ impl ObservedState {
         let mut open = self.runs.iter();
         let goes_back = open.any(|it| is_rollback(&it.run, &self.bindings));
         let was_paused = self.bindings.iter().any(|it| PAUSED_SINCE.is_set(it));
-        let needs_runs = self.is_external()
+        let needs_runs = self.uses_runs()
             && (self.has_dependents
                 || was_paused
                 || goes_back

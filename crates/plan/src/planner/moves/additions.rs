@@ -273,14 +273,14 @@ pub(super) fn add_new_copy(
             .clone()
             .unwrap_or(InheritedStage { cluster, labels });
         new.record.stage_of =
-            Some(original).filter(|it| it.cluster != new.name && context.observed.is_external());
+            Some(original).filter(|it| it.cluster != new.name && context.observed.uses_runs());
     }
     new.record.replacement = Some(addition.record);
     new.record.tried_since = Some(context.observed.now);
     // A rolling update has no stage to inherit, and a freeze must not keep a bad version on the copy that serves.
     let history = source.stored.earlier_content(&context.versions);
     new.record.available_digests =
-        Some(history).filter(|it| !it.is_empty() && !context.observed.is_external());
+        Some(history).filter(|it| !it.is_empty() && !context.observed.uses_runs());
     if let Some(permit) = running
         .and_then(|it| new.request_version(&Admission::new(context), it, RolloutChange::Adopt))
     {

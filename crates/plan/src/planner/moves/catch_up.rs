@@ -24,7 +24,7 @@ pub(super) fn catch_up_with_active_copy(
     keeper: &ClusterCopy<'_, '_>,
     copy: &mut ClusterCopy<'_, '_>,
 ) -> bool {
-    if !context.observed.is_external() {
+    if !context.observed.uses_runs() {
         return has_version_of_source(context, copy.stored, keeper.stored)
             || has_latest_version(context, copy.stored);
     }

@@ -256,7 +256,7 @@ impl CopyPair<'_, '_, '_> {
         let has_caught_up = catch_up_with_active_copy(self.context, self.keeper, self.other);
         if !self.other.is_healthy() {
             return Some(match is_arriving {
-                true if !self.keeper.has_version() && self.context.observed.is_external() => (
+                true if !self.keeper.has_version() && self.context.observed.uses_runs() => (
                     MoveState::Moving,
                     format!(
                         "{replaces}, but has no version that it may run; roll one out with an update run"

@@ -150,7 +150,7 @@ fn why_removal_waits(
             copy.version_before_plan()
                 .is_some_and(|it| has_failed(context, copy.name, it))
         };
-        let is_skipped = observed.is_external() && (copy.is_failed_over() || has_failed());
+        let is_skipped = observed.uses_runs() && (copy.is_failed_over() || has_failed());
         if !(is_skipped
             || has_version_of_source(context, keeper.stored, copy.stored)
             || has_latest_version(context, keeper.stored))

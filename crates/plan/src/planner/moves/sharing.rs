@@ -148,7 +148,7 @@ fn has_caught_up(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool 
         true => is_latest,
         false => has_version_of_source(context, stored, other),
     };
-    !observed.is_external() && is_latest
+    !observed.uses_runs() && is_latest
         || observed
             .runs
             .iter()

@@ -146,7 +146,7 @@ const GRACE: SignedDuration = SignedDuration::from_secs(10);
 
 /// Why a placement can't have update runs.
 pub(crate) fn unfit(observed: &ObservedState) -> Option<String> {
-    (!observed.is_external()).then(|| {
+    (!observed.uses_runs()).then(|| {
         format!(
             "placement {} does not have strategy type External or a class with autoRun, so the hub rolls it out \
              itself",

@@ -24,7 +24,7 @@ pub(super) fn scheduling_notes(observed: &ObservedState) -> Vec<String> {
     if let Writes::Rejected(why) = &observed.writes {
         notes.push(format!("can't write a binding: {why}"));
     }
-    if observed.is_external() {
+    if observed.uses_runs() {
         let overrides = &observed.overrides;
         let relabelled = observed
             .bindings

@@ -26,7 +26,7 @@ fn rebuilt(strategy: &str, class: Value) -> World {
 
 fn roll_out(world: &mut World) {
     world.settle();
-    if world.observed.is_external() {
+    if world.observed.uses_runs() {
         world.start_run(&[&["e"]], json!({}));
     }
 }

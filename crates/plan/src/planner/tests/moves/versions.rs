@@ -12,7 +12,7 @@ const ALL: &[&str] = &["a", "b", "c", "d", "e"];
 /// Starts the rollout of what is on the hub, to the only cluster.
 fn roll_out(world: &mut World) {
     world.settle();
-    if world.observed.is_external() {
+    if world.observed.uses_runs() {
         // The user deletes a run that has not ended.
         let open = world.observed.runs.drain(..);
         world.ended.extend(open.map(|it| it.run));
