@@ -83,7 +83,7 @@ fn statuses() -> Vec<Row> {
         row(StatusInexact, 1, "", [Stop, BindingStatus(1, json!({ "running": { "imageSet": "other" } })), Steps("fleet rest")]),
         row(Rule::UnsoundLog, 1, "", [Stop, OnHub("/apis/placement.windlass.dev/v1alpha1/clusterplacementlogs/web", json!({ "spec": { "entries": null } })), Steps("fleet rest")]),
         row(StatusSilent, 1, "", [Stop, Status(entry("")), Steps("fleet rest")]),
-        row(Rule::ValueNeverTried, 1, "restarts", [Steps("web class edit=frozen, fleet rest, web rotate, fleet rest"), Placement(marks(&json!({ "windlass.dev/restart-on-config-change": "false", "windlass.dev/class": null }))), Steps("fleet wait seconds=20")]),
+        row(Rule::ValueNeverTried, 1, "restarts", [Steps("web class edit=frozen, fleet rest, web rotate, fleet rest"), Placement(marks(&json!({ "windlass.dev/restart-on-config-change": "false" }))), Class(json!({ "windows": [] })), Steps("fleet wait seconds=20")]),
         row(Rule::CutOffAvailable, 1, "service", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "template": { "metadata": { "labels": { "role": null } } } } }))]),
         row(Rule::AvailableTooEarly, 0, "", [Steps("web publish quality=missing, fleet wait seconds=20"), Stop, BindingStatus(1, available_in(2))]),
         row(Rule::ErrorHidden, 0, "", [Steps("member-1 fail how=refuses seconds=900, web publish quality=good, fleet wait seconds=5"), Stop, Steps("fleet wait seconds=40"), Status(json!({}))]),
