@@ -289,6 +289,9 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              down:
+                description: 'Extension: whether the workloads are known to want Pods, and to have none available.'
+                type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
                 items:
@@ -924,6 +927,9 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              down:
+                description: 'Extension: whether the workloads are known to want Pods, and to have none available.'
+                type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
                 items:

@@ -751,6 +751,19 @@ spec:
                 description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
                 format: int64
@@ -2069,6 +2082,19 @@ spec:
                 description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
                 format: int64

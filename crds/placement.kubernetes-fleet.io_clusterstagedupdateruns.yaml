@@ -112,7 +112,7 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External. Immutable.
+                description: Name of the placement; it must have strategy External, or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -1569,7 +1569,7 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External. Immutable.
+                description: Name of the placement; it must have strategy External, or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -3026,7 +3026,7 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External. Immutable.
+                description: Name of the placement; it must have strategy External, or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:

@@ -61,12 +61,13 @@ spec:
                 maxItems: 1000
                 type: array
               autoRun:
-                description: Starts an update run for each new version of a placement with strategy External.
+                description: Starts an update run for each new version of a placement, whatever the type of its strategy.
                 properties:
                   failureThreshold:
                     description: |-
                       How many clusters of a run may fail, and whether a run that fails rolls back. It also applies to the runs that
-                      users create. If unset, only a failed check ends the run, and the clusters stay as they are.
+                      users create. If unset, an automatic run goes back when a check fails or a cluster reports a failure of its
+                      version, and waits for a cluster that is only slow.
                     properties:
                       count:
                         description: Kinds of failure to count. Defaults to all kinds.
@@ -131,7 +132,9 @@ spec:
                 - message: maxFailures must not be negative
                   rule: '!has(self.failureThreshold) || type(self.failureThreshold.maxFailures) != int || self.failureThreshold.maxFailures >= 0'
               checks:
-                description: Prometheus queries that must pass before an update run changes further clusters.
+                description: |-
+                  Prometheus queries that must pass before an update run changes further clusters. They hold a rolling update,
+                  which can't measure them.
                 items:
                   description: |-
                     A Prometheus query whose results must be within limits. It is measured from when the first updated cluster of a
@@ -142,8 +145,8 @@ spec:
                       type: boolean
                     initialDelay:
                       description: |-
-                        Time from when an updated cluster is available to its first measurement. Set it to at least the range of the
-                        query plus the server's delay, or the check measures the previous version. At most 168h. Defaults to 0s.
+                        Time from when an updated cluster is available to its first measurement. At most 168h. Defaults to the longest
+                        range in the queries, including its offset and the subqueries around it, so that only the new version counts.
                       maxLength: 32
                       pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                       type: string

@@ -3224,6 +3224,10 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              down:
+                description: 'Extension: whether the workloads are known to want Pods,
+                  and to have none available.'
+                type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
                 items:
@@ -3410,20 +3414,24 @@ spec:
                 maxItems: 100
                 type: array
               failures:
-                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                description: 'Extension: which objects have failed with this version,
+                  and which before it. Unset if all are available.'
                 properties:
                   objects:
                     description: The objects that are not applied or not available.
                     items:
                       properties:
                         content:
-                          description: Start of the digest of the object's content, after overrides.
+                          description: Start of the digest of the object's content,
+                            after overrides.
                           type: string
                         old:
-                          description: It had already failed with this content under the previous version.
+                          description: It had already failed with this content under
+                            the previous version.
                           type: boolean
                         waitingSince:
-                          description: Since when the object has not been available. Unset if it is refused, or has failed.
+                          description: Since when the object has not been available.
+                            Unset if it is refused, or has failed.
                           format: date-time
                           type: string
                       required:
@@ -3432,11 +3440,13 @@ spec:
                     maxItems: 100
                     type: array
                   onlyOldSince:
-                    description: Since when only objects that had failed before are not available.
+                    description: Since when only objects that had failed before are
+                      not available.
                     format: date-time
                     type: string
                   version:
-                    description: Start of the digest of the version that the cluster has last reported on.
+                    description: Start of the digest of the version that the cluster
+                      has last reported on.
                     type: string
                 required:
                 - objects
@@ -3917,6 +3927,10 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              down:
+                description: 'Extension: whether the workloads are known to want Pods,
+                  and to have none available.'
+                type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
                 items:
@@ -4103,20 +4117,24 @@ spec:
                 maxItems: 100
                 type: array
               failures:
-                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                description: 'Extension: which objects have failed with this version,
+                  and which before it. Unset if all are available.'
                 properties:
                   objects:
                     description: The objects that are not applied or not available.
                     items:
                       properties:
                         content:
-                          description: Start of the digest of the object's content, after overrides.
+                          description: Start of the digest of the object's content,
+                            after overrides.
                           type: string
                         old:
-                          description: It had already failed with this content under the previous version.
+                          description: It had already failed with this content under
+                            the previous version.
                           type: boolean
                         waitingSince:
-                          description: Since when the object has not been available. Unset if it is refused, or has failed.
+                          description: Since when the object has not been available.
+                            Unset if it is refused, or has failed.
                           format: date-time
                           type: string
                       required:
@@ -4125,11 +4143,13 @@ spec:
                     maxItems: 100
                     type: array
                   onlyOldSince:
-                    description: Since when only objects that had failed before are not available.
+                    description: Since when only objects that had failed before are
+                      not available.
                     format: date-time
                     type: string
                   version:
-                    description: Start of the digest of the version that the cluster has last reported on.
+                    description: Start of the digest of the version that the cluster
+                      has last reported on.
                     type: string
                 required:
                 - objects
@@ -7885,6 +7905,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -9424,6 +9461,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -10192,6 +10246,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -10935,6 +11006,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -12938,8 +13026,8 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External.
-                  Immutable.
+                description: Name of the placement; it must have strategy External,
+                  or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -14725,8 +14813,8 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External.
-                  Immutable.
+                description: Name of the placement; it must have strategy External,
+                  or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -16512,8 +16600,8 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External.
-                  Immutable.
+                description: Name of the placement; it must have strategy External,
+                  or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -20457,13 +20545,14 @@ spec:
                 maxItems: 1000
                 type: array
               autoRun:
-                description: Starts an update run for each new version of a placement
-                  with strategy External.
+                description: Starts an update run for each new version of a placement,
+                  whatever the type of its strategy.
                 properties:
                   failureThreshold:
                     description: |-
                       How many clusters of a run may fail, and whether a run that fails rolls back. It also applies to the runs that
-                      users create. If unset, only a failed check ends the run, and the clusters stay as they are.
+                      users create. If unset, an automatic run goes back when a check fails or a cluster reports a failure of its
+                      version, and waits for a cluster that is only slow.
                     properties:
                       count:
                         description: Kinds of failure to count. Defaults to all kinds.
@@ -20531,8 +20620,9 @@ spec:
                   rule: '!has(self.failureThreshold) || type(self.failureThreshold.maxFailures)
                     != int || self.failureThreshold.maxFailures >= 0'
               checks:
-                description: Prometheus queries that must pass before an update run
-                  changes further clusters.
+                description: |-
+                  Prometheus queries that must pass before an update run changes further clusters. They hold a rolling update,
+                  which can't measure them.
                 items:
                   description: |-
                     A Prometheus query whose results must be within limits. It is measured from when the first updated cluster of a
@@ -20544,8 +20634,8 @@ spec:
                       type: boolean
                     initialDelay:
                       description: |-
-                        Time from when an updated cluster is available to its first measurement. Set it to at least the range of the
-                        query plus the server's delay, or the check measures the previous version. At most 168h. Defaults to 0s.
+                        Time from when an updated cluster is available to its first measurement. At most 168h. Defaults to the longest
+                        range in the queries, including its offset and the subqueries around it, so that only the new version counts.
                       maxLength: 32
                       pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                       type: string
@@ -21665,6 +21755,10 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              down:
+                description: 'Extension: whether the workloads are known to want Pods,
+                  and to have none available.'
+                type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
                 items:
@@ -21851,20 +21945,24 @@ spec:
                 maxItems: 100
                 type: array
               failures:
-                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                description: 'Extension: which objects have failed with this version,
+                  and which before it. Unset if all are available.'
                 properties:
                   objects:
                     description: The objects that are not applied or not available.
                     items:
                       properties:
                         content:
-                          description: Start of the digest of the object's content, after overrides.
+                          description: Start of the digest of the object's content,
+                            after overrides.
                           type: string
                         old:
-                          description: It had already failed with this content under the previous version.
+                          description: It had already failed with this content under
+                            the previous version.
                           type: boolean
                         waitingSince:
-                          description: Since when the object has not been available. Unset if it is refused, or has failed.
+                          description: Since when the object has not been available.
+                            Unset if it is refused, or has failed.
                           format: date-time
                           type: string
                       required:
@@ -21873,11 +21971,13 @@ spec:
                     maxItems: 100
                     type: array
                   onlyOldSince:
-                    description: Since when only objects that had failed before are not available.
+                    description: Since when only objects that had failed before are
+                      not available.
                     format: date-time
                     type: string
                   version:
-                    description: Start of the digest of the version that the cluster has last reported on.
+                    description: Start of the digest of the version that the cluster
+                      has last reported on.
                     type: string
                 required:
                 - objects
@@ -24676,6 +24776,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -26206,6 +26323,23 @@ spec:
                   AutoRun reports as not rolled out.'
                 minimum: 0
                 type: integer
+              gated:
+                description: 'Extension: what the placement''s class holds back. It
+                  still waits if the class is removed.'
+                properties:
+                  versionForRuns:
+                    description: Digest of the latest version, if update runs roll
+                      it out although the strategy is not External.
+                    type: string
+                  waitingRun:
+                    description: Name of the active update run, if the checks or windows
+                      of the class apply to it.
+                    type: string
+                  waitingVersion:
+                    description: Digest of the version whose rolling update waits
+                      for the class or its windows.
+                    type: string
+                type: object
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -29273,8 +29407,8 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External.
-                  Immutable.
+                description: Name of the placement; it must have strategy External,
+                  or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
@@ -31060,8 +31194,8 @@ spec:
                 - Fail
                 type: string
               placementName:
-                description: Name of the placement; it must use strategy External.
-                  Immutable.
+                description: Name of the placement; it must have strategy External,
+                  or a class with `autoRun`. Immutable.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
