@@ -100,8 +100,11 @@ impl Simulated {
             "resume" => server.set_frozen(false),
             // Otherwise, a workload that waits for a node gets another try only when it is written.
             "reschedule" => server.set_workloads(Workloads::default()),
-            // `hack/fleet` has none of the next six.
-            "break-webhook" => server.set_write_fault(Some(WriteFault::WebhookDown)),
+            // `hack/fleet` has no commands for faults of writes, or for versions.
+            "break-webhook" => server.set_write_fault(Some(WriteFault::WebhookDown(None))),
+            "break-config-maps" => {
+                server.set_write_fault(Some(WriteFault::WebhookDown(Some("configmaps"))));
+            }
             "fill-storage" => server.set_write_fault(Some(WriteFault::StorageFull(None))),
             "fill-config-maps" => {
                 server.set_write_fault(Some(WriteFault::StorageFull(Some("configmaps"))));

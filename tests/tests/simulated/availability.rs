@@ -14,6 +14,7 @@ pub(crate) fn tests() -> Vec<Group> {
         job_is_available_once_its_pod_has_started,
         named_port_of_a_sidecar_needs_kubernetes_1_33,
         error_that_lasts_is_reported_whichever_write_fails,
+        error_of_a_deletion_is_reported,
         place_prints_the_error_of_a_new_app,
         error_stays_reported_through_a_restart,
         refused_object_is_an_old_failure_of_the_next_version,
@@ -115,6 +116,16 @@ fn error_that_lasts_is_reported_whichever_write_fails(fleet: &Fleet) {
         eventually("the error is gone", || !app.status().contains(cause));
         app.wait();
     }
+}
+
+fn error_of_a_deletion_is_reported(fleet: &Fleet) {
+    let app = App::new(fleet, "pruned");
+    app.place(&[&config_map("c", "one")], ONE);
+    fleet.control("break-config-maps", MEMBERS[0]);
+    app.place(&[], "--no-wait --prune");
+    app.says("keeps failing, and is retried: can't remove the objects");
+    fleet.control("accept-writes", MEMBERS[0]);
+    eventually("the error is gone", || !app.status().contains("webhook"));
 }
 
 fn place_prints_the_error_of_a_new_app(fleet: &Fleet) {

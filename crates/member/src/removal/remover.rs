@@ -96,6 +96,8 @@ pub(crate) struct RemovalProgress {
     pub stuck: Vec<(ManifestId, String)>,
     /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
+    /// The error of a request that the cluster has failed to answer.
+    pub error: Option<String>,
     /// Objects that stay without an owner, with their UIDs.
     pub kept: Vec<(ManifestId, String)>,
     /// How many of the kept objects had the hub's marks.
@@ -122,6 +124,7 @@ impl RemovalProgress {
     pub(crate) fn failed(error: &ApiError, retry: Duration) -> Self {
         Self {
             waits: vec![error.message().to_owned()],
+            error: Some(error.message().to_owned()),
             retry: Some(error.retry_after().unwrap_or(retry)),
             ..Self::undecided()
         }

@@ -389,7 +389,10 @@ impl WorkSync<'_> {
             findings.hooks = hooks.report(facts, &watchers.causes.diagnoses(name));
             hooks.return_to_items(&mut items);
         }
-        findings.error = first_error(&items);
+        let unpruned = pruned
+            .error
+            .map(|it| format!("can't remove the objects that the version lacks: {it}"));
+        findings.error = first_error(&items).or(unpruned);
         findings.without_status = first_without_status(&connection.discovery, &items).await?;
         findings.kept_crds = Vec::from_iter(unplaced.iter().filter_map(UnplacedObject::kept_crd));
         let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;

@@ -87,7 +87,7 @@ impl Troubles {
         match how {
             Failure::Down => server.set_up(false),
             Failure::Hangs => server.set_frozen(true),
-            Failure::Refuses => server.set_write_fault(Some(WriteFault::WebhookDown)),
+            Failure::Refuses => server.set_write_fault(Some(WriteFault::WebhookDown(None))),
             Failure::Cut if name == HUB || self.stage.fleet.delivery(name) == Delivery::Push => {
                 self.stage.net.part(Some(name));
             }
