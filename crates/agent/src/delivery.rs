@@ -439,7 +439,7 @@ impl Delivery {
         if previous
             .as_ref()
             .is_some_and(|it| it.loaded.matches_work(head))
-            && !self.copies.is_changed(name)
+            && !self.copies.is_due(name)
         {
             return Ok(());
         }

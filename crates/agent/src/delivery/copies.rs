@@ -25,6 +25,7 @@ use windlass_api::ObjectKey;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::WORK_COPY;
+use windlass_cluster::clock::Instant;
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Propagation, Queue, Writer, clock};
 use windlass_status::digest::Digest;
@@ -39,6 +40,8 @@ const PART_BYTES: usize = 900 * 1024;
 const RETRY: Duration = Duration::from_secs(1);
 /// The delay before a changed copy is stored again. It slows down a fight with a program that deletes unknown Secrets.
 const REWRITE: Duration = Duration::from_secs(5);
+/// The delay before a copy is stored again that a webhook's outage has prevented.
+const AFTER_OUTAGE: Duration = Duration::from_secs(30);
 
 type CopySecretMeta = PartialObjectMeta<DynamicObject>;
 /// The resource versions of the Secrets as the agent has stored or loaded them, by name.
@@ -53,6 +56,9 @@ pub(super) struct LocalCopyStore {
     versions: CopySecretVersions,
     live: Cache<CopySecretMeta>,
     failures: IntCounter,
+    queue: Queue<String>,
+    /// When to store each copy that is missing because a webhook was down.
+    postponed: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl LocalCopyStore {
@@ -67,7 +73,7 @@ impl LocalCopyStore {
         let failures = IntCounter::new("windlass_agent_copy_failures_total", about)?;
         registry.register(Box::new(failures.clone()))?;
         let versions = CopySecretVersions::default();
-        let known = Arc::clone(&versions);
+        let (known, changed) = (Arc::clone(&versions), queue.clone());
         let on_change = move |change: &Change<CopySecretMeta>| {
             let now = change.new.as_ref().and_then(|it| it.resource_version());
             let differs = known
@@ -79,7 +85,7 @@ impl LocalCopyStore {
                 .as_ref()
                 .and_then(|it| it.annotations().get(keys::WORK));
             if let Some(work) = work.filter(|_| differs) {
-                queue.add_after(work.clone(), REWRITE);
+                changed.add_after(work.clone(), REWRITE);
             }
         };
         let options = CacheOptions {
@@ -102,6 +108,8 @@ impl LocalCopyStore {
             cluster: cluster.to_owned(),
             parts: Mutex::default(),
             failures,
+            queue,
+            postponed: Mutex::default(),
         })
     }
 
@@ -110,8 +118,20 @@ impl LocalCopyStore {
         self.parts.lock().keys().cloned().collect()
     }
 
+    /// Whether the copy of a Work must be stored again now. If that is due later, this queues the Work for then.
+    pub(super) fn is_due(&self, work: &str) -> bool {
+        let Some(at) = self.postponed.lock().get(work).copied() else {
+            return self.is_changed(work);
+        };
+        let left = at.saturating_duration_since(clock::monotonic());
+        if !left.is_zero() {
+            self.queue.add_after(work.to_owned(), left);
+        }
+        left.is_zero()
+    }
+
     /// Whether somebody else has changed or deleted the copy of a Work.
-    pub(crate) fn is_changed(&self, work: &str) -> bool {
+    fn is_changed(&self, work: &str) -> bool {
         let differs = |name: String| {
             let known = self.versions.lock().get(&name).cloned();
             let live = self.live.get(&ObjectKey::namespaced(HUB_NAMESPACE, name));
@@ -183,11 +203,18 @@ impl LocalCopyStore {
         for (part, data) in bytes.chunks(PART_BYTES).enumerate() {
             let secret = self.build_secret(work, part, data);
             let applied = self.writer.apply_dyn(&kind(), &secret, true).await;
+            let is_outage = applied.as_ref().is_err_and(ApiError::is_transient);
             match applied.map_err(webhook_failure_as_rejection) {
                 Ok(live) => self.record_secret_version(live.metadata),
                 Err(ApiError::Rejected(why) | ApiError::NotFound(why)) => {
                     self.report_failure(&why);
-                    return self.delete(work).await;
+                    self.delete(work).await?;
+                    if is_outage {
+                        let at = clock::monotonic() + AFTER_OUTAGE;
+                        self.postponed.lock().insert(work.to_owned(), at);
+                        self.queue.add_after(work.to_owned(), AFTER_OUTAGE);
+                    }
+                    return Ok(());
                 }
                 Err(error) => return Err(error),
             }
@@ -219,6 +246,7 @@ impl LocalCopyStore {
         for part in count..self.part_count(work) {
             self.delete_secret(&copy_secret_name(work, part)).await?;
         }
+        self.postponed.lock().remove(work);
         match count {
             0 => self.parts.lock().remove(work),
             _ => self.parts.lock().insert(work.to_owned(), count),
