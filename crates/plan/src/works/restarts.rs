@@ -66,13 +66,14 @@ impl SentWorks {
             is_current: true,
         });
         let reading = read(&Vec::from_iter(seen), false);
+        let is_reported = reading.is_complete || reading.is_applied();
         let failed = reading.failed.iter();
         let failed = failed.filter(|it| it.condition.type_ == Stage::Applied.as_str());
         let failed = failed.map(|it| id_of(&it.identifier)).collect();
         Self {
             manifests,
             is_delivery,
-            failed: (is_delivery && reading.is_complete && !is_deleting).then_some(failed),
+            failed: (is_delivery && is_reported && !is_deleting).then_some(failed),
         }
     }
 
