@@ -64,8 +64,10 @@ const OTHER_STRINGS: &[&str] = &[
     "Update",
     "ValidateConfiguration",
     "runtimes.workloads.windlass.dev/web",
-    // Actions in the log of a placement.
+    // Keys that only earlier releases have written.
+    "windlass.dev/config-restart",
     "windlass.dev/retained-since",
+    "windlass.dev/used-config",
 ];
 
 /// The tokens before a condition type or a reason, separated by spaces.
