@@ -351,10 +351,12 @@ fn stateful_set_availability(live: &DynamicObject) -> Availability {
         return generation_not_observed();
     }
     let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
-    // A Pod that is stopping still counts as available, but no longer as updated.
-    let is_settled = integer_or_zero(live, "/status/replicas") <= wanted
-        && integer_or_zero(live, "/status/updatedReplicas") >= replicas_to_update(live, wanted);
     let available = integer_or_zero(live, "/status/availableReplicas");
+    let all = integer_or_zero(live, "/status/replicas").max(available);
+    // A Pod that is stopping still counts as available, but no longer as updated.
+    let is_settled = all <= wanted
+        && integer_or_zero(live, "/status/updatedReplicas")
+            >= replicas_to_update(live, wanted).min(all);
     pod_count_availability(available, wanted, "replica", is_settled)
 }
 
