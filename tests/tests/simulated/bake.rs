@@ -216,10 +216,10 @@ fn app_without_pods_does_not_wait(fleet: &Fleet) {
     finishes(app, "----", NO_WAIT);
 }
 
-/// Places files with default settings.
-fn place(app: App<'_>, name: &str, objects: &[&str]) {
+/// Places files with the default strategy.
+fn place(app: App<'_>, arguments: &str, objects: &[&str]) {
     app.write(&[&[NAMESPACE], objects].concat());
-    app.run(&format!("windlass place {name} -f $NS.yaml --no-wait"))
+    app.run(&format!("windlass place {arguments} -f $NS.yaml --no-wait"))
         .unwrap();
 }
 
@@ -283,7 +283,8 @@ fn app_that_takes_over_goes_in_batches(fleet: &Fleet) {
     let app = App::new(fleet, "heir");
     place(app, "ancestor", &[&web("app:1")]);
     stays(app, "1111", 20);
-    place(app, "$NS", &[&web(CRASHING)]);
+    let all = "$NS --set spec.policy.placementType=PickAll";
+    place(app, all, &[&web(CRASHING)]);
     app.says("another placement also places");
     app.kubectl("hub", "delete crp ancestor");
     stays(app, "2111", 200);

@@ -155,6 +155,8 @@ fn bad_override_does_not_fail_clusters_that_lack_it() {
     let (_, latest, ..) = hub.look();
     let (b, c) = (binding(&hub, "b"), binding(&hub, "c"));
     hub.report(&c, &latest, "Applied", "False");
+    let status = hub.bindings.get_mut(&c).unwrap().status.as_mut();
+    status.unwrap().down = true;
     hub.bindings.get_mut(&b).unwrap().status = None;
     hub.overridden = Some(("prod", bad_patch()));
     assert_eq!(steps(&hub), ["Update c"]);

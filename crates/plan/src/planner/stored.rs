@@ -17,7 +17,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
-use crate::binding_status::found::{is_provisional, waiting_copy};
+use crate::binding_status::found::{has_delivered, is_provisional, waiting_copy};
 use crate::binding_status::replicas::Reported;
 use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{old_failures, proven, refused};
@@ -266,7 +266,11 @@ impl<'a> StoredBinding<'a> {
         let is_reported = self.binding.status.as_ref().is_some_and(|it| it.down);
         match self.served.readiness {
             _ if self.found.is_some() => false,
-            Readiness::Failed(_) if is_provisional(self.binding) => true,
+            Readiness::Failed(_)
+                if is_provisional(self.binding) && !has_delivered(self.binding) =>
+            {
+                true
+            }
             Readiness::Failed(_) | Readiness::InProgress => is_reported && self.is_status_current(),
             _ => false,
         }

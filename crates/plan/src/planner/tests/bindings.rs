@@ -263,14 +263,15 @@ fn changed_apply_strategy_is_rolled_out_within_the_budget() {
 }
 
 #[test]
-fn timed_out_cluster_is_updated_at_once_unless_unreachable() {
+fn cluster_that_is_down_is_updated_at_once_unless_unreachable() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
     for cluster in ["b", "c"] {
         let status = fleet.live.get_mut(cluster).unwrap().status.as_mut();
-        let available = status.unwrap().conditions.as_mut().unwrap().last_mut();
-        let available = available.unwrap();
+        let status = status.unwrap();
+        status.down = true;
+        let available = status.conditions.as_mut().unwrap().last_mut().unwrap();
         available.status = "False".to_owned();
         available.reason = "Timeout".to_owned();
     }
@@ -285,18 +286,19 @@ fn timed_out_cluster_is_updated_at_once_unless_unreachable() {
     assert_eq!(moved(&fleet.carry_out()), ["c"]);
 }
 
-/// Unlike a failed cluster, it probably still serves.
 #[test]
-fn clusters_that_have_only_drifted_get_a_new_version_in_turn() {
-    for (reason, expected) in [
-        ("FoundDrifts", &["a"][..]),
-        ("ManifestApplyFailed", &["a", "b", "c"]),
+fn failed_clusters_get_a_new_version_in_turn_unless_they_are_down() {
+    for (reason, is_down, expected) in [
+        ("FoundDrifts", false, &["a"][..]),
+        ("ManifestApplyFailed", false, &["a"]),
+        ("ManifestApplyFailed", true, &["a", "b", "c"]),
     ] {
         let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
         fleet.carry_out();
         fleet.report(&["a", "b", "c"]);
         for binding in fleet.live.values_mut() {
             let status = binding.status.as_mut().unwrap();
+            status.down = is_down;
             let conditions = status.conditions.as_mut().unwrap();
             conditions.truncate(1);
             conditions[0].status = "False".to_owned();

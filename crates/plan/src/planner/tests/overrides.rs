@@ -322,7 +322,9 @@ pub(crate) fn say_refused(fleet: &mut Fleet, cluster: &str, refusal: &Refusal) {
 fn breaks(fleet: &mut Fleet, cluster: &str) {
     fleet.report(&[cluster]);
     let status = fleet.live.get_mut(cluster).unwrap().status.as_mut();
-    let applied = &mut status.unwrap().conditions.as_mut().unwrap()[0];
+    let status = status.unwrap();
+    status.down = true;
+    let applied = &mut status.conditions.as_mut().unwrap()[0];
     applied.status = "False".to_owned();
     applied.reason = "NotAllWorkHaveBeenApplied".to_owned();
 }
