@@ -86,7 +86,7 @@ pub(crate) fn explain_refusal(
                 )
             }
             Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND => format!(
-                "another placement also places {id} on this cluster (AppliedWork {}); check with windlass status that \
+                "another placement also places {id} on this cluster (AppliedWork {}); first check in their statuses that \
                  both belong on this cluster. If so, rename it in one of them, or remove it from the one whose content \
                  the cluster must not have: the other one's content then replaces it in place",
                 other.name

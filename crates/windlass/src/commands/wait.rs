@@ -14,7 +14,7 @@ use crate::ready::WaitFlags;
   kubectl apply -f app.yaml && windlass wait web --timeout 10m
 
 Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled, was rolled back, or
-can't succeed without a change. To wait for a rollback, use windlass rollback --wait.")]
+can't succeed without a change. To wait for a rollback, use windlass rollback APP --wait.")]
 pub(crate) struct WaitArgs {
     /// The apps: NAME, NAMESPACE/NAME, or KIND/NAME with crp, rp or addon.
     #[arg(required = true, value_name = "APP")]
