@@ -3,12 +3,15 @@
 use jiff::{SignedDuration, Timestamp};
 
 const NANOS_PER_SECOND: u128 = 1_000_000_000;
-/// Duration units in nanoseconds. `ms` must come before `m`, and only flags accept it.
-const UNITS: [(&str, u128); 4] = [
+/// Duration units in nanoseconds. `ms` must come before `m`.
+const UNITS: [(&str, u128); 7] = [
     ("ms", NANOS_PER_SECOND / 1000),
     ("s", NANOS_PER_SECOND),
     ("m", 60 * NANOS_PER_SECOND),
     ("h", 3600 * NANOS_PER_SECOND),
+    ("d", 86_400 * NANOS_PER_SECOND),
+    ("w", 7 * 86_400 * NANOS_PER_SECOND),
+    ("y", 365 * 86_400 * NANOS_PER_SECOND),
 ];
 
 /// Parses a duration: one or more numbers, each directly followed by the unit `s`, `m` or `h`, as in the pattern
@@ -25,11 +28,30 @@ pub fn parse_flag(text: &str) -> Option<SignedDuration> {
     parse_with_syntax(text, DurationSyntax::Flag)
 }
 
+/// Reads a duration of PromQL: also `1w2d`, `1y`, and `300` for seconds. Otherwise like [`parse_flag`].
+#[must_use]
+pub fn parse_promql(text: &str) -> Option<SignedDuration> {
+    let is_number = text.chars().all(|it| it.is_ascii_digit() || it == '.');
+    let unit = if is_number { "s" } else { "" };
+    parse_with_syntax(&format!("{text}{unit}"), DurationSyntax::PromQl)
+}
+
 /// Where a duration was written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DurationSyntax {
     Api,
     Flag,
+    PromQl,
+}
+
+impl DurationSyntax {
+    fn has_unit(self, unit: &str) -> bool {
+        match self {
+            Self::Api => matches!(unit, "s" | "m" | "h"),
+            Self::Flag => matches!(unit, "ms" | "s" | "m" | "h"),
+            Self::PromQl => true,
+        }
+    }
 }
 
 fn parse_with_syntax(text: &str, form: DurationSyntax) -> Option<SignedDuration> {
@@ -76,15 +98,13 @@ fn parse_number_with_unit(text: &str, form: DurationSyntax) -> Option<(u128, &st
     };
     let is_number = match form {
         DurationSyntax::Api => fraction != Some("") && (whole == "0" || !whole.starts_with('0')),
-        DurationSyntax::Flag => true,
+        DurationSyntax::Flag | DurationSyntax::PromQl => true,
     };
     let fraction = fraction.unwrap_or_default();
     if !is_number || (whole.is_empty() && (form == DurationSyntax::Api || fraction.is_empty())) {
         return None;
     }
-    let mut units = UNITS
-        .iter()
-        .filter(|(unit, _)| form == DurationSyntax::Flag || unit.len() == 1);
+    let mut units = UNITS.iter().filter(|(unit, _)| form.has_unit(unit));
     let (unit_nanos, rest) =
         units.find_map(|(unit, nanos)| Some((*nanos, rest.strip_prefix(unit)?)))?;
     // The text contains only digits, so if it does not fit, it is too large, not malformed.

@@ -333,7 +333,7 @@ fn a_final_failure_is_reported_without_the_url(fleet: &Fleet) {
 fn a_blocked_rolling_update_is_reported_once_across_a_restart(fleet: &mut Fleet) {
     let hook = receiver(fleet, "rolling", &[]);
     let spec = "notifications: [{secretRef: {name: rolling}}]";
-    class(fleet, "rolling", "at-once", spec);
+    fleet.apply("hub", &windlass_tests::manifests::class("rolling", spec));
     class(fleet, "later", "at-once", spec);
     place(fleet, "rolling", "RollingUpdate");
     eventually("it is placed", || {

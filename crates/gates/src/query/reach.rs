@@ -4,36 +4,27 @@
 //! This is no parser. Stores have their own dialects of PromQL, and only they judge whether a query is valid.
 
 use jiff::SignedDuration;
+use windlass_status::duration::parse_promql;
 
-const DAY: i64 = 86_400_000;
-/// The units of a duration, in milliseconds.
-const UNITS: [(&str, i64); 8] = [
-    ("", 1000),
-    ("ms", 1),
-    ("s", 1000),
-    ("m", 60_000),
-    ("h", 3_600_000),
-    ("d", DAY),
-    ("w", 7 * DAY),
-    ("y", 365 * DAY),
-];
+/// Prometheus has no longer duration.
+const LONGEST: SignedDuration = SignedDuration::from_nanos(i64::MAX);
 
-/// The reach of an expression that is read from left to right, in milliseconds.
+/// The reach of an expression that is read from left to right.
 #[derive(Default)]
 struct Level {
-    longest: i64,
+    longest: SignedDuration,
     /// That of the last operand, to which a range or an offset may still apply; none after an operator.
-    operand: Option<i64>,
+    operand: Option<SignedDuration>,
 }
 
 impl Level {
-    fn set_operand(&mut self, reach: i64) {
+    fn set_operand(&mut self, reach: SignedDuration) {
         self.longest = self.longest.max(reach);
         self.operand = Some(reach);
     }
 
-    fn extend_operand(&mut self, by: i64) {
-        self.set_operand(self.operand.unwrap_or(0).saturating_add(by));
+    fn extend_operand(&mut self, by: SignedDuration) {
+        self.set_operand(self.operand.unwrap_or_default().saturating_add(by));
     }
 }
 
@@ -53,11 +44,11 @@ pub(super) fn of_code(code: &str) -> Option<SignedDuration> {
             "[" => {
                 let (inside, after) = rest.split_once(']')?;
                 let range = inside.split(':').next()?.trim();
-                level.extend_operand(milliseconds(range)?);
+                level.extend_operand(parse_promql(range)?);
                 rest = after;
             }
             "{" => {
-                level.set_operand(0);
+                level.set_operand(SignedDuration::ZERO);
                 rest = skip_past(rest, '}');
             }
             // These may stand between an operand and its range.
@@ -66,19 +57,20 @@ pub(super) fn of_code(code: &str) -> Option<SignedDuration> {
             "@" => rest = next_token(rest).1,
             "offset" if level.operand.is_some() && rest.starts_with(begins_offset) => {
                 let (length, after) = next_token(rest.trim_start_matches(['+', '-', ' ']));
-                let length = milliseconds(length)?;
-                level.extend_operand(if rest.starts_with('-') { 0 } else { length });
+                let length = parse_promql(length)?;
+                if !rest.starts_with('-') {
+                    level.extend_operand(length);
+                }
                 rest = after;
             }
-            _ if token.starts_with(is_in_word) => level.set_operand(0),
+            _ if token.starts_with(is_in_word) => level.set_operand(SignedDuration::ZERO),
             _ => level.operand = None,
         }
         rest = rest.trim_start();
     }
     let longest = outer.iter().fold(level.longest, |a, b| a.max(b.longest));
-    Some(SignedDuration::from_secs(
-        longest.saturating_add(999) / 1000,
-    ))
+    let rest = i64::from(longest.subsec_nanos() > 0);
+    (longest <= LONGEST).then(|| SignedDuration::from_secs(longest.as_secs() + rest))
 }
 
 const fn is_in_word(letter: char) -> bool {
@@ -102,22 +94,4 @@ fn next_token(text: &str) -> (&str, &str) {
 
 fn skip_past(text: &str, end: char) -> &str {
     text.split_once(end).map_or("", |(_, rest)| rest)
-}
-
-/// Reads a duration such as `1h30m`, `1.5d`, or `300` for seconds.
-fn milliseconds(text: &str) -> Option<i64> {
-    let is_in_number = |it: char| it.is_ascii_digit() || it == '.';
-    let (mut total, mut rest) = (None, text);
-    while !rest.is_empty() {
-        let (number, after) =
-            rest.split_at(rest.find(|it| !is_in_number(it)).unwrap_or(rest.len()));
-        let (unit, after) = after.split_at(after.find(is_in_number).unwrap_or(after.len()));
-        let (_, factor) = UNITS.iter().find(|(name, _)| *name == unit)?;
-        let as_seconds = SignedDuration::try_from_secs_f64(number.parse().ok()?).ok()?;
-        let thousandths = i64::try_from(as_seconds.as_millis()).ok()?;
-        let part = thousandths.checked_mul(*factor)? / 1000;
-        total = Some(part.checked_add(total.unwrap_or(0))?);
-        rest = after;
-    }
-    total
 }

@@ -74,7 +74,7 @@ pub(super) fn removing_auto_run_releases_no_version(fleet: &Fleet) {
     type Removal = fn(App<'_>);
     let removals: [(&str, Removal); 3] = [
         ("reference", |app| app.drop_class()),
-        ("field", |app| class(app.fleet, app.name, "")),
+        ("field", |app| class(app.fleet, app.name, "windows: []")),
         ("object", |app| {
             let command = format!("delete pclass {}", app.name);
             app.fleet.kubectl("hub", &command);
