@@ -28,6 +28,8 @@ pub(crate) struct RollingUpdateBudget<'a> {
     max_unavailable: usize,
     /// How many more bindings may be updating (not ready) at the same time.
     slots: usize,
+    /// How many bindings had the desired content before this plan, and are not ready with it.
+    moving: usize,
     /// Number of clusters that may newly get the resources.
     additions: usize,
     now: Timestamp,
@@ -77,6 +79,7 @@ impl<'a> RollingUpdateBudget<'a> {
             // At least one: otherwise, with maxUnavailable 0, a
             // version that never becomes ready could never be replaced.
             slots: max_unavailable.max(1).saturating_sub(moving),
+            moving,
             additions: view.target.saturating_add(max_surge).saturating_sub(loads),
             available,
             withheld,
@@ -92,6 +95,11 @@ impl<'a> RollingUpdateBudget<'a> {
         self.target
             .saturating_sub(self.refused)
             .saturating_sub(self.max_unavailable)
+    }
+
+    /// Whether a cluster has the desired content, and has yet to show that it works.
+    pub(crate) const fn is_version_on_trial(&self) -> bool {
+        self.moving > 0
     }
 
     /// The binding's readiness at this moment.

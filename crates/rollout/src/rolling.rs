@@ -34,7 +34,7 @@ pub struct RollingPlan {
 /// | step | bindings | limit |
 /// |---|---|---|
 /// | 1 | Bound, off target only by settings that affect no object | none |
-/// | 2 | Bound, off target, down, or refused with nothing that serves | none; uses a slot |
+/// | 2 | Bound, off target: refused with nothing that serves, or down while no binding uses a slot | none; uses a slot |
 /// | 3 | Unscheduled, never bound, or failed, drifted or in progress | none: no availability is lost |
 /// | 4 | Unscheduled, unreachable or in its waiting period | spare is not negative |
 /// | 5 | Unscheduled, ready | spare |
@@ -128,7 +128,7 @@ fn update_budget_exempt<'a, 'b>(
 ) -> Vec<&'b RolloutBinding<'a>> {
     let (exempt, others): (Vec<_>, Vec<_>) = candidates
         .into_iter()
-        .partition(|it| it.settings_only || has_nothing_to_lose(it));
+        .partition(|it| it.settings_only || has_nothing_to_lose(it, ledger));
     for binding in exempt {
         if !binding.settings_only {
             ledger.count_retried_binding(binding.readiness);
@@ -138,10 +138,16 @@ fn update_budget_exempt<'a, 'b>(
     others
 }
 
-const fn has_nothing_to_lose(binding: &RolloutBinding<'_>) -> bool {
+/// An app with one Pod is down whenever that moves. It must not be given a version that is failing elsewhere.
+const fn has_nothing_to_lose(
+    binding: &RolloutBinding<'_>,
+    ledger: &RollingUpdateBudget<'_>,
+) -> bool {
     match binding.readiness {
         Readiness::Refused => true,
-        Readiness::Failed | Readiness::InProgress | Readiness::Drifted => binding.is_down,
+        Readiness::Failed | Readiness::InProgress | Readiness::Drifted => {
+            binding.is_down && !ledger.is_version_on_trial()
+        }
         _ => false,
     }
 }

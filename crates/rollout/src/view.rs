@@ -71,8 +71,7 @@ pub enum Readiness {
     Withheld,
     /// The member does not report.
     Unreachable,
-    /// Some objects have drifted or had failed before this content, and the rest are available. The binding is
-    /// unavailable, but uses no update slot.
+    /// The binding is unavailable for a cause other than the rollout, such as drift. It uses no update slot.
     Drifted,
 }
 

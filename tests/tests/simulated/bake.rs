@@ -12,6 +12,10 @@ const MEMBERS: [&str; 4] = ["member-1", "member-2", "member-3", "member-4"];
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const IMAGE: &str = "/spec/template/spec/containers/0/image";
 const CRASHING: &str = "crash-after-25:2";
+/// No cluster has this kind.
+const MONITOR: &str =
+    "{apiVersion: monitoring.example.com/v1, kind: Monitor, metadata: {name: web, namespace: $NS},
+    spec: {port: 8080}}";
 /// The seconds that a whole rollout takes.
 const NO_WAIT: Range<u64> = 0..30;
 const ONE_WAIT: Range<u64> = 60..90;
@@ -25,6 +29,7 @@ pub(crate) fn tests() -> Vec<Group> {
         app_without_pods_does_not_wait,
         clusters_that_serve_beside_a_refused_object_take_their_turns,
         clusters_that_serve_beside_an_unready_object_take_their_turns,
+        rollback_passes_clusters_that_have_always_failed,
         clusters_that_are_down_get_the_fix_at_once,
         app_that_takes_over_goes_in_batches,
         override_that_replaces_pods_waits,
@@ -250,15 +255,13 @@ fn goes_in_batches_beside(app: App<'_>, side_object: &str) {
 
 fn clusters_that_serve_beside_a_refused_object_take_their_turns(fleet: &Fleet) {
     let app = App::new(fleet, "refused");
-    let monitor = "{apiVersion: monitoring.example.com/v1, kind: Monitor, metadata: {name: web, namespace: $NS},
-        spec: {port: 8080}}";
-    place(app, "$NS", &[&web("app:1"), monitor]);
+    place(app, "$NS", &[&web("app:1"), MONITOR]);
     stays(app, "1111", 20);
-    goes_in_batches_beside(app, monitor);
+    goes_in_batches_beside(app, MONITOR);
     place(
         app,
         "$NS",
-        &[&web("app:5"), &monitor.replace("8080", "9090")],
+        &[&web("app:5"), &MONITOR.replace("8080", "9090")],
     );
     stays(app, "5444", 100);
 }
@@ -269,6 +272,16 @@ fn clusters_that_serve_beside_an_unready_object_take_their_turns(fleet: &Fleet) 
     place(app, "$NS", &[&web("app:1"), &worker]);
     stays(app, "1111", 620);
     goes_in_batches_beside(app, &worker);
+}
+
+fn rollback_passes_clusters_that_have_always_failed(fleet: &Fleet) {
+    let app = App::new(fleet, "undone");
+    place(app, "$NS", &[&web("app:1"), MONITOR]);
+    stays(app, "1111", 20);
+    place(app, "$NS", &[&unschedulable("app:2"), MONITOR]);
+    stays(app, "2111", 20);
+    app.run("windlass rollback undone --to 0").unwrap();
+    reaches(app, "1111", NO_WAIT);
 }
 
 fn clusters_that_are_down_get_the_fix_at_once(fleet: &Fleet) {

@@ -37,6 +37,7 @@ metadata: {name: web}
 spec:
   resourceSelectors: [{group: '', version: v1, kind: Namespace, name: web}]
 ";
+const NO_BAKE_TIME: &str = "  strategy: {rollingUpdate: {unavailablePeriodSeconds: 0}}\n";
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -87,7 +88,7 @@ pub(crate) fn tests() -> Vec<Group> {
 fn set_up() -> Fleet {
     let fleet = fleets::joined("fleet", &MEMBERS);
     fleet.apply("hub", APP);
-    fleet.apply("hub", PLACEMENT);
+    fleet.apply("hub", &[PLACEMENT, NO_BAKE_TIME].concat());
     fleet
 }
 
@@ -421,7 +422,7 @@ fn deleting_the_placement_removes_what_it_placed(fleet: &Fleet) {
 }
 
 fn a_cluster_leaves_with_its_workloads_in_place(fleet: &Fleet) {
-    fleet.apply("hub", PLACEMENT);
+    fleet.apply("hub", &[PLACEMENT, NO_BAKE_TIME].concat());
     eventually("it is placed again", || {
         condition(fleet, "web", "Available", "status") == "True"
     });

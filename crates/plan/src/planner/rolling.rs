@@ -237,8 +237,22 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
                     VersionDifference::None | VersionDifference::Settings => Readiness::Ready,
                 }
             }
+            // What the rollback has left alone must not take the slots of the clusters that go back.
+            Readiness::Failed | Readiness::InProgress | Readiness::Unreachable
+                if self.is_left_by_rollback() =>
+            {
+                Readiness::Drifted
+            }
             readiness => readiness,
         }
+    }
+
+    fn is_left_by_rollback(&self) -> bool {
+        let is_paused = self.cluster.holds.contains(&RolloutHold::Paused);
+        is_paused
+            && self.gap == VersionDifference::None
+            && self.cluster.state() == BindingState::Bound
+            && self.cluster.record.rolled_back.is_none()
     }
 
     fn to_bake_candidate(&self) -> BakeCandidate<'_> {

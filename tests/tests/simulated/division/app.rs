@@ -54,6 +54,11 @@ impl<'a> App<'a> {
     }
 
     pub(super) fn place_by(&self, policy: &Value, strategy: &Value) {
+        let without_bake_time = json!({"rollingUpdate": {"unavailablePeriodSeconds": 0}});
+        let strategy = match *strategy == json!({}) {
+            true => &without_bake_time,
+            false => strategy,
+        };
         self.apply(&json!({"apiVersion": API, "kind": "ClusterResourcePlacement",
             "metadata": {"name": self.1, "annotations": {"windlass.dev/class": self.1}},
             "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],

@@ -283,6 +283,7 @@ fn cluster_that_is_down_is_updated_at_once_unless_unreachable() {
     assert_eq!(moved(&fleet.carry_out()), ["b"]);
     // Cluster c is reachable again. It had timed out before it became unreachable.
     fleet.unreachable.clear();
+    fleet.report(&["b"]);
     assert_eq!(moved(&fleet.carry_out()), ["c"]);
 }
 

@@ -126,6 +126,16 @@ fn only_clusters_that_are_down_skip_their_turn() {
         [&[], &[], &[], &["b", "c"]],
     );
     row(
+        "one goes down while the version hangs on another",
+        limits(3, number(1), number(1)),
+        &[
+            current("a", InProgress),
+            down(old("b", InProgress)),
+            old("c", Ready),
+        ],
+        [&[], &[], &[], &["b", "c"]],
+    );
+    row(
         "a report from before a silence doesn't count",
         limits(3, number(1), number(1)),
         &all.map(|n| down(old(n, Unreachable)))[..3],
