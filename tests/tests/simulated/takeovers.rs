@@ -87,9 +87,7 @@ fn each_cluster_keeps_its_password_until_the_takeover_is_allowed(fleet: &Fleet) 
     let refusal = "Secret shop/db already exists, and a takeover would overwrite /data/password";
     let mut shown = Vec::new();
     for format in ["", "-o wide", "-o markdown"] {
-        let preview = app
-            .try_place(&files, &format!("--dry-run {format}"))
-            .unwrap();
+        let preview = preview_of_refusal(app, &files, format);
         match is_pull() {
             true => has_all(&preview, &["add or take over 4 objects"]),
             false => has_all(
@@ -312,13 +310,25 @@ fn dropping_the_setting_rolls_nothing_out_and_protects_later_objects(fleet: &Fle
 
     exists_on(app, FIRST, &[&secret("db", "own")]);
     let files = [NAMESPACE, &config_map("a", "1"), &secret("db", "new")];
-    let preview = app.try_place(&files, "--dry-run").unwrap();
+    let preview = preview_of_refusal(app, &files, "");
     assert!(
         is_pull() || preview.contains("on member-1:\n  take over Secret dropped/db"),
         "{preview}"
     );
     place_in_vain(app, &files, "");
     assert_eq!(app.on(FIRST, "secret db", "{.data.password}"), "b3du");
+}
+
+fn preview_of_refusal(app: App<'_>, files: &[&str], format: &str) -> String {
+    failed_unless_pulled(app.try_place(files, &format!("--dry-run {format}")))
+}
+
+/// A preview can't read the objects of a cluster in pull mode, so it knows of no refusal there.
+fn failed_unless_pulled(preview: Result<String, String>) -> String {
+    match is_pull() {
+        true => preview.unwrap(),
+        false => preview.unwrap_err(),
+    }
 }
 
 fn preview_names_the_app_that_has_the_objects(fleet: &Fleet) {
@@ -329,7 +339,7 @@ fn preview_names_the_app_that_has_the_objects(fleet: &Fleet) {
             "windlass place second -f $NS.yaml --dry-run {format}"
         ));
         has_all(
-            &preview.unwrap(),
+            &failed_unless_pulled(preview),
             &["the app kiosk already places ConfigMap kiosk/settings on member-1"],
         );
     }

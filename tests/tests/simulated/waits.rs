@@ -84,11 +84,12 @@ fn in_parallel(command: &str, words: &str, step: &str) -> String {
 
 fn what_needs_a_change_ends_the_wait(fleet: &Fleet) {
     let patch = format!(
-        "{{{API}, kind: ResourceOverride, metadata: {{name: patch, namespace: $NS}}, spec: {{
-          resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: settings}}],
+        "{{{API}, kind: ClusterResourceOverride, metadata: {{name: patch}}, spec: {{placement: {{name: patched}},
+          clusterResourceSelectors: [{{group: '', version: v1, kind: Namespace, name: patched}}],
           policy: {{overrideRules: [{{clusterSelector: {{clusterSelectorTerms: []}},
           jsonPatchOverrides: [{{op: remove, path: /data/absent}}]}}]}}}}}}"
     );
+    fleet.apply("hub", &patch);
     let frozen = App::new(fleet, "frozen");
     expect(frozen, place(frozen, "0", &[]), 0, &["is ready"]);
     let typo = "none matches env=stagin. The clusters have env: prod, staging. For each cluster's reason: windlass plan typo";
@@ -113,7 +114,7 @@ fn what_needs_a_change_ends_the_wait(fleet: &Fleet) {
             "PlacementClass typo does not exist",
         ),
         ("lost", &[], "--class gone", "Strategy gone does not exist"),
-        ("patched", &[&patch], "", "/data/absent"),
+        ("patched", &[], "", "/data/absent"),
         ("invalid", &[INVALID], "", "is invalid"),
         ("frozen", &[], "--max-unavailable 0", "maxUnavailable is 0"),
     ];
@@ -169,9 +170,9 @@ fn tenant_learns_that_no_cluster_matches(fleet: &Fleet) {
 
 fn selector_without_clusters_is_named_without_a_wait(fleet: &Fleet) {
     let app = App::new(fleet, "hasty");
-    for flag in ["--dry-run", "--no-wait"] {
+    for (flag, code) in [("--dry-run", 4), ("--no-wait", 0)] {
         let command = format!("{} --clusters env=prd {flag}", place(app, "1", &[]));
-        expect(app, &command, 0, &["none matches env=prd"]);
+        expect(app, &command, code, &["none matches env=prd"]);
     }
 }
 

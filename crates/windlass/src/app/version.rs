@@ -33,6 +33,7 @@ pub(crate) struct AppVersion {
     /// The objects that create the selected Secrets on the hub.
     pub secret_sources: Vec<Value>,
     pub name: NameSources,
+    pub has_overrides: bool,
     pub missing_namespaces: BTreeSet<String>,
     kept_flags: KeptFlags,
     list: AppEnvelopeList,
@@ -63,6 +64,7 @@ impl AppVersion {
             envelopes: Vec::new(),
             secret_sources: app.secret_sources,
             name: NameSources::default(),
+            has_overrides: !app.overrides.is_empty(),
             missing_namespaces: app.missing_namespaces,
             kept_flags: app.kept_flags,
             list: AppEnvelopeList {

@@ -27,7 +27,6 @@ use windlass_client::plan::review::{ProposedApplyOptions, ProposedFiles};
 use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::Writer;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::app_overrides::is_override;
 use windlass_views::naming::placement_text;
 use windlass_views::placement::mismatch;
 use windlass_views::table::line;
@@ -248,7 +247,7 @@ async fn check_overrides(
     draft: &PlacementDraft<'_>,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
-    if !draft.version.objects().any(is_override) {
+    if !draft.version.has_overrides {
         return Ok(());
     }
     let planned = plan(

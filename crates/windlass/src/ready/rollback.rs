@@ -225,9 +225,12 @@ pub(super) async fn undone_index(
     placement: &Placement,
     filter: Option<&ApiFilter>,
 ) -> Result<Option<u64>, Failure> {
-    // After these, the clusters may have the version on the hub, and the condition Ready decides.
-    let over = [reasons::ROLLBACK_FAILED, reasons::ON_LATEST_VERSION];
-    let is_in_force = rollback_condition(placement).is_some_and(|it| !over.contains(&&*it.reason));
+    let is_in_force = rollback_condition(placement).is_some_and(|it| match &*it.reason {
+        reasons::ON_LATEST_VERSION => false,
+        // After an abort, the clusters may have the version on the hub again.
+        reasons::ROLLBACK_FAILED => decisions::is_paused(placement),
+        _ => true,
+    });
     let requested = placement
         .rollback()
         .filter(|it| is_in_force && it.index.is_some());

@@ -272,7 +272,12 @@ pub(super) fn rollback_that_fails_or_is_slow_fails_its_wait(fleet: &Fleet) {
         "the rollback has timed out",
         || fleet.condition("crp failing", "RollbackComplete", "reason") == "RollbackFailed",
     );
-    expect(app, "windlass wait $NS", 4, "is stalled");
+    expect(
+        app,
+        "windlass wait $NS --timeout 30s",
+        4,
+        "The rollback has timed out",
+    );
     expect(app, "windlass status $NS", 0, "Rollback failed");
 }
 

@@ -128,7 +128,12 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
     assert_eq!(overridden(), "NoOverrideSpecified");
 
     let wrong = override_of_web("", &add("/spec/none/deeper", "1"));
-    place(app, &[&object, &own, &wrong], "--no-wait").unwrap();
+    let refused = place(app, &[&object, &own, &wrong], "--no-wait");
+    has_all(&refused.unwrap_err(), &["has no /spec/none"]);
+    // Without the clusters, nobody can tell that they lack a label.
+    let variable = add("/spec/replicas", "'${MEMBER-CLUSTER-LABEL-KEY-absent}'");
+    let printed = print(app, &[&object, &own, &override_of_web("", &variable)]);
+    fleet.apply("hub", &printed);
     app.says("ResourceOverride tuned/web of the app's files, cluster member-");
 }
 

@@ -94,16 +94,17 @@ pub(super) fn new_app_with_the_workload_of_another_must_name_its_clusters(fleet:
         has_all(&refused.unwrap_err(), &[&cause, "--clusters"]);
     }
     assert!(!exists(fleet, "hub", "crp shopp"));
-    for flags in [
-        "--cluster-names member-2",
-        "--set spec.policy.placementType=PickAll",
-    ] {
-        packed
-            .run(&format!(
-                "windlass place shopp -f $NS.yaml --dry-run {flags}"
-            ))
-            .unwrap();
-    }
+    let preview = |flags| {
+        packed.run(&format!(
+            "windlass place shopp -f $NS.yaml --dry-run {flags}"
+        ))
+    };
+    preview("--cluster-names member-2").unwrap();
+    let everywhere = preview("--set spec.policy.placementType=PickAll");
+    has_all(
+        &everywhere.unwrap_err(),
+        &["would be new", "the rollout would fail"],
+    );
 
     let api = deployment("api", "", "").replace(", namespace: $NS", "");
     let tenant = App::new(fleet, "api");

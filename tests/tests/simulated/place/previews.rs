@@ -92,19 +92,19 @@ pub(super) fn objects_and_overrides_are_previewed_without_a_placement_in_the_fil
 
 pub(super) fn new_clusters_are_grouped_by_their_overrides(fleet: &Fleet) {
     let app = App::new(fleet, "grouped");
-    let preview = |path: &str| {
+    let preview = |path: &str, value: &str| {
         let scaled = format!(
             "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
               metadata: {{name: scaled, namespace: $NS}},
               spec: {{resourceSelectors: [{{group: apps, version: v1, kind: Deployment, name: web}}],
-              policy: {{overrideRules: [{{jsonPatchOverrides: [{{op: replace, path: {path}, value: 3}}],
+              policy: {{overrideRules: [{{jsonPatchOverrides: [{{op: replace, path: {path}, value: {value}}}],
                 clusterSelector: {{clusterSelectorTerms: [{{labelSelector: {{matchLabels: {{env: prod}}}}}}]}}}}]}}}}}}"
         );
         let objects = [NAMESPACE, &deployment("web", "replicas: 1,", ""), &scaled];
-        app.try_place(&objects, "--dry-run").unwrap()
+        app.try_place(&objects, "--dry-run")
     };
     has_all(
-        &preview("/spec/replicas"),
+        &preview("/spec/replicas", "3").unwrap(),
         &[
             &format!(
                 "on member-1:\n  {}, with override grouped/scaled\n",
@@ -114,15 +114,15 @@ pub(super) fn new_clusters_are_grouped_by_their_overrides(fleet: &Fleet) {
         ],
     );
     has_all(
-        &preview("/spec/replica"),
-        &[
-            "of the app's files, Deployment grouped/web, overrideRules[0]",
-            "did you mean /spec/replicas?",
-        ],
+        &preview("/spec/replica", "3").unwrap_err(),
+        &["did you mean /spec/replicas?"],
     );
-    // The exit code is 0, so a pipeline finds the failure here.
+    has_all(
+        &preview("/spec/replicas", "'${MEMBER-CLUSTER-LABEL-KEY-absent}'").unwrap_err(),
+        &["of the app's files, Deployment grouped/web, overrideRules[0]"],
+    );
     let json = app.run("windlass place $NS -f $NS.yaml --dry-run -o json 2>/dev/null");
-    let plan: Value = serde_json::from_str(&json.unwrap()).unwrap();
+    let plan: Value = serde_json::from_str(&json.unwrap_err()).unwrap();
     let variants = plan["decided"]["variants"].as_array().unwrap();
     assert!(variants.iter().any(|it| it["error"].is_string()), "{plan}");
 }
