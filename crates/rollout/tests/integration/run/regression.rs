@@ -1,8 +1,10 @@
 //! Clusters that become unavailable after the run has finished them.
 
+use jiff::SignedDuration;
 use serde_json::{Value, json};
 use windlass_api::conditions::RunCondition::{Progressing, RolledBack, Succeeded};
-use windlass_rollout::run::{ClusterUnavailability, Stability, is_over};
+use windlass_api::run::OnExceeded;
+use windlass_rollout::run::{ClusterUnavailability, ReportedFailure, Stability, is_over};
 
 use super::fleet::{Fleet, NEW};
 
@@ -122,4 +124,40 @@ fn waiting_time_ends_a_minute_after_the_canary_has_recovered() {
     assert!(fleet.pass().is_empty());
     fleet.later(1);
     assert_eq!(fleet.pass(), ["b-b1"]);
+}
+
+#[test]
+fn reported_failure_counts_by_default_if_it_began_with_the_update_and_lasts() {
+    let stops = json!({"maxFailures": 0, "count": ["ApplyFailed"]});
+    // Columns: the run's threshold, whether the canary had finished, when its failure began, and the result.
+    for (threshold, has_finished, began, goes_back) in [
+        (Value::Null, false, 0, true),
+        (Value::Null, true, 0, true),
+        (Value::Null, false, -60, false),
+        (stops.clone(), false, 0, false),
+        (stops, true, 0, false),
+    ] {
+        let row = format!("{threshold} {has_finished} {began}");
+        let mut fleet = soaking(&threshold);
+        fleet.input.on_failure = OnExceeded::Rollback;
+        let cluster = if has_finished { "a1" } else { "b1" };
+        if has_finished {
+            fleet.relapses(cluster);
+        } else {
+            fleet.later(60);
+            assert_eq!(fleet.pass(), ["b-b1"], "{row}");
+            fleet.hangs(cluster, "0 of 2");
+        }
+        fleet.input.cluster_mut(cluster).failure = Some(ReportedFailure {
+            since: fleet.now + SignedDuration::from_secs(began),
+            counts_after: SignedDuration::from_secs(15),
+            message: "keeps crashing".to_owned(),
+        });
+        fleet.later(14);
+        assert!(fleet.pass().is_empty(), "{row}");
+        fleet.later(1);
+        fleet.pass();
+        let has_version = fleet.asking(NEW).contains(&cluster);
+        assert_eq!(has_version, !goes_back, "{row}");
+    }
 }
