@@ -133,7 +133,8 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
     // Without the clusters, nobody can tell that they lack a label.
     let variable = add("/spec/replicas", "'${MEMBER-CLUSTER-LABEL-KEY-absent}'");
     let printed = print(app, &[&object, &own, &override_of_web("", &variable)]);
-    fleet.apply("hub", &printed);
+    let apply = "apply --server-side --force-conflicts -f -";
+    fleet.try_kubectl("hub", apply, Some(&printed)).unwrap();
     app.says("ResourceOverride tuned/web of the app's files, cluster member-");
 }
 
