@@ -155,6 +155,15 @@ fn class_gates_an_addon_from_its_creation_and_with_each_change(bed: &Bed) {
     bed.apply("web", "windlass.dev/class: typo", "one", INLINE);
     bed.says("web", "ClassNotFound", "PlacementClass typo does not exist");
     bed.apply("web", "", "one", INLINE);
+    bed.says(
+        "web",
+        "ClassRemoved",
+        "windlass run skip addon-web --windows",
+    );
+    assert_eq!(bed.value("web"), "");
+    bed.apply("web", "", "zero", INLINE);
+    bed.runs("web", "zero");
+    bed.apply("web", "", "one", INLINE);
     bed.runs("web", "one");
 
     // The class and the new values come with one change.
@@ -189,8 +198,12 @@ fn each_render_gets_exactly_one_automatic_run(bed: &mut Bed) {
     };
     bed.apply("staged", "", "zero", INLINE);
     bed.runs("staged", "zero");
-    for (count, value) in [(1, "one"), (2, "wide"), (3, "three")] {
-        bed.apply("staged", class, value, external);
+    for (count, value, placement) in [
+        (1, "one", INLINE),
+        (2, "wide", INLINE),
+        (3, "three", external),
+    ] {
+        bed.apply("staged", class, value, placement);
         bed.runs("staged", value);
         assert_eq!(runs(bed), count, "{value}");
     }

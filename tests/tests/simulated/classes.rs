@@ -93,6 +93,7 @@ pub(crate) fn tests() -> Vec<Group> {
         closed::removing_a_freeze_with_its_class_releases_no_version,
         closed::run_waits_for_the_windows_of_a_removed_class,
         closed::automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_stop,
+        closed::automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster,
     };
     // A hub process can crash at a write, and has threads for several runs at once.
     let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));

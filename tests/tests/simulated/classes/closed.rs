@@ -1,8 +1,10 @@
 //! A gate is closed unless somebody opens it.
 
-use windlass_tests::{Fleet, eventually};
+use std::time::Duration;
 
-use super::{App, BAD, EXTERNAL, ROLLING, class};
+use windlass_tests::{Fleet, eventually, within};
+
+use super::{App, BAD, EXTERNAL, MEMBERS, ROLLING, class};
 
 const APPROVED: &str = "autoRun: {strategyName: approved}";
 const FREEZE: &str = "windows: [{kind: Deny, start: '2000-01-01', end: '2999-01-01'}]";
@@ -151,5 +153,40 @@ pub(super) fn automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_st
         assert_eq!(rolled_back == "True", has_gone_back, "{name}");
         app.wait_for("Stalled", "VersionNotRolledOut");
         assert_eq!(app.versions(), "1 1 1", "{name}");
+    }
+}
+
+pub(super) fn automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster(fleet: &Fleet) {
+    let no_room = "image: 'web:2', resources: {requests: {cpu: '9999'}}";
+    for (name, container, result) in [
+        ("crashing", "image: 'crash-after-3:2'", "1/False"),
+        ("slow", no_room, "1/Open"),
+    ] {
+        let deploy = |container: &str| {
+            let labels = "{app: web}";
+            let manifest = format!(
+                "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: {name}}},
+                  spec: {{selector: {{matchLabels: {labels}}}, template: {{metadata: {{labels: {labels}}},
+                    spec: {{containers: [{{name: web, {container}}}]}}}}}}}}"
+            );
+            fleet.apply("hub", &manifest);
+        };
+        let app = App::new(fleet, name);
+        deploy("image: 'web:1'");
+        app.place("windlass.dev/class: approved", "strategy: {}");
+        app.approve("0");
+        app.wait_until_ready("1 1 1");
+        deploy(container);
+        let run = format!("csur {}", app.run("1/Open"));
+        within(Duration::from_mins(6), "the run ends or is stuck", || {
+            let reason = fleet.condition(&run, "Progressing", "reason");
+            ["UpdateRunFailed", "UpdateRunStuck"].contains(&&*reason)
+        });
+        assert_eq!(app.results(), format!("0/True {result}"));
+        let object = format!("-n {name} deployment web");
+        let image =
+            |member| fleet.get(member, &object, "{.spec.template.spec.containers[0].image}");
+        let canary = if name == "slow" { "web:2" } else { "web:1" };
+        assert_eq!(MEMBERS.map(image), [canary, "web:1", "web:1"]);
     }
 }
