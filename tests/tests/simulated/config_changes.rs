@@ -259,7 +259,7 @@ fn a_takeover_restarts_a_workload_once_and_is_not_refused_for_that(fleet: &Fleet
         let first = templates(app, "deploy");
         has_all(
             &place(app, "one", &format!("{flags} --dry-run")),
-            &["/spec/template/metadata/annotations; restarts Pods"],
+            &[&format!("Deployment {name}/web"), "restarts Pods"],
         );
         place(app, "one", flags);
         assert_eq!(changed(app, "deploy", &first), [true, true]);

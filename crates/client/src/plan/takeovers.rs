@@ -12,6 +12,7 @@ use windlass_hub::preview::{self, Decided, Fate, HubState, Proposal, Target};
 use windlass_member::preview::{Question, Takeover};
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::bindings::apply_strategy;
+use windlass_render::config::checksum_in;
 use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
@@ -119,6 +120,7 @@ impl Additions {
         if self.targets.is_empty() {
             return Ok(Takeovers::default());
         }
+        let mut unanswered = self.workloads_with_checksums();
         let members = Members::new(hub, state.picture.clusters.clone())?;
         let members = members.with(own).await?;
         self.targets
@@ -135,6 +137,7 @@ impl Additions {
         answers.retain(|it| it.error.is_none() && !it.objects.is_empty());
         let (mut effects, mut refusing) = (Vec::new(), Vec::new());
         for mut answer in answers {
+            unanswered.remove(&answer.cluster);
             let has = |what| answer.objects.iter().any(|it| it.takeover == Some(what));
             // Reading all other apps is expensive, and this cluster has shown that none has the objects.
             if !has(Takeover::Contested) {
@@ -156,8 +159,38 @@ impl Additions {
                 some_of(&refusing, 3)
             )
         }));
+        warnings.extend(possible_restarts_warning(&unanswered));
         Ok(Takeovers { effects, warnings })
     }
+
+    /// The workloads that a takeover would restart for their first checksum.
+    fn workloads_with_checksums(&self) -> ObjectsByCluster {
+        let mut all = ObjectsByCluster::new();
+        for (cluster, target) in &self.targets {
+            let manifests = target.manifests.as_deref().unwrap_or_default();
+            for workload in manifests
+                .iter()
+                .filter(|it| checksum_in(&it.object).is_some())
+            {
+                let ids = all.entry(cluster.clone()).or_default();
+                ids.insert(workload.id.any_version());
+            }
+        }
+        all
+    }
+}
+
+/// Only a cluster knows whether it runs a workload already.
+fn possible_restarts_warning(workloads: &ObjectsByCluster) -> Option<String> {
+    let ids = BTreeSet::from_iter(workloads.values().flatten());
+    (!ids.is_empty()).then(|| {
+        format!(
+            "can't see whether {} already runs on {}; a takeover restarts Pods once, because their template gets a \
+             checksum of the ConfigMaps and Secrets that they use",
+            some_of(ids, 3),
+            some_of(workloads.keys(), 3)
+        )
+    })
 }
 
 /// The objects that a cluster has not taken over because of their values.
