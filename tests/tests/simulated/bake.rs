@@ -27,11 +27,6 @@ pub(crate) fn tests() -> Vec<Group> {
         new_pods_wait_once_for_at_most_a_minute_and_going_back_does_not,
         every_change_waits_except_scaling,
         app_without_pods_does_not_wait,
-        clusters_that_serve_beside_a_refused_object_take_their_turns,
-        clusters_that_serve_beside_an_unready_object_take_their_turns,
-        rollback_passes_clusters_that_have_always_failed,
-        clusters_that_are_down_get_the_fix_at_once,
-        app_that_takes_over_goes_in_batches,
         override_that_replaces_pods_waits,
         clusters_that_do_not_run_the_new_pods_prove_nothing,
         cluster_without_a_share_of_the_replicas_proves_nothing,
@@ -49,7 +44,15 @@ pub(crate) fn tests() -> Vec<Group> {
         restart_repeats_the_wait_only_with_an_agent_and_a_lost_first_batch_never,
         status_in_kubefleets_form_names_the_wait,
     };
-    vec![list.build()]
+    // The hub's token lasts for an hour of virtual time, so these need their own fleet.
+    let turns = scenarios! { || fleets::in_virtual_time::joined("turns", &MEMBERS);
+        clusters_that_serve_beside_a_refused_object_take_their_turns,
+        clusters_that_serve_beside_an_unready_object_take_their_turns,
+        rollback_passes_clusters_that_have_always_failed,
+        clusters_that_are_down_get_the_fix_at_once,
+        app_that_takes_over_goes_in_batches,
+    };
+    vec![list.build(), turns.build()]
 }
 
 fn web(image: &str) -> String {
@@ -238,9 +241,9 @@ fn unschedulable(image: &str) -> String {
 }
 
 /// A broken version stays on the first cluster. Its fix bakes there, and then reaches all.
-fn goes_in_batches_beside(app: App<'_>, side_object: &str) {
+fn goes_in_batches_beside(app: App<'_>, side_object: &str, seconds: u64) {
     place(app, "$NS", &[&unschedulable("app:2"), side_object]);
-    stays(app, "2111", 700);
+    stays(app, "2111", seconds);
     place(
         app,
         "$NS",
@@ -257,7 +260,8 @@ fn clusters_that_serve_beside_a_refused_object_take_their_turns(fleet: &Fleet) {
     let app = App::new(fleet, "refused");
     place(app, "$NS", &[&web("app:1"), MONITOR]);
     stays(app, "1111", 20);
-    goes_in_batches_beside(app, MONITOR);
+    // The timeout passes meanwhile.
+    goes_in_batches_beside(app, MONITOR, 700);
     place(
         app,
         "$NS",
@@ -271,7 +275,7 @@ fn clusters_that_serve_beside_an_unready_object_take_their_turns(fleet: &Fleet) 
     let worker = deployment("worker", "", "nodeSelector: {disk: none},");
     place(app, "$NS", &[&web("app:1"), &worker]);
     stays(app, "1111", 620);
-    goes_in_batches_beside(app, &worker);
+    goes_in_batches_beside(app, &worker, 100);
 }
 
 fn rollback_passes_clusters_that_have_always_failed(fleet: &Fleet) {
