@@ -201,7 +201,11 @@ fn only_a_tenants_override_is_confined(fleet: &Fleet) {
     };
     of_tenant(&override_of_web("", &add("/spec/replicas", "2")), "").unwrap();
     assert_eq!(app.on(MEMBERS[1], "deploy own", REPLICAS), "2");
-    of_tenant(&host, "--no-wait").unwrap();
+    has_all(&of_tenant(&host, "").unwrap_err(), &["hostNetwork"]);
+    // The hub doesn't rely on the command.
+    let printed = of_tenant(&host, "--print 2>/dev/null").unwrap();
+    let apply = "apply --server-side --force-conflicts -f -";
+    fleet.try_kubectl("hub", apply, Some(&printed)).unwrap();
     eventually("the hub refuses", || {
         app.on("hub", "rp team", "{.status}")
             .contains("hostNetwork")
