@@ -50,13 +50,12 @@ pub(super) fn hub_loses_power(push: &App, agent: &App) -> Played {
 pub(super) fn link_is_cut_in_an_update(app: &App) -> Played {
     let ([_, cut], fleet) = (app.mode.clusters(), &app.bed.fleet);
     app.during("a cut link in an update", PlannedWork, || {
-        // Without the wait, the version is due on the second cluster while its link is cut.
-        let at_once = "--set spec.strategy.rollingUpdate.unavailablePeriodSeconds=0";
+        app.place(Good(3), "")?;
+        app.until_one_answers(Good(3))?;
+        // The bake time of 60 s ends while the link is cut, so the version is then due on the second cluster.
+        app.unattended_for(45)?;
         fleet.set_link(cut, Link::Isolated);
-        let played = app
-            .place(Good(3), at_once)
-            .and_then(|()| app.until_one_answers(Good(3)))
-            .and_then(|()| app.unattended_for(25));
+        let played = app.unattended_for(35);
         fleet.set_link(cut, Link::Connected);
         played?;
         app.until_ready(Good(3))
