@@ -50,8 +50,7 @@ fn version_for_runs(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<
             || may_lack_latest(context, draft)
     };
     let needs_runs = observed.auto_run_settings().is_some() || known.is_some() && is_unfinished();
-    (needs_runs && !observed.placement.has_external_strategy())
-        .then(|| latest_digest(context, known))
+    (needs_runs && !observed.placement.has_external_strategy()).then(|| latest_hash(context, known))
 }
 
 fn waiting_version(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<String> {
@@ -66,7 +65,7 @@ fn waiting_version(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<S
     let is_closed = observed.class_problem().is_some()
         || held.by_window.is_some()
         || held.by_time_zone.is_some();
-    (is_closed && may_lack_latest(context, draft)).then(|| latest_digest(context, known))
+    (is_closed && may_lack_latest(context, draft)).then(|| latest_hash(context, known))
 }
 
 fn waiting_run(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<String> {
@@ -82,9 +81,9 @@ fn waiting_run(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> Option<Strin
 }
 
 /// `known` stays while a change has no version yet.
-fn latest_digest(context: &PlanContext<'_>, known: Option<&String>) -> String {
+fn latest_hash(context: &PlanContext<'_>, known: Option<&String>) -> String {
     let kept = known.filter(|_| !context.is_latest_known());
-    kept.unwrap_or(&context.latest_version().digest).clone()
+    kept.unwrap_or(&context.latest_version().hash).clone()
 }
 
 fn may_lack_latest(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
@@ -98,8 +97,8 @@ fn may_lack_latest(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
 
 fn lacking_run_note(context: &PlanContext<'_>) -> GateNote {
     let message = format!(
-        "Version {} needs an update run, but the placement no longer has a class with autoRun; name one, apply \
-         another version, or start a run: windlass run retry {}",
+        "Version {} needs an update run, but the placement no longer has a class with autoRun; name one, change \
+         the objects, or start a run: windlass run retry {}",
         context.latest.index,
         context.observed.key()
     );

@@ -9,6 +9,7 @@
 //! | the API server rejects the snapshot, or an app's Secret is overdue | Stalled | SnapshotRejected |
 //! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
 //! | a cluster has timed out on the latest version | Stalled | Timeout |
+//! | a cluster fails, and the automatic run did not succeed | Stalled | VersionNotRolledOut |
 //! | a cluster blocks the rollout | Reconciling | the commonest cause |
 //! | too few clusters are selected | Reconciling | that of Scheduled |
 //! | a cluster waits for the class, a dependency, a window, the end of a pause or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
@@ -135,7 +136,8 @@ fn compute_readiness(
     let paused = PausedClusters::of(&outdated, runs, gates);
     let is_waiting = gate.is_none() && !is_done && counts.updating == 0;
     let paused_gate = paused.as_gate.as_ref().filter(|_| is_waiting);
-    let gate = gate.or(paused_gate);
+    let failed_run = gates.failed_run().filter(|_| problems.is_some());
+    let gate = failed_run.or(gate).or(paused_gate);
     // Otherwise, the summary or the gate names the cause.
     let is_idle = gate.is_none() && problems.is_none() && shown.counts().updating == 0;
     let turn = gates.turn.as_ref().filter(|it| is_idle || it.is_endless);
@@ -176,6 +178,11 @@ fn compute_readiness(
     let reason = match (summary.blocking().next(), unfulfilled) {
         _ if summary.has_timed_out() => {
             return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
+        }
+        // Even if the cluster recovers, the version gets no second run.
+        (Some(_), _) if failed_run.is_some() => {
+            let reason = GateReason::VersionNotRolledOut.as_str();
+            return Readiness::new(State::Stalled, reason, &message);
         }
         (Some(cause), _) => cause.as_str(),
         _ if is_done && !has_silence && gate.is_none() => {

@@ -21,6 +21,14 @@ impl App<'_> {
         self.fleet.kubectl("hub", &command);
     }
 
+    /// Makes another version with the same objects.
+    fn change_apply_strategy(self) {
+        let patch =
+            r#"{"spec":{"strategy":{"applyStrategy":{"comparisonOption":"FullComparison"}}}}"#;
+        let command = format!("patch crp {} --type=merge -p {patch}", self.name);
+        self.fleet.kubectl("hub", &command);
+    }
+
     /// Waits until the hub has planned with the present state, and checks that nothing has moved.
     fn stays_on(self, expected: &str) {
         drop(self.fleet.settled(|_| true));
@@ -67,6 +75,7 @@ pub(super) fn checks_without_auto_run_hold_a_rolling_update(fleet: &Fleet) {
     assert!(message.contains("add autoRun"), "{message}");
     app.drop_class();
     app.wait_for("Stalled", "ClassRemoved");
+    app.change_apply_strategy();
     app.stays_on("1 1 1");
     app.push("3");
     app.wait_until_ready("3 3 3");
@@ -99,6 +108,8 @@ pub(super) fn removing_auto_run_releases_no_version(fleet: &Fleet) {
 
         fleet.kubectl("hub", &format!("delete csur {}", app.run("1/Open")));
         app.wait_for("Stalled", "VersionNotRolledOut");
+        app.stays_on("2 1 1");
+        app.change_apply_strategy();
         app.stays_on("2 1 1");
         app.push("3");
         app.wait_until_ready("3 3 3");
@@ -147,7 +158,7 @@ pub(super) fn automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_st
         let spec = format!("autoRun: {{strategyName: plain, {threshold}}}");
         let app = App::new(fleet, name).place_with_class(&spec, "strategy: {}");
         app.settle("1 1 1");
-        app.push(BAD);
+        app.override_with(BAD);
         let run = format!("csur {}", app.run("1/False"));
         let rolled_back = fleet.condition(&run, "RolledBack", "status");
         assert_eq!(rolled_back == "True", has_gone_back, "{name}");
@@ -189,4 +200,31 @@ pub(super) fn automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster
         let canary = if name == "slow" { "web:2" } else { "web:1" };
         assert_eq!(MEMBERS.map(image), [canary, "web:1", "web:1"]);
     }
+}
+
+pub(super) fn first_version_that_fails_stalls_the_app(fleet: &Fleet) {
+    let app = App::new(fleet, "first");
+    app.override_with(BAD);
+    app.place("windlass.dev/class: approved", "strategy: {}");
+    let message = app.wait_for("Stalled", "VersionNotRolledOut");
+    assert!(message.contains("windlass run retry"), "{message}");
+    app.override_with("2");
+    app.approve("0");
+    app.wait_until_ready("2 2 2");
+}
+
+pub(super) fn rollback_of_a_rolling_update_outlasts_a_new_class(fleet: &Fleet) {
+    let app = App::new(fleet, "undone").place("", ROLLING);
+    app.wait_until_ready("1 1 1");
+    app.push("2");
+    app.wait_until_ready("2 2 2");
+    app.windlass(&["rollback", "undone", "--wait"]);
+    fleet.kubectl("hub", "annotate crp undone windlass.dev/class=approved");
+    app.wait_for("AutoRun", "Paused");
+    app.stays_on("1 1 1");
+    assert_eq!(app.condition("RollbackComplete", "reason"), "RolledBack");
+    assert_eq!(app.results(), "");
+    app.windlass(&["resume", "undone"]);
+    app.wait_for("Ready", "RolloutPending");
+    app.wait_for_versions("2 1 1");
 }

@@ -48,7 +48,9 @@ pub(in crate::planner) fn report_current_target<'a>(
     }
     let finder = TargetFinder { context, draft };
     draft.plan.report.target = match context.observed.uses_runs() {
-        true => finder.of_runs(),
+        true => finder
+            .of_runs()
+            .or_else(|| finder.of_former_rolling_update()),
         false => finder.of_rolling_update(),
     };
 }
@@ -136,6 +138,20 @@ impl<'a> TargetFinder<'a, '_> {
             outdated: self.outdated(&|it, has| paused.is_rolled_back(&it.name, has) == Some(true)),
             kind: TargetKind::Rollback(rollback),
         })
+    }
+
+    /// A rollback from before the placement had runs stays in force during its pause, but changes no more clusters.
+    fn of_former_rolling_update(&self) -> Option<CurrentTarget> {
+        let mut target = self.of_rolling_update()?;
+        if let TargetKind::Rollback(rollback) = &mut target.kind
+            && !target.outdated.is_empty()
+        {
+            rollback.driver = RollbackDriver::Failed(format!(
+                "Only update runs change the clusters now; to go on: windlass rollback {}",
+                self.context.observed.key()
+            ));
+        }
+        Some(target)
     }
 
     fn of_runs(&self) -> Option<CurrentTarget> {

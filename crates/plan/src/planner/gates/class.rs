@@ -42,7 +42,8 @@ impl ObservedState {
         }
     }
 
-    /// A version that came after the removal of a gate has never waited for it.
+    /// Objects that came after the removal of a gate have never waited for it. A changed override or apply strategy
+    /// is not enough: it would take the objects along that have waited.
     fn forget_replaced_versions(&mut self) {
         let has_version =
             self.gated.version_for_runs.is_some() || self.gated.waiting_version.is_some();
@@ -57,16 +58,19 @@ impl ObservedState {
             hash: self.hash.to_string(),
             ..LatestSnapshot::default()
         };
-        let latest = RecordedVersion::latest(self, &snapshot).digest;
+        let latest = RecordedVersion::latest(self, &snapshot);
         // The status of a large placement may lag behind the start of a run.
-        let has_had_run = AutoRunRecord::of(&self.placement).started.as_ref() == Some(&latest);
-        let is_skipped = self.decided.skips_gate(SkippableGate::Windows, &latest);
+        let has_had_run =
+            AutoRunRecord::of(&self.placement).started.as_ref() == Some(&latest.digest);
+        let is_skipped = self
+            .decided
+            .skips_gate(SkippableGate::Windows, &latest.digest);
         self.gated
             .version_for_runs
-            .take_if(|it| *it != latest && !has_had_run);
+            .take_if(|it| *it != latest.hash && !has_had_run);
         self.gated
             .waiting_version
-            .take_if(|it| *it != latest || is_skipped);
+            .take_if(|it| *it != latest.hash || is_skipped);
     }
 
     fn removed_class_problem(&self) -> Option<Problem> {
@@ -81,8 +85,8 @@ impl ObservedState {
         } else {
             self.gated.waiting_version.as_ref()?;
             format!(
-                "the class was removed while this version waited for it; name a class again, apply another \
-                 version, or let this one pass: windlass run skip {key} --windows"
+                "the class was removed while this version waited for it; name a class again, change \
+                 the objects, or let this one pass: windlass run skip {key} --windows"
             )
         };
         Some(Problem::new(GateReason::ClassRemoved, message))

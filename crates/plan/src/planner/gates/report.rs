@@ -189,9 +189,13 @@ impl Report {
 
     /// Why a version that all clusters have is not accepted: its checks still measure, or its run did not succeed.
     pub(crate) fn readiness_blocker(&self) -> Option<&GateNote> {
-        let failed = self.auto_run.as_ref();
-        let failed = failed.filter(|note| note.reason == GateReason::VersionNotRolledOut);
-        self.measuring.as_ref().or(failed)
+        self.measuring.as_ref().or(self.failed_run())
+    }
+
+    /// The note that says that the latest version gets no further automatic run.
+    pub(crate) fn failed_run(&self) -> Option<&GateNote> {
+        let note = self.auto_run.as_ref();
+        note.filter(|note| note.reason == GateReason::VersionNotRolledOut)
     }
 
     /// Sets and removes the conditions.
