@@ -223,6 +223,9 @@ impl Delivery {
             ControlFlow::Continue(sending) => sending,
             ControlFlow::Break(next) => return Ok(next),
         };
+        if let Some(next) = Box::pin(self.withhold_if_labels_mismatch(&sending)).await? {
+            return Ok(next);
+        }
         if let Some(next) = self.withhold_if_hooks_unsupported(&sending, kind).await? {
             return Ok(next);
         }

@@ -61,6 +61,7 @@ use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
 use windlass_plan::planner::left_data::LeftOnCluster;
+use windlass_plan::planner::mismatched::has_applied;
 use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::tool_objects::ToolMarks;
@@ -287,7 +288,8 @@ impl Triggers {
                         || contact_differs && binding.metadata.deletion_timestamp.is_some()
                         || relabelled
                             && (!named_by(&binding.spec).is_empty()
-                                || permission::granted(&binding).is_some())
+                                || permission::granted(&binding).is_some()
+                                || !has_applied(&binding))
                         || is_reachable_again && may_have_processing_clock(&binding)
                     {
                         queues.bindings.add(ObjectKey::of(&*binding));

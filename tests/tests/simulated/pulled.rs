@@ -46,6 +46,7 @@ pub(crate) fn tests() -> Vec<Group> {
                 "mixed",
             ],
         ),
+        pulled(crate::relabelled::tests(), &[]),
         pulled(crate::removal_order::tests(), &[]),
         pulled(crate::remove::tests(), &[]),
         pulled(crate::restore::tests(), &["rebuilt"]),

@@ -17,6 +17,8 @@ pub(crate) fn tests() -> Vec<Group> {
         an_edit_of_the_policy_and_a_deletion_are_not_held,
         a_request_for_a_cluster_that_matches_ends_without_a_removal,
         a_team_sees_the_label_and_removes_its_app,
+        a_blocked_version_does_not_arrive_after_the_label_has_gone,
+        a_run_waits_for_its_only_canary_that_fits_no_stage,
     };
     vec![list.build()]
 }
@@ -168,6 +170,50 @@ fn remove_takes_the_app_off_the_cluster_and_leaves_its_data(fleet: &Fleet) {
         app.wait();
         until_no_request(app);
     }
+}
+
+fn a_blocked_version_does_not_arrive_after_the_label_has_gone(fleet: &Fleet) {
+    let (own, other) = (App::new(fleet, "owner"), App::new(fleet, "intruder"));
+    own.place(
+        &[&config_map("settings", "own")],
+        "--cluster-names member-3",
+    );
+    label(other, "member-1 member-3", "yes");
+    let files = [NAMESPACE, &config_map("settings", "other")].map(|it| it.replace("$NS", "owner"));
+    let flags = "--clusters $NS=yes --no-wait";
+    other.try_place(&[&files[0], &files[1]], flags).unwrap();
+    other.says("another placement also places");
+    label(other, MEMBERS[2], "no");
+    other.says("nothing was changed on the cluster");
+
+    own.place(&[&config_map("renamed", "own")], "--prune");
+    drop(fleet.settled(|_| true));
+    assert_eq!(values(own), ["other", "", ""]);
+    label(other, MEMBERS[2], "yes");
+    other.wait();
+    assert_eq!(values(own), ["other", "", "other"]);
+}
+
+fn a_run_waits_for_its_only_canary_that_fits_no_stage(fleet: &Fleet) {
+    let app = App::new(fleet, "untried");
+    let flags = "--clusters 'stage in (canary,prod)' --class staged";
+    has_all(&place(app, "0", &[], flags), &["is ready"]);
+    let set_stage = |it| {
+        fleet.kubectl(
+            "hub",
+            &format!("label cluster member-1 stage={it} --overwrite"),
+        )
+    };
+    set_stage("retired");
+    place(app, "1", &[], "--no-wait");
+    eventually("the run waits", || {
+        let runs = fleet.get("hub", "csur", "{.items[*].status.conditions[*].message}");
+        runs.contains("windlass remove untried --cluster member-1")
+    });
+    assert_eq!(values(app), ["0"; 3]);
+    set_stage("canary");
+    app.wait();
+    assert_eq!(values(app), ["1"; 3]);
 }
 
 fn until_no_request(app: App<'_>) {

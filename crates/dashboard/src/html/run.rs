@@ -114,7 +114,7 @@ pub(crate) fn page(
         (checks::section(view, hidden_checks))
         @if !view.joined_clusters.is_empty() {
             p {
-                "These clusters joined later, and wait for the next run: "
+                "These clusters wait for the next run: "
                 (truncate_long(&text::list(&view.joined_clusters)))
             }
         }

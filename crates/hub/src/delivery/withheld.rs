@@ -1,5 +1,6 @@
 //! What the hub keeps from an agent. KubeFleet's gets no version with hooks, and overwrites no generated value in a
 //! takeover; [`crate::pull`] keeps such values in its Works. Ours gets nothing while it has another protocol.
+//! In every mode, a cluster whose labels no longer match gets nothing that it has not applied yet.
 
 use std::time::Duration;
 
@@ -10,13 +11,14 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
+use windlass_plan::planner::mismatched::withholding_pause;
 use windlass_plan::render::Refusal;
 use windlass_render::{chart_crds, generated, hooks};
 use windlass_status::conditions::status;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{self, Freshness};
 
-use super::{Delivery, PreparedDelivery};
+use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
 
 /// How often to check whether a version must still be withheld.
@@ -40,6 +42,28 @@ impl Delivery {
         self.report_withheld_version(sending, why).await.map(Some)
     }
 
+    /// Keeps the rest of a version from a cluster whose labels no longer match. None if it may be sent.
+    pub(super) async fn withhold_if_labels_mismatch(
+        &self,
+        sending: &PreparedDelivery<'_>,
+    ) -> Result<Option<Next>, ApiError> {
+        let (binding, name) = (sending.binding, &sending.binding.spec.target_cluster);
+        let cluster = self.world.cluster(name);
+        let pause = cluster
+            .and_then(|it| withholding_pause(sending.placement, binding, &it, sending.digest));
+        let Some(pause) = pause else {
+            return Ok(None);
+        };
+        // Our agent would go on trying what it has been sent.
+        let works = self.world.pull.works_of(name, &placement_key_of(binding));
+        if let Some(head) = works.iter().find(|it| it.order().is_some()) {
+            self.pull.set_paused(head, true).await?;
+        }
+        self.report_refusal(sending, pause.explain(name))
+            .await
+            .map(Some)
+    }
+
     /// Reports why a cluster keeps what it runs.
     pub(super) async fn report_withheld_version(
         &self,
@@ -48,6 +72,14 @@ impl Delivery {
     ) -> Result<Next, ApiError> {
         self.pause_outdated_desired_state(sending.binding, sending.placement)
             .await?;
+        self.report_refusal(sending, why).await
+    }
+
+    async fn report_refusal(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        why: String,
+    ) -> Result<Next, ApiError> {
         let (refusal, about) = (
             Refusal::Content(why),
             About::Refused(sending.digest, &sending.content),

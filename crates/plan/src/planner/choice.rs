@@ -14,6 +14,12 @@ use crate::record::{CHOSEN_BY, Choice};
 /// How much of a policy's hash each binding stores.
 const HASH_LENGTH: usize = 16;
 
+/// Whether the hub has chosen or confirmed a binding's cluster under this policy, as far as the binding records that.
+pub(super) fn is_chosen_by(binding: &Binding, policy: Option<&PlacementPolicy>) -> bool {
+    let choice = CHOSEN_BY.get(binding);
+    choice.is_none_or(|it| it.hash == policy_hash(policy).short(HASH_LENGTH))
+}
+
 /// The policy behind a binding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ChosenUnder {

@@ -1,19 +1,28 @@
 //! What a plan does about clusters whose labels no longer match ([`crate::mismatch`]). Their pause is a hold like any
-//! other. This module has what differs: the report, and the removal that a user asks for.
+//! other. This module has what differs: the report, a version under way, and the removal that a user asks for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
+use windlass_api::conditions::Stage;
 use windlass_api::decisions::Pause;
+use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_status::conditions::is_true;
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+use windlass_status::ready::only_drifted;
 
+use super::choice::is_chosen_by;
 use super::gates::report::paused_clusters_message;
 use super::observed_state::ObservedState;
 use super::protection::is_kept_if_deselected;
 use super::scheduled_copies::is_copy;
 use crate::mismatch::{self, requested_removals};
+use crate::removal::is_selected;
 
 /// The pauses of the chosen clusters whose labels don't match the policy in force.
 #[must_use]
@@ -39,6 +48,33 @@ pub fn pauses(observed: &ObservedState) -> BTreeMap<&str, Pause> {
 #[must_use]
 pub fn message(pauses: &BTreeMap<&str, Pause>) -> Option<String> {
     paused_clusters_message(pauses.iter().map(|(name, pause)| (*name, pause)))
+}
+
+/// The pause that keeps a binding's version from its cluster, because that has not applied all of it. What blocks the
+/// version, such as another app's object, may go away long after the labels have changed.
+#[must_use]
+pub fn withholding_pause(
+    placement: &Placement,
+    binding: &Binding,
+    cluster: &MemberCluster,
+    digest: Digest,
+) -> Option<Pause> {
+    let pause = mismatch::of_placement(placement, cluster).filter(|_| is_selected(binding))?;
+    let observed = binding
+        .status
+        .as_ref()
+        .and_then(|it| it.observed_digest.as_deref());
+    let has_version = observed.is_none_or(|it| digest.is(it)) && has_applied(binding);
+    let reports_diff = EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff();
+    // An edit of the policy that the hub holds, or has not seen yet, pauses nothing.
+    let is_in_force = is_chosen_by(binding, placement.spec.policy.as_ref());
+    (is_in_force && !has_version && !reports_diff).then_some(pause)
+}
+
+/// Whether the last report says that a cluster has all objects, even if some have drifted since.
+#[must_use]
+pub fn has_applied(binding: &Binding) -> bool {
+    is_true(binding.conditions(), Stage::Applied.as_str()) || only_drifted(binding).is_some()
 }
 
 /// The clusters that lose the app because a user has named them. A request doesn't count for a cluster that the policy

@@ -369,14 +369,7 @@ fn success_summary(status: &UpdateRunStatus) -> String {
         (failed, "failed within the threshold"),
         (skipped - paused, "skipped"),
         (paused, "paused"),
-        (
-            waits.len(),
-            text::agree(
-                waits.len(),
-                "joined later and waits for the next run",
-                "joined later and wait for the next run",
-            ),
-        ),
+        (waits.len(), "left for the next run"),
     ] {
         if count > 0 {
             message += &format!(", {count} {what}");

@@ -39,7 +39,7 @@ pub use init::{Init, InitView, Snapshot, init, refuse, wait};
 pub use paused::PausedCluster;
 pub use stage::concurrency_limit;
 pub use stamp::ConditionStamp;
-pub use unstaged::unstaged_clusters;
+pub use unstaged::UnstagedClusters;
 pub use view::{
     Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, ReportedFailure, RunAbortReason,
     RunBinding, RunCluster, RunInput, RunPlan, RunView, Stability, Target,

@@ -128,7 +128,7 @@ fn run_shows_skipped_joined_and_rolled_back_clusters() {
     for line in [
         "Rolling back for 5s; 0 of 2 clusters done, 1 failed, 1 skipped",
         "gone all Skipped 5s The cluster has left the fleet",
-        "Clusters that joined later and wait for the next run: new-1, new-2",
+        "Clusters that wait for the next run: new-1, new-2",
         "Rollback: 1 of 2 clusters is back",
         "east all Going back 5s",
         "west all Back 5s",

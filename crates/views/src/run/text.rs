@@ -189,10 +189,7 @@ fn cluster_sections(
 ) -> String {
     let mut text = cluster_table(&run.stages);
     if !run.joined_clusters.is_empty() {
-        let _ = writeln!(
-            text,
-            "\nClusters that joined later and wait for the next run: {joined}"
-        );
+        let _ = writeln!(text, "\nClusters that wait for the next run: {joined}");
     }
     if !run.rollback.is_empty() {
         let Counts { done, total, .. } = Counts::of_stages(&run.rollback);

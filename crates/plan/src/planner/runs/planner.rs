@@ -10,8 +10,8 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::{MembershipChanges, OnExceeded};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
-    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, init, next_step,
-    unstaged_clusters,
+    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, UnstagedClusters, init,
+    next_step,
 };
 use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
@@ -30,6 +30,7 @@ use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::{default_action, is_catch_up};
+use crate::planner::gates::is_rollback;
 use crate::planner::output::sooner;
 use crate::planner::protection::is_kept_if_deselected;
 use crate::planner::stored::StoredBinding;
@@ -93,28 +94,28 @@ impl<'a> RunPlanner<'a> {
         Some((succeeded, lagging))
     }
 
-    /// The clusters of a run for all selected ones. A strict run fails instead of leaving one out, as in KubeFleet.
-    fn staged_clusters(
+    /// What a new run does about mismatched clusters. A strict run fails instead of leaving one out, as in KubeFleet.
+    fn unstaged_clusters(
         &self,
         run: &UpdateRun,
         strategy: Option<&UpdateStrategy>,
-    ) -> BTreeSet<&'a str> {
-        let selected = &self.facts.selected;
+    ) -> UnstagedClusters<'a> {
         let mismatched = BTreeSet::from_iter(self.context.mismatched.keys().copied());
         let is_strict = run.spec.membership_changes == Some(MembershipChanges::Fail);
-        match strategy.filter(|_| !is_strict && !mismatched.is_empty()) {
-            Some(it) => {
-                selected - &unstaged_clusters(&it.spec, &self.members, selected, &mismatched)
-            }
-            None => selected.clone(),
-        }
+        let strategy = strategy.filter(|_| !is_strict && !mismatched.is_empty());
+        let of = |it: &UpdateStrategy| {
+            UnstagedClusters::of(&it.spec, &self.members, &self.facts.selected, &mismatched)
+        };
+        strategy.map(of).unwrap_or_default()
     }
 
-    /// What a run waits for if it has left out all selected clusters.
-    fn wait_for_labels(&self) -> Option<String> {
-        let first = self.facts.selected.first()?;
-        let pause = self.context.mismatched.get(first)?;
-        Some(format!("Waiting because {}", pause.explain(first)))
+    /// A rollback needs no trial, so it waits only if it has no cluster at all.
+    fn wait_for_labels(&self, run: &UpdateRun, unstaged: &UnstagedClusters<'_>) -> Option<String> {
+        let goes_back = || is_rollback(run, &self.context.observed.bindings);
+        let has_others = unstaged.left_out.len() < self.facts.selected.len();
+        let cluster = unstaged.awaited.filter(|_| !(has_others && goes_back()))?;
+        let pause = self.context.mismatched.get(cluster)?;
+        Some(format!("Waiting because {}", pause.explain(cluster)))
     }
 
     /// Initializes a run, or says what it waits for. `overrides` apply to the snapshot that it rolls out.
@@ -131,7 +132,8 @@ impl<'a> RunPlanner<'a> {
         let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
         let unfit =
             unfit(observed).or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
-        let staged = self.staged_clusters(run, strategy);
+        let unstaged = self.unstaged_clusters(run, strategy);
+        let staged = &facts.selected - &unstaged.left_out;
         let selected = catch_up.as_ref().map_or(&staged, |(_, some)| some);
         let known = facts.snapshot_indexes();
         let index = facts.index_for(run);
@@ -143,7 +145,10 @@ impl<'a> RunPlanner<'a> {
             .or_else(|| unresolved(overrides, &facts.selected, &observed.bindings))
             .or_else(|| unknown_strategy(run, strategy, observed.now))
             .or_else(|| unfulfilled(run, facts))
-            .or_else(|| self.wait_for_labels().filter(|_| staged.is_empty()));
+            .or_else(|| {
+                self.wait_for_labels(run, &unstaged)
+                    .filter(|_| catch_up.is_none())
+            });
         // The run must not list protected clusters for removal, nor selected ones that it leaves out.
         let mut bindings = self.bindings.clone();
         bindings.retain(|binding| {

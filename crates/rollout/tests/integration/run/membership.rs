@@ -109,7 +109,7 @@ fn a_cluster_that_joins_waits_for_the_next_run() {
     assert_eq!(joined, ["a0", "a9"]);
     assert_eq!(
         fleet.message(Succeeded),
-        "2 clusters updated, 2 joined later and wait for the next run"
+        "2 clusters updated, 2 left for the next run"
     );
     assert_eq!(fleet.asking(OLD), ["a9", "a0"]);
     // A cluster that joins and leaves again is not reported.

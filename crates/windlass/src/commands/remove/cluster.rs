@@ -131,6 +131,10 @@ impl<'a> AppOnCluster<'a> {
                 text += &format!("Data that {fate}: {}\n", line(&text::list(all)));
             }
         }
+        if self.placement.uses_runs() {
+            text += "If it is the only cluster of its stage, update runs go on without that stage, also one that waits \
+                     now.\n";
+        }
         Ok(ClusterRemovalPreview {
             text,
             deletes_data: placed.deletes_data,
