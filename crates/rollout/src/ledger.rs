@@ -65,7 +65,7 @@ impl<'a> RollingUpdateBudget<'a> {
         let moving = view
             .bindings
             .iter()
-            .filter(|b| is_in_progress(b, now))
+            .filter(|b| is_in_progress(b, now) && !b.is_left_alone)
             .count();
         let loads = view
             .bindings

@@ -43,6 +43,8 @@ pub struct RolloutBinding<'a> {
     pub readiness: Readiness,
     /// The app is known to have no available Pod on the cluster, so an update risks nothing.
     pub is_down: bool,
+    /// The cluster has got nothing of what others wait for, so it uses no update slot.
+    pub is_left_alone: bool,
     /// The binding is Unscheduled, and was Bound before, so its cluster may still have the resources.
     pub previously_bound: bool,
 }
@@ -71,7 +73,8 @@ pub enum Readiness {
     Withheld,
     /// The member does not report.
     Unreachable,
-    /// The binding is unavailable for a cause other than the rollout, such as drift. It uses no update slot.
+    /// Some objects have drifted or had failed before this content, and the rest are available. The binding is
+    /// unavailable, but uses no update slot.
     Drifted,
 }
 

@@ -49,6 +49,7 @@ pub(crate) fn tests() -> Vec<Group> {
         clusters_that_serve_beside_a_refused_object_take_their_turns,
         clusters_that_serve_beside_an_unready_object_take_their_turns,
         rollback_passes_clusters_that_have_always_failed,
+        fix_for_one_cluster_passes_others_that_fail,
         clusters_that_are_down_get_the_fix_at_once,
         app_that_takes_over_goes_in_batches,
     };
@@ -286,6 +287,23 @@ fn rollback_passes_clusters_that_have_always_failed(fleet: &Fleet) {
     stays(app, "2111", 20);
     app.run("windlass rollback undone --to 0").unwrap();
     reaches(app, "1111", NO_WAIT);
+}
+
+fn fix_for_one_cluster_passes_others_that_fail(fleet: &Fleet) {
+    let app = App::new(fleet, "single");
+    apply(
+        app,
+        &[
+            NAMESPACE,
+            &unschedulable("app:1"),
+            &rolling("single", 1).yaml(),
+        ],
+    );
+    stays(app, "1111", 20);
+    for (image, expected) in [("'app:2'", "1121"), ("'app:3'", "1131")] {
+        apply(app, &[&patch(Some("member-3"), IMAGE, image)]);
+        reaches(app, expected, NO_WAIT);
+    }
 }
 
 fn clusters_that_are_down_get_the_fix_at_once(fleet: &Fleet) {

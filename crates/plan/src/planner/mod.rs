@@ -37,6 +37,7 @@ pub(crate) mod other_clusters;
 pub mod output;
 mod paused;
 mod paused_clusters;
+mod pending_changes;
 pub mod policy;
 pub mod protection;
 pub mod reader;

@@ -25,6 +25,7 @@ use super::gates::report::TurnWait;
 use super::inherited_version::{inherited_version, without_held_overrides};
 use super::output::sooner;
 use super::paused::PausedRollout;
+use super::pending_changes::PendingChanges;
 use super::protection::is_kept_if_deselected;
 use super::stored::StoredBinding;
 use super::turn::TurnCandidate;
@@ -115,6 +116,7 @@ impl<'a> DrainingClusters<'a> {
                 settings_only: false,
                 readiness: readiness(cluster),
                 is_down: false,
+                is_left_alone: false,
                 previously_bound: true,
             })
         };
@@ -237,22 +239,8 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
                     VersionDifference::None | VersionDifference::Settings => Readiness::Ready,
                 }
             }
-            // What the rollback has left alone must not take the slots of the clusters that go back.
-            Readiness::Failed | Readiness::InProgress | Readiness::Unreachable
-                if self.is_left_by_rollback() =>
-            {
-                Readiness::Drifted
-            }
             readiness => readiness,
         }
-    }
-
-    fn is_left_by_rollback(&self) -> bool {
-        let is_paused = self.cluster.holds.contains(&RolloutHold::Paused);
-        is_paused
-            && self.gap == VersionDifference::None
-            && self.cluster.state() == BindingState::Bound
-            && self.cluster.record.rolled_back.is_none()
     }
 
     fn to_bake_candidate(&self) -> BakeCandidate<'_> {
@@ -274,7 +262,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         }
     }
 
-    fn to_rollout_binding(&self) -> RolloutBinding<'_> {
+    fn to_rollout_binding(&self, changes: &PendingChanges<'_>) -> RolloutBinding<'_> {
         let cluster = &*self.cluster;
         RolloutBinding {
             name: &cluster.binding_name,
@@ -290,6 +278,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             settings_only: self.gap == VersionDifference::Settings,
             readiness: self.readiness(),
             is_down: cluster.stored.is_some_and(StoredBinding::is_down),
+            is_left_alone: !changes.are_tried_by(cluster),
             previously_bound: has_app(cluster),
         }
     }
@@ -445,7 +434,13 @@ fn plan_within_budget(
     };
     let with_role = |role| count(&|turn| turn.cluster.role == role);
     let counted = turns.iter().filter(|it| !it.cluster.role.is_set_aside());
-    let mut bindings = Vec::from_iter(counted.clone().map(UpdateCandidate::to_rollout_binding));
+    let due = turns
+        .iter()
+        .filter(|it| it.gap == VersionDifference::Objects);
+    let changes = PendingChanges::of(
+        due.filter_map(|it| Some((&*it.cluster, it.permit.as_ref()?.version()))),
+    );
+    let mut bindings = Vec::from_iter(counted.clone().map(|it| it.to_rollout_binding(&changes)));
     let policy = context.observed.policy();
     // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
     let absent = match policy.and_then(|it| it.placement_type) {

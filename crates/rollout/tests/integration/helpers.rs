@@ -27,6 +27,7 @@ fn binding(cluster: &str, state: BindingState, deleting: bool) -> RolloutBinding
         waits: false,
         readiness: Readiness::Ready,
         is_down: false,
+        is_left_alone: false,
     }
 }
 

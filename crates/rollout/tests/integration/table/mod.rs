@@ -27,6 +27,7 @@ fn binding(name: &str, state: BindingState, readiness: Readiness) -> RolloutBind
         waits: false,
         readiness,
         is_down: false,
+        is_left_alone: false,
     }
 }
 

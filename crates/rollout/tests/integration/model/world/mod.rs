@@ -302,6 +302,7 @@ impl World {
                 waits: self.members[b.member].waits,
                 readiness: self.readiness(b),
                 is_down: self.readiness(b) == Failed,
+                is_left_alone: false,
                 previously_bound: b.state == Unscheduled && b.was_bound,
             })
             .collect();
