@@ -160,7 +160,7 @@ pub(super) fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
     bed.fleet.apply("hub", &rude.to_string());
     browser.shows("#p-shop", "1 ready 1 behind 1 failed version 3 on 3");
     bed.open("/placements/shop")
-        .shows("#c-member-3", "Waits for changed overrides");
+        .shows("#c-member-3", "changed overrides");
     let object = "object?kind=ConfigMap&in=shop&name=settings";
     bed.open(&format!("/placements/shop/clusters/member-2/{object}"))
         .shows("#difference", "- greeting: hi + greeting: bad");

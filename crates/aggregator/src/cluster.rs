@@ -166,7 +166,7 @@ pub(crate) fn unfilled_entry(
     }
 }
 
-/// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
+/// Whether a cluster has the latest snapshot, but waits for a rollback, changed overrides or a changed apply strategy.
 #[must_use]
 pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
     let all = entry.conditions.as_deref().unwrap_or_default();

@@ -109,9 +109,9 @@ impl Stage {
 }
 
 /// Extension: ends the message of a cluster's RolloutStarted if the cluster has the latest version, but waits for
-/// changed overrides or a changed apply strategy. Its number does not show that.
+/// a rollback, changed overrides or a changed apply strategy. Its number does not show that.
 pub const AWAITS_CHANGE: &str =
-    "; a change of overrides or of the apply strategy waits for its turn";
+    "; a rollback, or a change of overrides or of the apply strategy, waits for its turn";
 
 /// Condition type of a placement: its policy is fulfilled.
 #[must_use]

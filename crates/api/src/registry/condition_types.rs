@@ -101,8 +101,8 @@ entries! {
         on "a cluster of a placement" by "the hub" {
             /// False while the cluster doesn't answer; its other conditions are its last report. Absent otherwise.
             REACHABLE = "Reachable", Condition;
-            /// True while the cluster has the latest version, but waits for changed overrides or a changed apply
-            /// strategy. Not with `--status-form=kubefleet`.
+            /// True while the cluster has the latest version, but waits for a rollback, changed overrides or a
+            /// changed apply strategy. Not with `--status-form=kubefleet`.
             CHANGE_PENDING = "ChangePending", Condition;
         }
         on "a binding" by "the hub" {

@@ -223,7 +223,7 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
     ];
     html! {
         @if let Some(message) = on.unreachable.or(open) { div { (truncate_brief(message)) } }
-        @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
+        @if is_change_pending(entry) { div { "Waits for a rollback, changed overrides or a changed apply strategy" } }
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {

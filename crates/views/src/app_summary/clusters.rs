@@ -75,7 +75,9 @@ impl GroupTable<'_> {
         let entry = on.entry;
         let mut details = Vec::from_iter(cluster_details(entry));
         if is_change_pending(entry) {
-            details.push("waits for changed overrides or a changed apply strategy".to_owned());
+            details.push(
+                "waits for a rollback, changed overrides or a changed apply strategy".to_owned(),
+            );
         }
         details.retain(|it| !it.is_empty());
         let mut details = line(&details.join("; "));
