@@ -1,5 +1,5 @@
 //! A version lasts before it spreads: a rolling update replaces the Pods of a second healthy cluster only after the
-//! image has run for the bake time. One that crashes sooner never has.
+//! image and the Secret that they use have run for the bake time. One that crashes sooner never has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +10,34 @@ use super::health::Trouble;
 use super::history::{Cluster, RACE};
 use super::rules::BAKE_TIME;
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::versions::Content;
-use super::view::{self, Bound, Copies};
+use super::versions::{Content, serial_of};
+use super::view::{self, Bound};
 use super::{Scene, Sight};
 use crate::fleet::{Delivery, HUB};
+use crate::script::Feature;
 
-/// The first cluster on which an image has replaced running Pods.
+/// What Pods start with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PodContent {
+    image: u64,
+    /// None if they don't use the app's Secret.
+    secret: Option<u64>,
+}
+
+impl PodContent {
+    fn new(scene: &Scene<'_>, image: u64, secret: Option<u64>) -> Self {
+        let secret = secret.filter(|_| scene.wish.has(Feature::Restarts));
+        Self { image, secret }
+    }
+
+    fn of_binding(scene: &Scene<'_>, binding: &Bound) -> Option<Self> {
+        let snapshot = view::snapshot_of(scene.fleet, binding)?;
+        let content = Content::of_snapshot(&snapshot);
+        Some(Self::new(scene, content.workload?, content.secret))
+    }
+}
+
+/// The first cluster on which some content has replaced running Pods.
 struct FirstUpdate {
     cluster: Cluster,
     binding_uid: String,
@@ -25,16 +47,10 @@ struct FirstUpdate {
 #[derive(Default)]
 pub(super) struct Bake {
     bindings: Vec<Bound>,
-    /// By image.
-    first_updates: BTreeMap<u64, FirstUpdate>,
-    /// When each image first ran. The hub's timers follow the wall clock.
-    first_ran: BTreeMap<u64, Timestamp>,
-    had: BTreeSet<(Cluster, u64)>,
-}
-
-fn image_of(scene: &Scene<'_>, binding: &Bound) -> Option<u64> {
-    let snapshot = view::snapshot_of(scene.fleet, binding)?;
-    Content::of_snapshot(&snapshot).workload
+    first_updates: BTreeMap<PodContent, FirstUpdate>,
+    /// When each first ran. The hub's timers follow the wall clock.
+    first_ran: BTreeMap<PodContent, Timestamp>,
+    had: BTreeSet<(Cluster, PodContent)>,
 }
 
 impl Bake {
@@ -42,7 +58,7 @@ impl Bake {
         if scene.wish.app.is_staged() {
             return;
         }
-        self.note_copies(scene.copies);
+        self.note_copies(scene);
         let mut images = scene.copies.values().map(|it| it.version.image);
         verdicts.count(
             Situation::CrashesAfterStart,
@@ -63,18 +79,27 @@ impl Bake {
         self.first_updates.clear();
     }
 
-    fn note_copies(&mut self, copies: &Copies) {
-        for (cluster, copy) in copies {
-            self.had.insert((*cluster, copy.version.image));
+    fn note_copies(&mut self, scene: &Scene<'_>) {
+        for (cluster, copy) in scene.copies {
+            let secret = view::object(
+                scene.fleet.server(cluster),
+                "secrets",
+                scene.wish.name,
+                "app",
+            );
+            let secret = secret.and_then(|it| serial_of(&it));
+            let content = PodContent::new(scene, copy.version.image, secret);
+            self.had.insert((*cluster, content));
             if copy.runs && copy.replicas > 0 {
-                let first = self.first_ran.entry(copy.version.image);
+                let first = self.first_ran.entry(content);
                 first.or_insert_with(clock::now);
             }
         }
     }
 
     fn judge_update(&mut self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
-        let (cluster, Some(image)) = (binding.cluster, image_of(scene, binding)) else {
+        let (cluster, Some(content)) = (binding.cluster, PodContent::of_binding(scene, binding))
+        else {
             return;
         };
         let copy = scene.copies.get(cluster);
@@ -82,7 +107,7 @@ impl Bake {
         // A move copies versions, and its extra copies enlarge the first batch.
         let is_moving = |it: &Bound| it.stands_in() || it.is_failed_over() || it.is_leaving();
         let placement = view::placement(scene.fleet.server(HUB), scene.wish.name);
-        let goes_back = self.had.contains(&(cluster, image))
+        let goes_back = self.had.contains(&(cluster, content))
             || placement.is_some_and(|it| {
                 it["metadata"]["annotations"]["windlass.dev/rollback-to"].is_string()
             });
@@ -91,19 +116,21 @@ impl Bake {
         }
         let first = self
             .first_updates
-            .entry(image)
+            .entry(content)
             .or_insert_with(|| FirstUpdate {
                 cluster,
                 binding_uid: binding.uid().to_owned(),
                 at: scene.sent,
             });
-        // If the first cluster is lost or paused, or has not got the image, another one takes its part.
-        let has_image = |it: &Bound| {
-            it.uid() == first.binding_uid && !it.is_unbuilt() && image_of(scene, it) == Some(image)
+        // If the first cluster is lost or paused, or has not got the version, another one takes its part.
+        let has_content = |it: &Bound| {
+            it.uid() == first.binding_uid
+                && !it.is_unbuilt()
+                && PodContent::of_binding(scene, it) == Some(content)
         };
         if first.cluster == cluster
-            || !self.had.contains(&(first.cluster, image))
-            || !scene.bindings.iter().any(has_image)
+            || !self.had.contains(&(first.cluster, content))
+            || !scene.bindings.iter().any(has_content)
             || scene.health.may_be_unhealthy(first.cluster, scene.sent)
             || scene
                 .health
@@ -113,16 +140,20 @@ impl Bake {
         }
         let sees_crashes = scene.fleet.delivery(first.cluster) != Delivery::KubeFleet
             && scene.health.is_heard_since(first.cluster, first.at - RACE);
-        let ran = self.first_ran.get(&image);
+        let is_new_image = !self
+            .had
+            .iter()
+            .any(|it| it.0 == cluster && it.1.image == content.image);
+        let ran = self.first_ran.get(&content);
         let has_lasted = ran.is_some_and(|it| *it + BAKE_TIME <= clock::now())
-            && !(sees_crashes && scene.wish.crashes(image));
+            && !(sees_crashes && scene.wish.crashes(content.image) && is_new_image);
         verdicts.require_in(
             Some(Situation::FollowedFirstBatch),
             Rule::BakeSkipped,
             has_lasted,
             || {
                 format!(
-                    "{cluster} gets image {image} before that has lasted on {}",
+                    "{cluster} gets {content:?} before that has lasted on {}",
                     first.cluster
                 )
             },

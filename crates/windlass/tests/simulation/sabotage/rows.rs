@@ -242,6 +242,9 @@ fn availability() -> Vec<Row> {
         row(Rule::BakeSkipped, 2, "", [
             Placement(rolling(&json!({ "unavailablePeriodSeconds": 0 }))), Steps("web publish quality=good, fleet wait seconds=30"),
         ]),
+        row(Rule::BakeSkipped, 2, "restarts", [
+            Placement(rolling(&json!({ "unavailablePeriodSeconds": 0 }))), Steps("web rotate, fleet wait seconds=30"),
+        ]),
         row(Rule::TurnSkipped, 2, "", [
             loose(), Steps("web publish quality=refused, fleet wait seconds=120"), break_it(),
         ]),
