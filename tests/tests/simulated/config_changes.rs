@@ -263,7 +263,8 @@ fn a_takeover_restarts_a_workload_once_and_is_not_refused_for_that(fleet: &Fleet
         );
         place(app, "one", flags);
         assert_eq!(changed(app, "deploy", &first), [true, true]);
-        app.run("windlass diff $NS").unwrap();
+        app.run("windlass diff $NS --cluster member-1 --member-kubeconfig member-1.kubeconfig")
+            .unwrap();
     }
 }
 
