@@ -260,20 +260,20 @@ impl<'a> StoredBinding<'a> {
         }
     }
 
-    /// Whether the cluster is known to have no available Pod of the app. So it is if the first version has failed before
-    /// it got there: the cluster would still decline the next one for a copy that serves.
+    /// Whether the cluster is known to have no available Pod of the app.
     pub(crate) fn is_down(&self) -> bool {
         let is_reported = self.binding.status.as_ref().is_some_and(|it| it.down);
         match self.served.readiness {
             _ if self.found.is_some() => false,
-            Readiness::Failed(_)
-                if is_provisional(self.binding) && !has_delivered(self.binding) =>
-            {
-                true
-            }
+            Readiness::Failed(_) if self.has_sent_nothing() => true,
             Readiness::Failed(_) | Readiness::InProgress => is_reported && self.is_status_current(),
             _ => false,
         }
+    }
+
+    /// Whether the first version has not reached the cluster. A binding whose snapshot is lost has lost its status, too.
+    fn has_sent_nothing(&self) -> bool {
+        is_provisional(self.binding) && !has_delivered(self.binding) && self.digest.is_some()
     }
 
     /// Since when all objects have been available, except some that had failed before, and that the version keeps.

@@ -81,7 +81,9 @@ impl Turns {
             .get(cluster)
             .is_some_and(|it| *it < known);
         // The hub sends nothing to a cluster that keeps a version, and one with an unbuilt version may run none.
-        if !serves || old.is_unbuilt() || old.says_it_keeps_version() {
+        // A cluster declines a first version if it has a copy.
+        let is_first = old.snapshot().is_empty() && new.annotation("provisional").is_some();
+        if !serves || is_first || old.is_unbuilt() || old.says_it_keeps_version() {
             return;
         }
         let other = self
