@@ -3,6 +3,7 @@
 use jiff::SignedDuration;
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
+use windlass_api::conditions::ManifestReason;
 use windlass_api::registry::condition_types::{HEALTH_RULE_FAILED, WORKLOAD_FAILING};
 use windlass_api::registry::reasons::FINAL_FAILURE;
 use windlass_rollout::run::{ReportedFailure, RunBinding};
@@ -46,8 +47,21 @@ pub(super) fn reported_failure(
 /// A timeout only says that the cluster is slow, and drift is no fault of the version.
 fn refusal<'a>(stored: &StoredBinding<'a>, binding: &RunBinding<'a>) -> Option<&'a Condition> {
     let hook = failed_hook(stored.binding, Freshness::of(stored.binding, stored.digest));
-    let is_refusal = |why: &&Condition| !is_timeout(why) && only_drifted(stored.binding).is_none();
+    let is_refusal = |why: &&Condition| {
+        !is_timeout(why) && only_drifted(stored.binding).is_none() && !awaits_takeover(stored)
+    };
     hook.or_else(|| binding.why.filter(is_refusal))
+}
+
+/// Whether a first version only waits until it may take over what runs there. That needs no other version.
+fn awaits_takeover(stored: &StoredBinding<'_>) -> bool {
+    let status = stored.binding.status.iter();
+    let failed = status.flat_map(|it| it.failed_placements.iter().flatten());
+    let reasons = failed.filter_map(|it| ManifestReason::parse(&it.condition.reason));
+    let reasons = Vec::from_iter(reasons);
+    stored.last_available.is_none()
+        && reasons.contains(&ManifestReason::FailedToTakeOver)
+        && !reasons.contains(&ManifestReason::ManifestApplyFailed)
 }
 
 fn failing_object(conditions: &[Condition]) -> Option<(&Condition, SignedDuration)> {

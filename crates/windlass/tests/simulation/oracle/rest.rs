@@ -40,7 +40,7 @@ pub(super) fn judge(
         placement,
         verdicts,
     };
-    rest.checks_apply();
+    rest.class_holds();
     rest.rollback_gives_way(past);
     rest.failover_works(past);
     rest.replicas_overflow(memory);
@@ -185,8 +185,11 @@ impl Rest<'_> {
             });
     }
 
-    fn checks_apply(&mut self) {
+    fn class_holds(&mut self) {
         let wish = self.scene.wish;
+        let is_removed = find(&self.placement["status"], "ClassReady")["reason"] == "ClassRemoved";
+        self.verdicts
+            .count(Situation::WaitedForRemovedClass, is_removed);
         if wish.app.has_checks() && !wish.app.is_staged() && wish.has_class() {
             let says_so = condition(&self.placement["status"], "ClassReady") == "False";
             self.verdicts.require_in(

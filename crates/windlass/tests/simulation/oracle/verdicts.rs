@@ -69,6 +69,7 @@ situations! {
         // Gates and runs.
         WentOnWithoutPausedCluster CaughtUpAfterRun WentBackAfterPause WentOnWithoutMislabelledCluster
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
+        WaitedForRemovedClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart ServingClusterHadFailed
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged

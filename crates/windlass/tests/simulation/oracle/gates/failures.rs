@@ -28,6 +28,7 @@ impl Case<'_> {
         };
         let has_cause = !run.blames_check
             && (run.is_flawed
+                || self.lacks_image(run)
                 || self.were_hooks_excluded()
                 || !self.wish.is_placed
                 || self.has_lost_stage(run)
@@ -38,6 +39,13 @@ impl Case<'_> {
         };
         let why = "a run fails without a cause";
         self.require_in(Some(situation), Rule::FailsWithoutCause, has_cause, why);
+    }
+
+    /// Without a threshold, a run doesn't wait for an image that no cluster can pull.
+    fn lacks_image(&self, run: &Run) -> bool {
+        self.wish.app.on_exceeded.is_none()
+            && self.goes_back_after_failure(run)
+            && run.version.is_some_and(|it| self.wish.is_missing(it.image))
     }
 
     /// Whether the clusters' reports may say that the hub withholds every version.
