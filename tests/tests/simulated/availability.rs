@@ -18,6 +18,8 @@ pub(crate) fn tests() -> Vec<Group> {
         place_prints_the_error_of_a_new_app,
         error_stays_reported_through_a_restart,
         refused_object_is_an_old_failure_of_the_next_version,
+        failure_from_an_override_that_others_lack_is_not_old,
+        override_of_one_cluster_does_not_keep_a_failure_from_being_old,
     };
     vec![list.build()]
 }
@@ -179,4 +181,55 @@ fn refused_object_is_an_old_failure_of_the_next_version(fleet: &mut Fleet) {
     fleet.start_hub();
     drop(fleet.settled(|_| true));
     assert_eq!(since(App::new(fleet, "monitored")), before);
+}
+
+fn failure_from_an_override_that_others_lack_is_not_old(fleet: &Fleet) {
+    let app = App::new(fleet, "overridden");
+    let broken = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
+        metadata: {name: broken, namespace: $NS}, spec: {resourceSelectors: [{group: apps, version: v1, kind: Deployment, name: web}],
+        policy: {overrideRules: [{clusterSelector: {clusterSelectorTerms: []},
+          jsonPatchOverrides: [{op: replace, path: /spec/template/metadata/labels/app, value: other}]}]}}}";
+    let reached = || {
+        let has_it = |it: &&str| app.on(it, "cm", "{.items[*].data.key}").contains("unused");
+        MEMBERS.into_iter().filter(has_it).count()
+    };
+    app.select(&[&deployment("web", "", "")]);
+    app.wait();
+    app.select(&[broken]);
+    app.says("Blocked on");
+    app.select(&[&config_map("c", "unused")]);
+    eventually("a cluster has the next version", || reached() > 0);
+    drop(fleet.settled(|_| true));
+    assert_eq!(of_binding(app, ".status.failures.onlyOldSince"), "");
+    assert_eq!(reached(), 1);
+}
+
+fn override_of_one_cluster_does_not_keep_a_failure_from_being_old(fleet: &Fleet) {
+    let app = App::new(fleet, "special");
+    // The selector of this Deployment misses its Pods, so every cluster refuses it.
+    let refused =
+        deployment("web", "", "").replace("matchLabels: {app: web}", "matchLabels: {app: other}");
+    let special = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
+        metadata: {name: special, namespace: $NS}, spec: {resourceSelectors: [{group: apps, version: v1, kind: Deployment, name: web}],
+        policy: {overrideRules: [{clusterSelector: {clusterSelectorTerms: [{labelSelector: {matchLabels: {special: 'yes'}}}]},
+          jsonPatchOverrides: [{op: add, path: /spec/replicas, value: 3}]}]}}}";
+    let envelope = format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
+          metadata: {{name: e, namespace: $NS}}, data: {{web: {refused}}}}}"
+    );
+    fleet.kubectl("hub", "label membercluster member-1 special=yes");
+    app.select(&[special, &envelope]);
+    eventually("both clusters have refused it", || {
+        of_binding(app, ".status.failures.version")
+            .split_whitespace()
+            .count()
+            == 2
+    });
+    app.select(&[&config_map("c", "next")]);
+    eventually("the failure is old on both clusters", || {
+        of_binding(app, ".status.failures.onlyOldSince")
+            .split_whitespace()
+            .count()
+            == 2
+    });
 }

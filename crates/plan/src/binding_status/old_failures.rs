@@ -2,7 +2,7 @@
 //!
 //! - Under the previous version, the object was refused, had failed, or was not available for the whole timeout.
 //! - This version has the same content for it.
-//! - So has the version that most other clusters run. Otherwise a broken object would reach one more batch with each
+//! - So have most other clusters, with their overrides. Otherwise a broken object would reach one more batch with each
 //!   version that leaves it as it is.
 //! - It is no hook, because that runs again, and no Service that is cut off, because other objects cause that.
 //!
@@ -11,14 +11,15 @@
 #[cfg(test)]
 mod tests;
 
-use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::{FailureRecord, MAX_FAILURES, RecordedFailure};
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
-use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Binding;
+use windlass_render::Cluster;
 use windlass_render::availability::Availability;
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::Manifest;
@@ -34,6 +35,8 @@ use windlass_status::ready::unfinished_hook;
 
 use super::report::Report;
 use crate::identifier::id_of;
+use crate::overrides::resolved::Lists;
+use crate::overrides::version::Version;
 
 /// Digits of the digests in a record.
 const DIGITS: usize = 16;
@@ -65,17 +68,35 @@ pub fn has_failures_before(binding: &Binding, version: Digest) -> bool {
     record_of(binding).is_some_and(|it| it.version != version.short(DIGITS))
 }
 
-/// The version that most clusters run, without a binding's own. Of two, the earlier one.
+/// The overrides that a cluster would have with the version of another one: the other's, and those of its own that
+/// are not for the other cluster anyway.
 #[must_use]
-pub fn index_of_other_clusters(binding: &Binding, versions: &[VersionStatus]) -> Option<u64> {
-    let running = binding.status.as_ref().and_then(|it| it.running.as_ref());
-    let own = running.map(|it| it.version.index);
-    let counts = versions.iter().map(|it| {
-        let others = it.clusters.saturating_sub((own == Some(it.index)).into());
-        (Reverse(others), it.index)
+pub fn overrides_in_place_of(other: Cluster<'_>, theirs: &[Version], own: &[Version]) -> Lists {
+    let only_own = own.iter().filter(|version| {
+        !version.as_override().matches(other)
+            && theirs.iter().all(|it| it.parent() != version.parent())
     });
-    let (most, index) = counts.min()?;
-    (most.0 > 0).then_some(index)
+    let mut all = Vec::from_iter(theirs.iter().chain(only_own));
+    all.stable_sort_by_key(|it| it.precedence());
+    Lists::from_versions(all)
+}
+
+/// The objects that more than half of some other versions have, too. None without such versions.
+#[must_use]
+pub fn common_objects(
+    own: &[Arc<Manifest>],
+    others: &[Arc<[Arc<Manifest>]>],
+) -> Option<Vec<Arc<Manifest>>> {
+    let mut counts = BTreeMap::<Digest, usize>::new();
+    for manifest in others.iter().flat_map(|it| it.iter()) {
+        *counts.entry(manifest.digest).or_default() += 1;
+    }
+    let common = own.iter().filter(|it| {
+        counts
+            .get(&it.digest)
+            .is_some_and(|count| count * 2 > others.len())
+    });
+    (!others.is_empty()).then(|| common.cloned().collect())
 }
 
 /// The version that a cluster reports on.
@@ -85,7 +106,7 @@ pub struct DeliveredVersion<'a> {
     /// The digest that the binding's clock is about.
     pub desired: Digest,
     pub manifests: &'a [Arc<Manifest>],
-    /// The objects of [`index_of_other_clusters`]; none if there is no such version.
+    /// The result of [`common_objects`] for the other clusters.
     pub elsewhere: Option<&'a [Arc<Manifest>]>,
     pub timeout: Option<SignedDuration>,
 }

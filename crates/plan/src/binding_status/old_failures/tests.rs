@@ -125,28 +125,16 @@ fn only_what_had_failed_and_changes_for_nobody_is_old() {
 }
 
 #[test]
-fn other_clusters_run_the_commonest_version_without_the_own() {
-    let binding = Binding {
-        status: serde_json::from_value(json!({"running": {"index": 1}})).unwrap(),
-        ..Binding::default()
-    };
-    for (counts, expected) in [
-        ([1, 1, 0], Some(0)),
-        ([1, 2, 0], Some(0)),
-        ([1, 3, 0], Some(1)),
-        ([1, 1, 2], Some(2)),
-        ([0, 1, 0], None),
+fn object_is_common_if_more_than_half_of_the_others_have_it() {
+    for (others, expected) in [
+        ("", None),
+        ("Web1", Some(1)),
+        ("Web0", Some(0)),
+        ("Web1 Web0", Some(0)),
+        ("Web1 Web1 Web0", Some(1)),
     ] {
-        let version = |(index, clusters)| VersionStatus {
-            index,
-            clusters,
-            ..VersionStatus::default()
-        };
-        let versions = Vec::from_iter((0..).zip(counts).map(version));
-        assert_eq!(
-            index_of_other_clusters(&binding, &versions),
-            expected,
-            "{counts:?}"
-        );
+        let versions = Vec::from_iter(others.split_whitespace().map(|it| [manifest(it)].into()));
+        let found = common_objects(&[manifest("Web1")], &versions);
+        assert_eq!(found.map(|it| it.len()), expected, "{others}");
     }
 }
