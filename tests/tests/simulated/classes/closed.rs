@@ -159,7 +159,7 @@ pub(super) fn automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_st
         let app = App::new(fleet, name).place_with_class(&spec, "strategy: {}");
         app.settle("1 1 1");
         app.override_with(BAD);
-        let run = format!("csur {}", app.run("1/False"));
+        let run = format!("csur {}", app.run("0/False"));
         let rolled_back = fleet.condition(&run, "RolledBack", "status");
         assert_eq!(rolled_back == "True", has_gone_back, "{name}");
         app.wait_for("Stalled", "VersionNotRolledOut");
