@@ -188,7 +188,8 @@ fn a_blocked_version_does_not_arrive_after_the_label_has_gone(fleet: &Fleet) {
 
     own.place(&[&config_map("renamed", "own")], "--prune");
     drop(fleet.settled(|_| true));
-    assert_eq!(values(own), ["other", "", ""]);
+    // The object is handed over, but keeps its content.
+    assert_eq!(values(own), ["other", "", "own"]);
     label(other, MEMBERS[2], "yes");
     other.wait();
     assert_eq!(values(own), ["other", "", "other"]);
@@ -206,10 +207,7 @@ fn a_run_waits_for_its_only_canary_that_fits_no_stage(fleet: &Fleet) {
     };
     set_stage("retired");
     place(app, "1", &[], "--no-wait");
-    eventually("the run waits", || {
-        let runs = fleet.get("hub", "csur", "{.items[*].status.conditions[*].message}");
-        runs.contains("windlass remove untried --cluster member-1")
-    });
+    app.says("No update run can start: Waiting because cluster member-1 is paused");
     assert_eq!(values(app), ["0"; 3]);
     set_stage("canary");
     app.wait();

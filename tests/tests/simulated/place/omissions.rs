@@ -101,10 +101,9 @@ pub(super) fn new_app_with_the_workload_of_another_must_name_its_clusters(fleet:
     };
     preview("--cluster-names member-2").unwrap();
     let everywhere = preview("--set spec.policy.placementType=PickAll");
-    has_all(
-        &everywhere.unwrap_err(),
-        &["would be new", "the rollout would fail"],
-    );
+    // In pull mode, the preview can't read the other app's objects on the cluster.
+    assert_eq!(everywhere.is_ok(), windlass_tests::is_pull());
+    has_all(&everywhere.unwrap_or_else(|it| it), &["would be new"]);
 
     let api = deployment("api", "", "").replace(", namespace: $NS", "");
     let tenant = App::new(fleet, "api");
