@@ -236,7 +236,8 @@ fn addon_waits_for_the_addon_that_it_depends_on(bed: &Bed) {
         "DependencyCycle",
         "addon-app -> addon-base -> addon-app",
     );
-    bed.apply("base", "", "one", INLINE);
+    // The render that the freeze has held would still wait.
+    bed.apply("base", "", "two", INLINE);
     bed.runs("app", "one");
 }
 
