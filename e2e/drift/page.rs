@@ -115,7 +115,8 @@ pub(super) fn drifted_clusters_are_updated_one_at_a_time(fleet: &Fleet) {
     let select = |nodes: &str| {
         let file = format!("{}/app.yaml", folder(fleet));
         let edit = format!("s/^      containers:/      nodeSelector: {{type: {nodes}}}\\n&/");
-        let place = format!("windlass place web -f {} --no-wait", folder(fleet));
+        let bake = "--set spec.strategy.rollingUpdate.unavailablePeriodSeconds=1";
+        let place = format!("windlass place web -f {} {bake} --no-wait", folder(fleet));
         let script = format!("sed '{edit}' docs/examples/app.yaml > {file} && {place}");
         prints(fleet, &script, 0, &["web configured"]);
     };
