@@ -155,9 +155,9 @@ pub(super) fn leader_stays_through_a_restart_of_the_member(Fixture { fleet, .. }
     eventually("the change and the deletion are done", || {
         runs(fleet, "resumed", "2")
             && fleet.get("hub", "crp ended", "{.kind}").is_empty()
+            && value(fleet, "ended").is_empty()
             && healthy(fleet, "status") == "True"
     });
-    assert_eq!(value(fleet, "ended"), "");
     drift_is_repaired(fleet, "resumed", "2");
     assert_eq!(uid(fleet, "resumed"), before);
     assert!(leader.leads());
