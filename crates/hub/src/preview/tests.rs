@@ -207,7 +207,7 @@ fn same_clusters_are_updated_in_any_order_of_readiness() {
             .status
             .take_if(|_| binding.spec.target_cluster != "b");
     }
-    assert_eq!(steps(&hub), ["Update b", "Update c"]);
+    assert_eq!(steps(&hub), ["Update c", "Update b"]);
     let a_first = hub.run(|all| all.into_iter().take(1).collect());
     let updated: Vec<_> = a_first.iter().flatten().map(|c| &c.cluster).collect();
     assert_eq!(updated, ["c", "b"]);
