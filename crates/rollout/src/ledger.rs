@@ -76,8 +76,7 @@ impl<'a> RollingUpdateBudget<'a> {
             target: view.target,
             refused,
             max_unavailable,
-            // At least one: otherwise, with maxUnavailable 0, a
-            // version that never becomes ready could never be replaced.
+            // At least one, or with maxUnavailable 0, a version that never becomes ready could never be replaced.
             slots: max_unavailable.max(1).saturating_sub(moving),
             moving,
             additions: view.target.saturating_add(max_surge).saturating_sub(loads),

@@ -138,7 +138,7 @@ fn update_budget_exempt<'a, 'b>(
     others
 }
 
-/// An app with one Pod is down whenever that moves. It must not be given a version that is failing elsewhere.
+/// A cluster with one Pod is down whenever that Pod is replaced. So it waits while another cluster tries the version.
 const fn has_nothing_to_lose(
     binding: &RolloutBinding<'_>,
     ledger: &RollingUpdateBudget<'_>,

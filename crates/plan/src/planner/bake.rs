@@ -2,7 +2,7 @@
 //! (docs/reference/rolling-updates.md#bake-time).
 //!
 //! The budget chooses the clusters, and this holds some of them back. A binding gets its [`BakeRecord`] in the same
-//! write as its version. The first matching row applies to a cluster with Pods that the version does more than scale:
+//! write as its version. The first matching row applies to a cluster that has Pods, unless the version only scales them:
 //!
 //! | situation | the cluster |
 //! |---|---|

@@ -227,7 +227,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         }
     }
 
-    /// Objects that had failed before don't stop the version, but they put the cluster ahead of others for the next one.
+    /// A cluster whose only failures are old counts as ready with its version. It gets the next one before ready clusters.
     fn readiness(&self) -> Readiness {
         let stored = self.cluster.stored;
         match readiness(self.cluster) {
