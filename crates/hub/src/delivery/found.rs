@@ -151,11 +151,18 @@ impl Delivery {
             self.withdraw_desired_state(cluster, &placement).await?;
             return Ok(Next::Backoff(None));
         }
+        self.pause_desired_state(binding).await?;
+        self.report_found_copy(binding, copy).await
+    }
+
+    /// Stops the Windlass agent from applying what it has been sent for a binding.
+    pub(super) async fn pause_desired_state(&self, binding: &Binding) -> Result<(), ApiError> {
+        let (cluster, placement) = (&binding.spec.target_cluster, placement_key_of(binding));
         let works = self.world.pull.works_of(cluster, &placement);
         if let Some(head) = works.iter().find(|it| it.order().is_some()) {
             self.pull.set_paused(head, true).await?;
         }
-        self.report_found_copy(binding, copy).await
+        Ok(())
     }
 
     /// The copy that a provisional version would change, according to the Works of an earlier binding. They are all

@@ -18,7 +18,7 @@ use windlass_status::conditions::status;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{self, Freshness};
 
-use super::{Delivery, PreparedDelivery, placement_key_of};
+use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 
 /// How often to check whether a version must still be withheld.
@@ -54,11 +54,7 @@ impl Delivery {
         let Some(pause) = pause else {
             return Ok(None);
         };
-        // Our agent would go on trying what it has been sent.
-        let works = self.world.pull.works_of(name, &placement_key_of(binding));
-        if let Some(head) = works.iter().find(|it| it.order().is_some()) {
-            self.pull.set_paused(head, true).await?;
-        }
+        self.pause_desired_state(binding).await?;
         self.report_refusal(sending, pause.explain(name))
             .await
             .map(Some)
