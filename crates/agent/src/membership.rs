@@ -38,7 +38,7 @@ const RETRY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs
 const LONGEST_HINT: Duration = Duration::from_secs(300);
 /// Timeout of one probe of the member.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);
-/// The pause between probes while the last heartbeat says that the member doesn't answer.
+/// The pause between probes while the watch of Nodes can't show whether the last heartbeat still holds.
 const PROBE_RETRY: Duration = Duration::from_secs(5);
 /// How long the first report waits for the properties. Without them, a scheduler might pass the cluster over.
 const LIST_WAIT: Duration = Duration::from_secs(3);
@@ -123,7 +123,7 @@ impl MembershipController {
                         () = instructions.changed() => {}
                         () = clock::sleep_until(next) => {}
                         () = self.collector.wait_failing(!self.is_failing) => {}
-                        () = self.wait_for_recovery() => {
+                        () = self.wait_for_other_health() => {
                             if let Some(sent) = &mut self.sent {
                                 sent.next = clock::monotonic();
                             }
@@ -294,15 +294,16 @@ impl MembershipController {
         }
     }
 
-    /// Returns when a member that was reported as unhealthy answers again. A short hang breaks no watch, so nothing else
-    /// would tell the hub before the next heartbeat.
-    async fn wait_for_recovery(&self) {
-        if self.is_failing || !self.sent.as_ref().is_some_and(|it| it.is_unhealthy) {
+    /// Returns when a probe contradicts the last heartbeat. The watch of Nodes shows that without probes, but only
+    /// while it agrees with that heartbeat: a short hang breaks no watch, and after an outage the watch resumes late.
+    async fn wait_for_other_health(&self) {
+        let reported = self.sent.as_ref().map(|it| it.is_unhealthy);
+        let Some(was_unhealthy) = reported.filter(|it| *it != self.is_failing) else {
             return std::future::pending().await;
-        }
+        };
         loop {
             clock::sleep(PROBE_RETRY).await;
-            if self.probe().await.is_ok() {
+            if self.probe().await.is_err() != was_unhealthy {
                 return;
             }
         }

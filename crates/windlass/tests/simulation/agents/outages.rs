@@ -1,12 +1,14 @@
-//! Long outages of the hub, and many agents that return at once.
+//! Outages of the hub and of members, and many agents that return at once.
 
 use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
+use serde_json::json;
 use windlass_cluster::simulated;
 
 use super::crowd::{Crowd, Sent};
-use crate::fleet::HUB;
+
+use crate::fleet::{HUB, MEMBER_CLUSTERS, merge};
 use crate::scale::{PLACEMENTS, is_available, start, write};
 
 const HOUR: u64 = 3600;
@@ -21,6 +23,15 @@ impl Crowd {
         self.hub.compact();
         self.hub.set_up(true);
         self.process = start(&self.folder.join(HUB));
+    }
+
+    /// Whether the hub reports its only cluster as healthy.
+    fn is_healthy(&self) -> bool {
+        let cluster = &self
+            .hub
+            .objects("memberclusters.cluster.kubernetes-fleet.io")[0];
+        let mut all = cluster["status"]["conditions"].as_array().unwrap().iter();
+        all.any(|it| it["type"] == "Healthy" && it["status"] == "True")
     }
 
     /// Changes the first app, and checks that all clusters get the change.
@@ -76,6 +87,24 @@ fn agent_repairs_drift_while_the_hub_is_away_for_days() {
 #[ignore = "it is slow: hack/test --nightly runs it"]
 fn agent_repairs_drift_while_the_hub_is_away_for_days_of_virtual_time() {
     away_for_days(24);
+}
+
+#[test]
+fn an_outage_right_after_another_is_reported_before_the_next_heartbeat() {
+    Crowd::play(1, 1, async |crowd| {
+        crowd.members[0].set_up(false);
+        crowd.requests_within(200).await;
+        assert!(!crowd.is_healthy());
+        // A new period brings a heartbeat at once, while the watches still pause.
+        crowd.members[0].set_up(true);
+        let period = json!({"spec": {"heartbeatPeriodSeconds": 300}});
+        merge(&crowd.hub, &format!("{MEMBER_CLUSTERS}/member-1"), &period);
+        crowd.requests_within(1).await;
+        assert!(crowd.is_healthy());
+        crowd.members[0].set_up(false);
+        crowd.requests_within(10).await;
+        assert!(!crowd.is_healthy());
+    });
 }
 
 /// Stops the hub for some minutes, and checks the requests of the agents after its return.
