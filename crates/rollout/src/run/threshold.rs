@@ -108,7 +108,7 @@ pub(crate) fn assess_cluster_update(
     ))
 }
 
-/// When the failure that a cluster reports counts without a threshold, and its message. One from before the cluster's
+/// When the first failure that a cluster reports counts without a threshold, and its message. One from before its
 /// update is no failure of this version. The time before `reachable_since` doesn't count.
 pub(super) fn default_failure<'a>(
     cluster: &'a RunCluster,
@@ -116,9 +116,12 @@ pub(super) fn default_failure<'a>(
     reachable_since: Timestamp,
 ) -> Option<(Timestamp, &'a str)> {
     let started = stamp::transition_time(&entry.conditions, RunCondition::Started)?;
-    let failure = cluster.failure.as_ref().filter(|it| it.since >= started)?;
-    let at = saturating_add(failure.since.max(reachable_since), failure.counts_after);
-    Some((at, &failure.message))
+    let new = cluster.failures.iter().filter(|it| it.since >= started);
+    new.map(|it| {
+        let at = saturating_add(it.since.max(reachable_since), it.counts_after);
+        (at, it.message.as_str())
+    })
+    .min()
 }
 
 /// Whether a threshold counts failures of a kind.

@@ -96,8 +96,8 @@ pub struct RunCluster {
     pub keeps_unknown_version: bool,
     /// It reports a failure, or why a workload can't start.
     pub is_failing: bool,
-    /// The failure that counts if no threshold applies to it.
-    pub failure: Option<ReportedFailure>,
+    /// The failures that count if no threshold applies to it.
+    pub failures: Vec<ReportedFailure>,
     /// Since when it names an object that is not applied. `Applied` is also False while an agent has not answered.
     pub unapplied_since: Option<Timestamp>,
     /// Set if it is not available. If the run has finished it, it holds the run.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, eventually, within};
+use windlass_tests::{Fleet, eventually, unchanged_for, within};
 
 use super::{App, BAD, EXTERNAL, MEMBERS, ROLLING, class};
 
@@ -19,6 +19,24 @@ impl App<'_> {
     fn drop_class(self) {
         let command = format!("annotate crp {} windlass.dev/class-", self.name);
         self.fleet.kubectl("hub", &command);
+    }
+
+    fn deploy(self, container: &str) {
+        let (name, labels) = (self.name, "{app: web}");
+        let manifest = format!(
+            "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: {name}}},
+              spec: {{selector: {{matchLabels: {labels}}}, template: {{metadata: {{labels: {labels}}},
+                spec: {{containers: [{{name: web, {container}}}]}}}}}}}}"
+        );
+        self.fleet.apply("hub", &manifest);
+    }
+
+    fn images(self) -> [String; 3] {
+        let object = format!("-n {} deployment web", self.name);
+        MEMBERS.map(|it| {
+            self.fleet
+                .get(it, &object, "{.spec.template.spec.containers[0].image}")
+        })
     }
 
     /// Makes another version with the same objects.
@@ -173,32 +191,56 @@ pub(super) fn automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster
         ("crashing", "image: 'crash-after-3:2'", "1/False"),
         ("slow", no_room, "1/Open"),
     ] {
-        let deploy = |container: &str| {
-            let labels = "{app: web}";
-            let manifest = format!(
-                "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: {name}}},
-                  spec: {{selector: {{matchLabels: {labels}}}, template: {{metadata: {{labels: {labels}}},
-                    spec: {{containers: [{{name: web, {container}}}]}}}}}}}}"
-            );
-            fleet.apply("hub", &manifest);
-        };
         let app = App::new(fleet, name);
-        deploy("image: 'web:1'");
+        app.deploy("image: 'web:1'");
         app.place("windlass.dev/class: approved", "strategy: {}");
         app.approve("0");
         app.wait_until_ready("1 1 1");
-        deploy(container);
+        app.deploy(container);
         let run = format!("csur {}", app.run("1/Open"));
         within(Duration::from_mins(6), "the run ends or is stuck", || {
             let reason = fleet.condition(&run, "Progressing", "reason");
             ["UpdateRunFailed", "UpdateRunStuck"].contains(&&*reason)
         });
         assert_eq!(app.results(), format!("0/True {result}"));
-        let object = format!("-n {name} deployment web");
-        let image =
-            |member| fleet.get(member, &object, "{.spec.template.spec.containers[0].image}");
         let canary = if name == "slow" { "web:2" } else { "web:1" };
-        assert_eq!(MEMBERS.map(image), [canary, "web:1", "web:1"]);
+        assert_eq!(app.images(), [canary, "web:1", "web:1"]);
+    }
+}
+
+pub(super) fn earlier_drift_hides_no_failure_of_the_new_version(fleet: &Fleet) {
+    let invalid = "{apiVersion: v1, kind: ConfigMap, metadata: {name: bad, namespace: $NS}, data: {'a b': c}}";
+    let envelope = format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
+          metadata: {{name: side, namespace: $NS}}, data: {{bad: {invalid}}}}}"
+    );
+    for (name, is_refused) in [("drifted-crash", false), ("drifted-refusal", true)] {
+        let app = App::new(fleet, name);
+        app.deploy("image: 'web:1'");
+        let keeps_drift = "strategy: {applyStrategy: {whenToApply: IfNotDrifted}}";
+        app.place("windlass.dev/class: approved", keeps_drift);
+        app.approve("0");
+        app.wait_until_ready("1 1 1");
+        let edit = r#"{"data":{"version":"edited"}}"#;
+        fleet.kubectl(
+            MEMBERS[0],
+            &format!("-n {name} patch configmap app --type=merge -p {edit}"),
+        );
+        eventually("the drift is reported", || {
+            app.condition("Ready", "status") == "False"
+        });
+        unchanged_for(Duration::from_secs(5), || ());
+        match is_refused {
+            true => fleet.apply("hub", &envelope.replace("$NS", name)),
+            false => app.deploy("image: 'crash-after-3:2'"),
+        }
+        let run = format!("csur {}", app.run("1/Open"));
+        let canary =
+            "{.status.stagesStatus[0].clusters[0].conditions[?(@.type=='Succeeded')].status}";
+        within(Duration::from_mins(2), "the canary has failed", || {
+            fleet.get("hub", &run, canary) == "False"
+        });
+        eventually("the canary is back", || app.images() == ["web:1"; 3]);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tells a cluster that reports a failure from one that is only slow (docs/reference/classes.md#when-a-run-goes-back).
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::ManifestReason;
@@ -21,27 +21,50 @@ const POD_FAILURE: SignedDuration = SignedDuration::from_secs(15);
 /// For what a healthy app also reports while it starts.
 const DOUBTFUL: SignedDuration = SignedDuration::from_mins(5);
 
-/// The failure that a cluster reports about the version that its binding asks for.
-pub(super) fn reported_failure(
+/// The failures that a cluster reports about the version that its binding asks for.
+pub(super) fn reported_failures(
     stored: &StoredBinding<'_>,
     binding: &RunBinding<'_>,
-) -> Option<ReportedFailure> {
+) -> Vec<ReportedFailure> {
     if binding.unheard || !stored.is_status_current() {
-        return None;
+        return Vec::new();
     }
-    let (condition, counts_after) = match binding.readiness {
-        Readiness::Ready | Readiness::ReadyAt(_) | Readiness::Unreachable => None,
-        Readiness::InProgress => failing_object(stored.conditions()),
+    let refused = match binding.readiness {
+        Readiness::Ready | Readiness::ReadyAt(_) | Readiness::Unreachable => return Vec::new(),
+        Readiness::InProgress => None,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => {
-            let refused = refusal(stored, binding).map(|it| (it, REFUSAL));
-            refused.or_else(|| failing_object(stored.conditions()))
+            refusal(stored, binding)
         }
-    }?;
-    Some(ReportedFailure {
+    };
+    let failure = |condition: &Condition, counts_after| ReportedFailure {
         since: condition.last_transition_time.0,
         counts_after,
         message: condition.message.clone(),
-    })
+    };
+    let mut all = Vec::from_iter(refused.map(|it| failure(it, REFUSAL)));
+    // The condition keeps its time if it was already False for another object.
+    if let Some((why, since)) = refused.zip(newest_refusal(stored)) {
+        all.push(ReportedFailure {
+            since,
+            ..failure(why, REFUSAL)
+        });
+    }
+    all.extend(failing_object(stored.conditions()).map(|(it, after)| failure(it, after)));
+    all
+}
+
+/// When the last of the objects that the cluster refuses was first refused.
+fn newest_refusal(stored: &StoredBinding<'_>) -> Option<Timestamp> {
+    use ManifestReason::{DecodingErred, FailedToTakeOver, ManifestApplyFailed};
+    let failed = stored.binding.status.as_ref()?.failed_placements.as_ref()?;
+    let refused = failed.iter().map(|it| &it.condition).filter(|it| {
+        let reason = ManifestReason::parse(&it.reason);
+        matches!(
+            reason,
+            Some(DecodingErred | FailedToTakeOver | ManifestApplyFailed)
+        )
+    });
+    refused.map(|it| it.last_transition_time.0).max()
 }
 
 /// A timeout only says that the cluster is slow, and drift is no fault of the version.

@@ -148,7 +148,7 @@ impl RunClusterReader<'_> {
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.is_failing |= is_failing(stored, binding);
         if self.counts_failures && !stored.is_deleting() {
-            cluster.failure = failures::reported_failure(stored, binding);
+            cluster.failures = failures::reported_failures(stored, binding);
         }
         cluster.unapplied_since = cluster.unapplied_since.max(unapplied_since(stored));
         let reset_at = stored

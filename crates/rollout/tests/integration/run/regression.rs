@@ -148,11 +148,13 @@ fn reported_failure_counts_by_default_if_it_began_with_the_update_and_lasts() {
             assert_eq!(fleet.pass(), ["b-b1"], "{row}");
             fleet.hangs(cluster, "0 of 2");
         }
-        fleet.input.cluster_mut(cluster).failure = Some(ReportedFailure {
+        let failure = |began| ReportedFailure {
             since: fleet.now + SignedDuration::from_secs(began),
             counts_after: SignedDuration::from_secs(15),
             message: "keeps crashing".to_owned(),
-        });
+        };
+        // An earlier failure hides no later one.
+        fleet.input.cluster_mut(cluster).failures = vec![failure(-3600), failure(began)];
         fleet.later(14);
         assert!(fleet.pass().is_empty(), "{row}");
         fleet.later(1);
