@@ -3,6 +3,7 @@
 //! | object | available |
 //! |---|---|
 //! | a Deployment, StatefulSet or DaemonSet | when all Pods are available and updated, unless OnDelete or a partition keeps them |
+//! | a ReplicaSet or ReplicationController | when all Pods are available |
 //! | a Job | once a Pod is ready or has succeeded, unless the Job has failed |
 //! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
 //! | an APIService | when its condition Available is True |
@@ -115,7 +116,7 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
         ("apps", "Deployment") => deployment_availability(live),
         ("apps", "StatefulSet") => stateful_set_availability(live),
         ("apps", "DaemonSet") => daemon_set_availability(live),
-        ("apps", "ReplicaSet") => replica_set_availability(live),
+        ("apps", "ReplicaSet") | ("", "ReplicationController") => replica_set_availability(live),
         ("", "Service") => service_availability(live),
         ("apiextensions.k8s.io", "CustomResourceDefinition") => crd_availability(live),
         ("apiregistration.k8s.io", "APIService") => api_service_availability(live),
@@ -307,9 +308,18 @@ fn unfinished_update(live: &DynamicObject, wanted: i64) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-/// KubeFleet does not track ReplicaSets. Report only those that can't create their Pods.
+/// As with OnDelete, its Pods may have an earlier template.
 fn replica_set_availability(live: &DynamicObject) -> Availability {
-    replica_failure_message(live).map_or(Availability::NotTrackable, Availability::NotYet)
+    if !is_generation_observed(live) {
+        return generation_not_observed();
+    }
+    let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
+    let available = integer_or_zero(live, "/status/availableReplicas");
+    available_if(available == wanted, || {
+        replica_failure_message(live).unwrap_or_else(|| {
+            format!("{} available", text::part_are(available, wanted, "replica"))
+        })
+    })
 }
 
 /// Whether a workload updates its Pods only when somebody deletes them.

@@ -135,13 +135,21 @@ fn unavailable_workload_reports_why_its_pods_are_rejected() {
         let expected = expected.map(Availability::NotYet);
         assert_eq!(Some(judge(&id("apps", kind), &live)), expected, "{live}");
     }
-    // These objects report no rejection, so they don't block a rollout.
+    // A claim reports no rejection, so it doesn't block a rollout.
     let claim = json!({"metadata": {}, "spec": {"accessModes": ["ReadWriteOnce"]}, "status": {"phase": "Pending"}});
-    for (id, live) in [
-        (id("", "PersistentVolumeClaim"), claim),
-        (id("apps", "ReplicaSet"), bare(Value::Null)),
-    ] {
-        assert_eq!(judge(&id, &live), Availability::NotTrackable, "{live}");
+    let found = judge(&id("", "PersistentVolumeClaim"), &claim);
+    assert_eq!(found, Availability::NotTrackable);
+}
+
+#[test]
+fn a_replica_set_is_available_with_all_its_pods() {
+    for id in [id("apps", "ReplicaSet"), id("", "ReplicationController")] {
+        for (observed, available, expected) in [(2, 3, true), (2, 2, false), (1, 3, false)] {
+            let live = json!({"metadata": {"generation": 2}, "spec": {"replicas": 3},
+                "status": {"observedGeneration": observed, "availableReplicas": available}});
+            let is_available = judge(&id, &live) == Availability::Available;
+            assert_eq!(is_available, expected, "{id} {live}");
+        }
     }
 }
 

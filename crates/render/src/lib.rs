@@ -54,6 +54,7 @@ pub mod ignore_rules;
 pub mod immutable;
 pub mod manifest;
 mod object;
+pub mod operated;
 pub mod outdated_pods;
 mod overrides;
 pub mod parent;

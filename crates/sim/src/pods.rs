@@ -38,7 +38,7 @@ impl ServerState {
         why: Option<PodFailureCause>,
     ) -> Option<CrashPhase> {
         let kind = text(workload, "/kind");
-        if kind == "ReplicaSet" {
+        if matches!(kind, "ReplicaSet" | "ReplicationController") {
             return None;
         }
         let crashes = matches!(why, Some(PodFailureCause::Crash { .. }));

@@ -25,7 +25,9 @@ const READY_COUNTS: [&str; 4] = [
 
 pub(crate) fn is_workload(kind: &Kind) -> bool {
     let apps = ["deployments", "statefulsets", "daemonsets", "replicasets"];
-    kind.group == "apps" && apps.contains(&&*kind.plural) || kind.is_resource("batch", "jobs")
+    kind.group == "apps" && apps.contains(&&*kind.plural)
+        || kind.is_resource("batch", "jobs")
+        || kind.is_resource("", "replicationcontrollers")
 }
 
 fn selects_node(pod: &Value, node: &Value) -> bool {

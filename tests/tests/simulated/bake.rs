@@ -1,5 +1,7 @@
 //! The first batch of a rolling update must stay available before other clusters follow.
 
+mod turns;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -12,10 +14,6 @@ const MEMBERS: [&str; 4] = ["member-1", "member-2", "member-3", "member-4"];
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const IMAGE: &str = "/spec/template/spec/containers/0/image";
 const CRASHING: &str = "crash-after-25:2";
-/// No cluster has this kind.
-const MONITOR: &str =
-    "{apiVersion: monitoring.example.com/v1, kind: Monitor, metadata: {name: web, namespace: $NS},
-    spec: {port: 8080}}";
 /// The seconds that a whole rollout takes.
 const NO_WAIT: Range<u64> = 0..30;
 const ONE_WAIT: Range<u64> = 60..90;
@@ -44,16 +42,9 @@ pub(crate) fn tests() -> Vec<Group> {
         restart_repeats_the_wait_only_with_an_agent_and_a_lost_first_batch_never,
         status_in_kubefleets_form_names_the_wait,
     };
-    // The hub's token lasts for an hour of virtual time, so these need their own fleet.
-    let turns = scenarios! { || fleets::in_virtual_time::joined("turns", &MEMBERS);
-        clusters_that_serve_beside_a_refused_object_take_their_turns,
-        clusters_that_serve_beside_an_unready_object_take_their_turns,
-        rollback_passes_clusters_that_have_always_failed,
-        fix_for_one_cluster_passes_others_that_fail,
-        clusters_that_are_down_get_the_fix_at_once,
-        app_that_takes_over_goes_in_batches,
-    };
-    vec![list.build(), turns.build()]
+    let mut all = vec![list.build()];
+    all.extend(turns::tests());
+    all
 }
 
 fn web(image: &str) -> String {
@@ -223,108 +214,6 @@ fn app_without_pods_does_not_wait(fleet: &Fleet) {
     apply(app, &[&config_map("a", "2")]);
     eventually("there is a new version", || app.index() != before);
     finishes(app, "----", NO_WAIT);
-}
-
-/// Places files with the default strategy.
-fn place(app: App<'_>, arguments: &str, objects: &[&str]) {
-    app.write(&[&[NAMESPACE], objects].concat());
-    app.run(&format!("windlass place {arguments} -f $NS.yaml --no-wait"))
-        .unwrap();
-}
-
-fn unschedulable(image: &str) -> String {
-    deployment(
-        "web",
-        "strategy: {type: Recreate},",
-        "nodeSelector: {disk: none},",
-    )
-    .replace("app:1", image)
-}
-
-/// A broken version stays on the first cluster. Its fix bakes there, and then reaches all.
-fn goes_in_batches_beside(app: App<'_>, side_object: &str, seconds: u64) {
-    place(app, "$NS", &[&unschedulable("app:2"), side_object]);
-    stays(app, "2111", seconds);
-    place(
-        app,
-        "$NS",
-        &[&web(&CRASHING.replace(":2", ":3")), side_object],
-    );
-    stays(app, "3111", 200);
-    place(app, "$NS", &[&web("app:4"), side_object]);
-    reaches(app, "4111", NO_WAIT);
-    reaches(app, "4444", ONE_WAIT);
-    assert_eq!(ready(app, "status"), "False");
-}
-
-fn clusters_that_serve_beside_a_refused_object_take_their_turns(fleet: &Fleet) {
-    let app = App::new(fleet, "refused");
-    place(app, "$NS", &[&web("app:1"), MONITOR]);
-    stays(app, "1111", 20);
-    // The timeout passes meanwhile.
-    goes_in_batches_beside(app, MONITOR, 700);
-    place(
-        app,
-        "$NS",
-        &[&web("app:5"), &MONITOR.replace("8080", "9090")],
-    );
-    stays(app, "5444", 100);
-}
-
-fn clusters_that_serve_beside_an_unready_object_take_their_turns(fleet: &Fleet) {
-    let app = App::new(fleet, "unready");
-    let worker = deployment("worker", "", "nodeSelector: {disk: none},");
-    place(app, "$NS", &[&web("app:1"), &worker]);
-    stays(app, "1111", 620);
-    goes_in_batches_beside(app, &worker, 100);
-}
-
-fn rollback_passes_clusters_that_have_always_failed(fleet: &Fleet) {
-    let app = App::new(fleet, "undone");
-    place(app, "$NS", &[&web("app:1"), MONITOR]);
-    stays(app, "1111", 20);
-    place(app, "$NS", &[&unschedulable("app:2"), MONITOR]);
-    stays(app, "2111", 20);
-    app.run("windlass rollback undone --to 0").unwrap();
-    reaches(app, "1111", NO_WAIT);
-}
-
-fn fix_for_one_cluster_passes_others_that_fail(fleet: &Fleet) {
-    let app = App::new(fleet, "single");
-    apply(
-        app,
-        &[
-            NAMESPACE,
-            &unschedulable("app:1"),
-            &rolling("single", 1).yaml(),
-        ],
-    );
-    stays(app, "1111", 20);
-    for (image, expected) in [("'app:2'", "1121"), ("'app:3'", "1131")] {
-        apply(app, &[&patch(Some("member-3"), IMAGE, image)]);
-        reaches(app, expected, NO_WAIT);
-    }
-}
-
-fn clusters_that_are_down_get_the_fix_at_once(fleet: &Fleet) {
-    let app = App::new(fleet, "down");
-    place(app, "$NS", &[&unschedulable("app:1")]);
-    stays(app, "1111", 20);
-    place(app, "$NS", &[&unschedulable("app:2")]);
-    reaches(app, "2222", NO_WAIT);
-}
-
-fn app_that_takes_over_goes_in_batches(fleet: &Fleet) {
-    let app = App::new(fleet, "heir");
-    place(app, "ancestor", &[&web("app:1")]);
-    stays(app, "1111", 20);
-    let all = "$NS --set spec.policy.placementType=PickAll";
-    place(app, all, &[&web(CRASHING)]);
-    app.says("another placement also places");
-    app.kubectl("hub", "delete crp ancestor");
-    stays(app, "2111", 200);
-    place(app, "$NS", &[&web("app:3")]);
-    finishes(app, "3333", ONE_WAIT);
 }
 
 fn override_that_replaces_pods_waits(fleet: &Fleet) {

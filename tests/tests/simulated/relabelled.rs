@@ -18,6 +18,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_request_for_a_cluster_that_matches_ends_without_a_removal,
         a_team_sees_the_label_and_removes_its_app,
         a_blocked_version_does_not_arrive_after_the_label_has_gone,
+        the_only_other_cluster_goes_on_beside_a_blocked_one,
         a_run_waits_for_its_only_canary_that_fits_no_stage,
     };
     vec![list.build()]
@@ -193,6 +194,29 @@ fn a_blocked_version_does_not_arrive_after_the_label_has_gone(fleet: &Fleet) {
     label(other, MEMBERS[2], "yes");
     other.wait();
     assert_eq!(values(own), ["other", "", "other"]);
+}
+
+fn the_only_other_cluster_goes_on_beside_a_blocked_one(fleet: &Fleet) {
+    let (prod, staging) = (App::new(fleet, "kiosk"), App::new(fleet, "kiosk-staging"));
+    prod.place(
+        &[&config_map("settings", "prod")],
+        "--cluster-names member-3",
+    );
+    label(staging, "member-1 member-3", "yes");
+    let send = |value| {
+        let files =
+            [NAMESPACE, &config_map("settings", value)].map(|it| it.replace("$NS", "kiosk"));
+        let flags = "--clusters $NS=yes --no-wait";
+        staging.try_place(&[&files[0], &files[1]], flags).unwrap();
+    };
+    send("1");
+    staging.says("another placement also places");
+    label(staging, MEMBERS[2], "no");
+    staging.says("LabelsMismatched");
+    send("2");
+    eventually("staging has the version", || {
+        values(prod) == ["2", "", "prod"]
+    });
 }
 
 fn a_run_waits_for_its_only_canary_that_fits_no_stage(fleet: &Fleet) {

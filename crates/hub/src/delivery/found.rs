@@ -19,6 +19,7 @@ use windlass_plan::works::plan::DesiredWorks;
 use windlass_render::deletion::is_workload;
 use windlass_render::found::{FoundCopy, shows_running_app};
 use windlass_render::revision::{Record, Revision};
+use windlass_render::services::is_service;
 use windlass_status::conditions::is_true;
 use windlass_status::defaults::EffectiveApply;
 
@@ -216,7 +217,7 @@ impl Delivery {
         }))
     }
 
-    /// A workload that another app has, and that this version would change when all clusters hand it over.
+    /// A workload or a Service that another app has, and that this version would change when all clusters hand it over.
     async fn find_copy_of_other_app(
         &self,
         sending: &PreparedDelivery<'_>,
@@ -226,7 +227,7 @@ impl Delivery {
             return Ok(None);
         }
         let ids = sending.manifests.iter().map(|it| &it.id);
-        let workloads = Vec::from_iter(ids.filter(|it| is_workload(it)));
+        let serving = Vec::from_iter(ids.filter(|it| is_workload(it) || is_service(it)));
         for other in world.bindings.by_index(BY_CLUSTER, &spec.target_cluster) {
             let key = placement_key_of(&other);
             let works = world.pull.works_of(&spec.target_cluster, &key);
@@ -235,7 +236,7 @@ impl Delivery {
                 continue;
             }
             let theirs = self.contents.catalog(&key, snapshot).await?;
-            if workloads.iter().any(|it| theirs.places(it))
+            if serving.iter().any(|it| theirs.places(it))
                 && !self.places_same(&other, sending).await?
             {
                 return Ok(Some(FoundCopy {

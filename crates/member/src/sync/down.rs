@@ -4,10 +4,13 @@ use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_render::availability::holds;
 use windlass_render::deletion::is_workload;
+use windlass_render::manifest::ManifestId;
+use windlass_render::operated::stands_for_pods;
 
 use crate::rules::inventory::id_of;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
+use crate::sync::pod_counts::PodCounts;
 
 /// What an object contributes to its app. The greatest value among the objects counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,20 +38,18 @@ fn runs_for_good(item: &SyncItem<'_>) -> bool {
 
 fn pods_of(item: &SyncItem<'_>, facts: &SyncContext) -> Pods {
     let (id, manifest) = (item.id(), &item.manifest.object);
-    let is_built_in = ["", "apps"].contains(&id.group.as_str());
     let Some(live) = item.live.as_deref() else {
-        let has_pods = is_built_in || manifest["spec"]["template"].is_object();
+        let has_pods = ["", "apps"].contains(&id.group.as_str()) || stands_for_pods(manifest);
         return match (has_pods, is_absent(item, facts)) {
             (true, false) => Pods::MayServe,
             (true, true) if manifest["spec"]["replicas"] != 0 => Pods::Missing,
             _ => Pods::NotWanted,
         };
     };
-    let pods = match (is_built_in, id.kind.as_str()) {
-        (true, "Pod") if holds(live, "Ready") => Pods::MayServe,
-        (true, "Pod") => Pods::Missing,
-        (true, kind) => built_in_pods(kind, &live.data),
-        (false, _) => custom_pods(&live.data),
+    let pods = match (id.group.as_str(), id.kind.as_str()) {
+        ("", "Pod") if holds(live, "Ready") => Pods::MayServe,
+        ("", "Pod") => Pods::Missing,
+        _ => counted_pods(id, manifest, &live.data),
     };
     // A container in a crash loop is available now and then.
     match item.crashes.as_ref().and_then(|it| it.outside_loop) {
@@ -67,33 +68,13 @@ fn is_absent(item: &SyncItem<'_>, facts: &SyncContext) -> bool {
     was_read && entry.is_none_or(|it| it.uid.is_none())
 }
 
-/// These kinds omit a count of zero from their status.
-fn built_in_pods(kind: &str, object: &Value) -> Pods {
-    let (spec, status) = (&object["spec"], &object["status"]);
-    let (wanted, available) = match kind {
-        "DaemonSet" => (
-            &status["desiredNumberScheduled"],
-            &status["numberAvailable"],
-        ),
-        _ => (&spec["replicas"], &status["availableReplicas"]),
-    };
-    from_counts(wanted.as_u64(), available.as_u64().unwrap_or(0))
-}
-
-fn custom_pods(object: &Value) -> Pods {
-    let (spec, status) = (&object["spec"], &object["status"]);
-    let available = status["availableReplicas"].as_u64();
-    match available.or_else(|| status["readyReplicas"].as_u64()) {
-        Some(available) => from_counts(spec["replicas"].as_u64(), available),
-        None if spec["template"].is_object() || spec["replicas"].is_u64() => Pods::MayServe,
-        None => Pods::NotWanted,
-    }
-}
-
-fn from_counts(wanted: Option<u64>, available: u64) -> Pods {
-    match (wanted, available) {
-        (_, 1..) => Pods::MayServe,
-        (Some(1..), 0) => Pods::Missing,
+fn counted_pods(id: &ManifestId, manifest: &Value, live: &Value) -> Pods {
+    let counts = PodCounts::of(id, live);
+    match (counts.wanted, counts.available) {
+        (_, Some(1..)) => Pods::MayServe,
+        (Some(1..), Some(0)) => Pods::Missing,
+        (Some(0), Some(0)) => Pods::NotWanted,
+        _ if stands_for_pods(manifest) => Pods::MayServe,
         _ => Pods::NotWanted,
     }
 }
@@ -101,6 +82,7 @@ fn from_counts(wanted: Option<u64>, available: u64) -> Pods {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use windlass_render::manifest::Manifest;
 
     use super::*;
 
@@ -119,13 +101,13 @@ mod tests {
             ("Custom", json!({"replicas": 2}), json!({"readyReplicas": 0}), Missing),
             ("Custom", json!({"replicas": 2}), json!({"availableReplicas": 2}), MayServe),
             ("Custom", json!({"template": {}}), json!({}), MayServe),
+            ("Custom", json!({"instances": 3}), json!({"readyInstances": 3}), MayServe),
             ("Custom", json!({"port": 8080}), json!({}), NotWanted),
         ] {
-            let object = json!({"spec": spec, "status": status});
-            let found = match kind {
-                "Custom" => custom_pods(&object),
-                _ => built_in_pods(kind, &object),
-            };
+            let version = if kind == "Custom" { "example.com/v1" } else { "apps/v1" };
+            let object = json!({"apiVersion": version, "kind": kind, "metadata": {"name": "web"},
+                "spec": spec, "status": status});
+            let found = counted_pods(&Manifest::of_snapshot(object.clone()).id, &object, &object);
             assert_eq!(found, expected, "{kind} {object}");
         }
     }

@@ -40,7 +40,7 @@ use crate::rules::stamps::{ValueVersions, reset_webhook_stamps};
 use crate::sync::apply::{MODIFIED, explain_apply_error};
 use crate::sync::autoscalers::list_autoscaler_targets;
 use crate::sync::facts::SyncContext;
-use crate::sync::item::{ItemAction, SyncItem};
+use crate::sync::item::{COMPARE_INTERVAL, ItemAction, SyncItem};
 use crate::sync::overwrite::DryRunTarget;
 use crate::watch::memory::{CachedComparison, Memory};
 use crate::watch::unmarked::fingerprint;
@@ -301,12 +301,7 @@ impl DriftComparer<'_> {
                         &error,
                     );
                 }
-                Err(error) => {
-                    item.schedule_comparison_retry(
-                        &error,
-                        explain_comparison_error(item.id(), &error),
-                    );
-                }
+                Err(error) => schedule_comparison_retry(item, &error),
             }
             if self.facts.apply.keeps_drift() && item.differences().is_some() {
                 item.todo = ItemAction::KeepDrift(None);
@@ -374,7 +369,15 @@ fn is_rejection(error: &ApiError) -> bool {
         || is_schema_mismatch(error.message())
 }
 
-pub(crate) fn explain_comparison_error(id: &ManifestId, error: &ApiError) -> String {
+/// Schedules a retry of a failed comparison. The object still counts as applied.
+pub(crate) fn schedule_comparison_retry(item: &mut SyncItem<'_>, error: &ApiError) {
+    item.error = Some(explain_comparison_error(item.id(), error));
+    item.todo = ItemAction::Nothing;
+    item.retry = Some(COMPARE_INTERVAL);
+    item.outage = error.is_outage();
+}
+
+fn explain_comparison_error(id: &ManifestId, error: &ApiError) -> String {
     format!(
         "can't compare it with its manifest: {}",
         explain_apply_error(id, error)

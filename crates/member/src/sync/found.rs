@@ -5,6 +5,7 @@ use windlass_render::availability::{Availability, assess};
 use windlass_render::deletion::{is_container, is_job, is_workload};
 use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
 use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
+use windlass_render::services::is_service;
 
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{is_going, lacks_work};
@@ -94,7 +95,10 @@ fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Op
             && (is_adopted || is_handed_over(item, facts) || awaits_hand_over(item, facts))
             && (!is_unavailable(item, facts) || available_replicas(item) > Some(0))
     });
-    runs.then(String::new)
+    // Another app's Service serves, too, even if this app has its own workloads.
+    let mut services = items.iter().filter(|it| is_service(it.id()));
+    let takes_traffic = services.any(|it| is_handed_over(it, facts) || awaits_hand_over(it, facts));
+    (runs || takes_traffic).then(String::new)
 }
 
 /// Whether an object still runs as it did in another app.

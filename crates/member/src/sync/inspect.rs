@@ -14,8 +14,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::rules::takeover::explain_overwrite;
 use crate::sync::autoscalers::ignore_autoscaled_replicas;
-use crate::sync::dry_run::DriftComparer;
-use crate::sync::dry_run::explain_comparison_error;
+use crate::sync::dry_run::{DriftComparer, schedule_comparison_retry};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::planner::SyncPlanner;
@@ -167,12 +166,7 @@ impl Inspector<'_> {
             match answer {
                 Ok(()) => self.planner().decide_existing(item, &live),
                 // The object has everything in its manifest, so it still counts as applied.
-                Err(error) if !item.is_conditional => {
-                    item.schedule_comparison_retry(
-                        &error,
-                        explain_comparison_error(item.id(), &error),
-                    );
-                }
+                Err(error) if !item.is_conditional => schedule_comparison_retry(item, &error),
                 Err(error) => comparer.record_comparison_failure(item, reason, &error),
             }
         }

@@ -288,16 +288,6 @@ impl SyncItem<'_> {
         Ok(())
     }
 
-    /// Schedules a retry of a failed comparison. The object still counts as applied.
-    pub(crate) fn schedule_comparison_retry(&mut self, error: &ApiError, message: String) {
-        self.error = Some(message);
-        (self.todo, self.retry, self.outage) = (
-            ItemAction::Nothing,
-            Some(COMPARE_INTERVAL),
-            error.is_outage(),
-        );
-    }
-
     /// Whether the item is about to be taken over, and must keep its values.
     pub(crate) const fn keeps_values(&self) -> bool {
         matches!(&self.todo, ItemAction::Apply(basis) if basis.keeps_values)

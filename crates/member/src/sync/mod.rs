@@ -22,6 +22,7 @@ mod new_namespaces;
 pub(crate) mod order;
 mod overwrite;
 mod planner;
+mod pod_counts;
 mod pods;
 pub mod preview;
 mod prune;

@@ -3,7 +3,6 @@
 use std::cmp::Ordering;
 
 use kube::ResourceExt;
-use kube::core::DynamicObject;
 use windlass_api::binding::ReplicaConflict;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::registry::keys::DIVIDED_FIELD;
@@ -13,17 +12,14 @@ use windlass_render::replicas::{ReplicaReport, RunningReplicas};
 use crate::sync::down::is_down;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
+use crate::sync::pod_counts::{PodCounts, count_at};
 use crate::sync::prune::is_cut_off;
-
-fn count_at_pointer(live: &DynamicObject, pointer: &str) -> Option<u32> {
-    u32::try_from(live.data.pointer(pointer)?.as_u64()?).ok()
-}
 
 /// How the replicas of a workload that the hub has not counted yet compare with the cluster's share.
 fn compare_uncounted_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Option<(u32, Ordering)> {
     let (field, live) = (item.divided_replicas_pointer()?, item.live.as_deref()?);
     let (runs, share) = (
-        count_at_pointer(live, field)?,
+        count_at(&live.data, field)?,
         item.manifest.object.pointer(field)?.as_u64()?,
     );
     let is_counted = live.annotations().contains_key(DIVIDED_FIELD) && !facts.has_found_copy;
@@ -86,37 +82,29 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> Rep
 
 /// Whether a workload has at least half of its Pods, and neither a crash nor a health rule speaks against it.
 fn only_lacks_pods(item: &SyncItem<'_>) -> bool {
-    let pointers = match &*item.id().kind {
-        "DaemonSet" => ["/status/numberAvailable", "/status/desiredNumberScheduled"],
-        _ => ["/status/availableReplicas", "/spec/replicas"],
-    };
-    let [available, wanted] = pointers.map(|it| count_at_pointer(item.live.as_deref()?, it));
+    let live = item.live.as_deref();
+    let counts = live.map(|it| PodCounts::of(item.id(), &it.data));
+    let counts = counts.and_then(|it| it.available.zip(it.wanted));
     item.id().group == "apps"
         && item.problem.is_none()
         && item.verdict.is_none()
-        && wanted.is_some_and(|it| available >= Some(it.div_ceil(2)))
+        && counts.is_some_and(|(available, wanted)| available >= wanted.div_ceil(2).max(1))
 }
 
 fn is_built_in(item: &SyncItem<'_>) -> bool {
     item.id().group == "apps" && ["Deployment", "StatefulSet"].contains(&&*item.id().kind)
 }
 
-/// The available Pods of a workload, of any version, without those in a crash loop. A built-in workload omits a zero.
+/// The available Pods of a workload, of any version, without those in a crash loop.
 pub(super) fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
-    let live = item.live.as_deref()?;
-    let stated = count_at_pointer(live, "/status/availableReplicas");
-    match is_built_in(item) {
-        true => {
-            let most = item.crashes.as_ref().and_then(|it| it.outside_loop);
-            Some(stated.unwrap_or(0).min(most.unwrap_or(u32::MAX)))
-        }
-        false => stated.or_else(|| count_at_pointer(live, "/status/readyReplicas")),
-    }
+    let stated = PodCounts::of(item.id(), &item.live.as_deref()?.data).available?;
+    let most = item.crashes.as_ref().and_then(|it| it.outside_loop);
+    Some(stated.min(most.unwrap_or(u32::MAX)))
 }
 
 fn running_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Option<RunningReplicas> {
     let live = item.live.as_deref()?;
-    let replicas = count_at_pointer(live, item.divided_replicas_pointer()?)?;
+    let replicas = count_at(&live.data, item.divided_replicas_pointer()?)?;
     let available = match item
         .verdict
         .clone()

@@ -8,9 +8,12 @@ use windlass_api::ObjectKey;
 use super::cluster::ClusterPlan;
 use super::gates::hold::RolloutHold;
 use super::version::ResolvedVersion;
+use crate::binding_status::proven::was_available;
 
 #[derive(Default)]
 pub(super) struct PendingChanges<'a> {
+    /// The digest of the latest version, with all its overrides.
+    latest: &'a str,
     snapshots: HashSet<&'a str>,
     added_overrides: HashSet<ObjectKey>,
     removed_overrides: HashSet<ObjectKey>,
@@ -21,9 +24,13 @@ pub(super) struct PendingChanges<'a> {
 impl<'a> PendingChanges<'a> {
     /// From each waiting cluster, and its next version.
     pub(super) fn of<'c: 'a>(
+        latest: &'a str,
         waiting: impl Iterator<Item = (&'a ClusterPlan<'c>, &'a ResolvedVersion)>,
     ) -> Self {
-        let mut all = Self::default();
+        let mut all = Self {
+            latest,
+            ..Self::default()
+        };
         for (cluster, next) in waiting {
             match cluster.version_after_plan() {
                 Some(has) => all.add(has, next),
@@ -48,6 +55,13 @@ impl<'a> PendingChanges<'a> {
         self.has_others |= has.apply != next.apply;
     }
 
+    /// Each cluster may have its own part of one change, as with an override or a label for each. So it counts if it has
+    /// had its turn in this rollout, or has never been available since its last one.
+    fn is_on_trial(&self, cluster: &ClusterPlan<'_>) -> bool {
+        let turn = cluster.record.bake.as_ref().zip(cluster.stored);
+        turn.is_some_and(|(turn, it)| turn.version == self.latest || !was_available(it.binding))
+    }
+
     /// Whether a cluster may have got any of these changes. During a pause, clusters only go back.
     pub(super) fn are_tried_by(&self, cluster: &ClusterPlan<'_>) -> bool {
         let has_stayed =
@@ -55,10 +69,13 @@ impl<'a> PendingChanges<'a> {
         let Some(has) = cluster.version_after_plan().filter(|_| !has_stayed) else {
             return false;
         };
-        self.has_others || self.snapshots.contains(has.snapshot.as_str()) || {
-            let own = has.overrides.keys();
-            own.iter().any(|it| self.added_overrides.contains(it))
-                || self.removed_overrides.iter().any(|it| !own.contains(it))
-        }
+        self.has_others
+            || self.is_on_trial(cluster)
+            || self.snapshots.contains(has.snapshot.as_str())
+            || {
+                let own = has.overrides.keys();
+                own.iter().any(|it| self.added_overrides.contains(it))
+                    || self.removed_overrides.iter().any(|it| !own.contains(it))
+            }
     }
 }

@@ -438,6 +438,7 @@ fn plan_within_budget(
         .iter()
         .filter(|it| it.gap == VersionDifference::Objects);
     let changes = PendingChanges::of(
+        &context.latest_version().digest,
         due.filter_map(|it| Some((&*it.cluster, it.permit.as_ref()?.version()))),
     );
     let mut bindings = Vec::from_iter(counted.clone().map(|it| it.to_rollout_binding(&changes)));
@@ -455,14 +456,13 @@ fn plan_within_budget(
     let config = context.observed.rolling_update();
     let target = (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted);
     let max_unavailable = config.and_then(|config| config.max_unavailable.as_ref());
-    let paused = bindings
-        .iter_mut()
-        .zip(counted)
-        .filter(|(_, it)| it.cluster.pause().is_some());
-    // A bad version must not reach the only copy that can serve.
-    if count(&|turn| turn.cluster.pause().is_none() && has_app(turn.cluster)) > 1 {
-        leave_room_beside_paused(paused.map(|it| it.0), resolve(max_unavailable, target));
-    }
+    // A bad version must not reach the only copy that can serve. But nobody relies on a cluster that no longer matches.
+    let has_spare = count(&|turn| turn.cluster.pause().is_none() && has_app(turn.cluster)) > 1;
+    let paused = bindings.iter_mut().zip(counted).filter(|(_, it)| {
+        let pause = it.cluster.pause();
+        pause.is_some_and(|it| has_spare || it.is_for_labels())
+    });
+    leave_room_beside_paused(paused.map(|it| it.0), resolve(max_unavailable, target));
     let view = RollingView {
         bindings: &[&bindings[..], draining].concat(),
         target,

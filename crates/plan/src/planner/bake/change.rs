@@ -11,6 +11,7 @@ use windlass_render::Confinement;
 use windlass_render::config::uses_config;
 use windlass_render::confine::Privilege;
 use windlass_render::manifest::Manifest;
+use windlass_render::operated::stands_for_pods;
 
 use crate::content::Content;
 use crate::images::images_that_stay;
@@ -22,10 +23,11 @@ use crate::render;
 use crate::selection::rules::ApiFilter;
 use crate::shares::key_of;
 
-/// Whether an object, or one in its envelope, stands for Pods. Only its operator knows that of a custom resource, so
-/// any that names an image counts.
+/// Whether an object, or one in its envelope, stands for Pods.
 pub(super) fn has_pods(manifest: &Manifest) -> bool {
-    !images_that_stay(manifest).is_empty()
+    let enveloped = manifest.object["data"].as_object().into_iter().flatten();
+    let mut objects = enveloped.map(|it| it.1).chain([&manifest.object]);
+    !images_that_stay(manifest).is_empty() || objects.any(stands_for_pods)
 }
 
 fn runs_pods(manifest: &Manifest, shares: Option<&Shares>) -> bool {
@@ -169,7 +171,9 @@ mod tests {
                     json!({"template": {"spec": {"containers": [container]}}}),
                 ),
             };
-            spec["replicas"] = words[3].parse().unwrap();
+            if words[3] != "null" {
+                spec["replicas"] = words[3].parse().unwrap();
+            }
             Arc::new(Manifest::of_snapshot(json!({
                 "apiVersion": api, "kind": kind, "metadata": {"name": words[1], "namespace": "web"}, "spec": spec
             })))
@@ -196,13 +200,14 @@ mod tests {
     }
 
     #[test]
-    fn an_object_runs_pods_if_it_names_an_image_and_is_not_scaled_to_zero() {
+    fn an_object_runs_pods_if_it_names_an_image_or_a_count_and_is_not_scaled_to_zero() {
         for (object, expected) in [
             ("Deployment a i:1 2", true),
             ("DaemonSet a i:1 null", true),
             ("Database a i:1 1", true),
             ("Deployment a i:1 0", false),
-            ("Note a one 2", false),
+            ("Note a one 2", true),
+            ("Note a one null", false),
         ] {
             assert_eq!(runs_pods(&manifests(object)[0], None), expected, "{object}");
         }
