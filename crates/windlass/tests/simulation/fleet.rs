@@ -103,12 +103,15 @@ pub(crate) fn ask(
         .body(body.into())
         .unwrap();
     let response = server.answer(request);
-    let is_refused = !response.status().is_success();
+    let status = response.status();
     let answer = match response.into_body() {
-        Answer::Whole(Some(bytes)) => serde_json::from_slice(&bytes).unwrap_or_default(),
+        // For an unknown API group, the answer is plain text.
+        Answer::Whole(Some(bytes)) => {
+            serde_json::from_slice(&bytes).unwrap_or_else(|_| json!({ "code": status.as_u16() }))
+        }
         _ => Value::Null,
     };
-    (is_refused, answer)
+    (!status.is_success(), answer)
 }
 
 /// Sends a merge patch. Returns whether the server has accepted it.

@@ -433,6 +433,8 @@ impl Net {
             if parts.method == Method::DELETE {
                 let works = fleet.server(member).objects(APPLIED_WORKS);
                 self.conduct().note_merged_works(member, &works);
+                self.conduct()
+                    .note_blocking_pods(member, fleet.server(member));
             }
             self.conduct()
                 .agent_sends(member, name, &parts.method, &parts.uri);

@@ -442,7 +442,7 @@ pub(crate) enum Failure {
     Nodes,
     /// The hub gets its tokens from a credential provider from now on, and that fails for a while.
     LockedOut,
-    /// The server answers, but a webhook that is down keeps it from accepting writes. No seed draws this.
+    /// The server answers, but a webhook that is down keeps it from accepting writes.
     Refuses,
 }
 

@@ -11,9 +11,9 @@ use base64::engine::general_purpose::STANDARD;
 use http::{Method, StatusCode, Uri};
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_sim::{Server, text};
 
-use super::view::items;
+use super::view::{condition, items};
 use crate::fleet::{Fleet, HUB};
 
 pub(crate) const WORKS: &str = "works.placement.kubernetes-fleet.io";
@@ -47,6 +47,8 @@ pub(crate) struct Conduct {
     removed: BTreeSet<Spot>,
     /// AppliedWorks of envelopes or of left objects that are empty, because a placement's own one lists them now.
     merged: BTreeSet<Spot>,
+    /// Pods that are not ready, and keep their StatefulSet from its next template.
+    blocking: BTreeSet<Spot>,
     /// The last request of an agent that is neither a heartbeat nor a watch.
     pub last_request: Option<Request>,
     /// The members whose agent got 401 for its last request to the hub.
@@ -211,6 +213,25 @@ impl Conduct {
         }
     }
 
+    /// Finds the Pods that our agent may delete by itself. Call it before the agent deletes one.
+    pub(crate) fn note_blocking_pods(&mut self, member: &str, server: &Server) {
+        self.blocking.clear();
+        let sets = server.objects("statefulsets.apps");
+        for pod in server.objects("pods") {
+            let metadata = &pod["metadata"];
+            let is_outdated = sets.iter().any(|set| {
+                metadata["ownerReferences"][0]["uid"] == set["metadata"]["uid"]
+                    && metadata["labels"]["controller-revision-hash"]
+                        != set["status"]["updateRevision"]
+            });
+            if is_outdated && condition(&pod["status"], "Ready") != "True" {
+                let id = serde_json::json!({ "kind": "Pod", "namespace": metadata["namespace"] });
+                self.blocking
+                    .insert(spot(member, &id, text(metadata, "/name")));
+            }
+        }
+    }
+
     /// Checks a request that the agent of a member is sending.
     pub(crate) fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
         let (now, what) = (clock::monotonic(), || format!("{server} {method} {uri}"));
@@ -230,6 +251,7 @@ impl Conduct {
         let set = set_of_claim(&spot).and_then(|it| self.answered.get(&it));
         let answered = self.answered.get(&spot).max(set);
         let has_cause = self.merged.remove(&spot)
+            || self.blocking.remove(&spot)
             || spot.2 == HUB_NAMESPACE
             || self.removed.contains(&spot)
             || self.replaced.contains(&spot)

@@ -22,7 +22,8 @@ pub(super) struct Content {
     /// The number in the Secret.
     pub secret: Option<u64>,
     pub has_claim: bool,
-    pub has_invalid_envelope: bool,
+    /// It has an invalid envelope, or an object that clusters refuse.
+    pub is_flawed: bool,
 }
 
 pub(super) fn serial_of(secret: &Value) -> Option<u64> {
@@ -41,7 +42,7 @@ impl Content {
                 ("PersistentVolumeClaim", "app") => content.has_claim = true,
                 ("ResourceEnvelope", "parcel") => content.packed = first(),
                 ("ResourceEnvelope", "hooks") => content.hooks = first(),
-                ("ResourceEnvelope", "fault") => content.has_invalid_envelope = true,
+                ("ResourceEnvelope", "fault" | "refused") => content.is_flawed = true,
                 _ => {}
             }
         }

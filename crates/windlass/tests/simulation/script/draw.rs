@@ -10,8 +10,8 @@ use windlass_cluster::simulated::Random;
 
 use super::synced::Habit;
 use super::{
-    Act, App, Feature, Happening, Member, Name, OnExceeded, OnReturn, Quality, Script, Setting,
-    Step, Trait, text,
+    Act, App, Failure, Feature, Happening, Incident, Member, Name, OnExceeded, OnReturn, Quality,
+    Script, Setting, Step, Trait, text,
 };
 use crate::fleet::Delivery;
 use crate::net::{once_in, one_of};
@@ -111,7 +111,40 @@ pub(crate) fn script(seed: u64, focus: Focus) -> Script {
     if seed % 8 == 2 {
         add_service(&mut draw.script);
     }
+    if seed.is_multiple_of(2) && draw.may_forget() {
+        add_obstacle(&mut draw.script, seed / 2);
+    }
     draw.script
+}
+
+/// Ends every other script with a version that meets a wrong label, a refused object, or a member that refuses writes.
+fn add_obstacle(script: &mut Script, turn: u64) {
+    let Some(web) = script.apps.get(&Name::Web) else {
+        return;
+    };
+    let member = 1 + usize::try_from(turn / 6).unwrap() % script.members.len();
+    let refuses = Incident::Fail {
+        how: Failure::Refuses,
+        seconds: 60,
+    };
+    let (incident, quality) = match turn % 6 {
+        0 => (Some(Incident::Mislabel), Quality::Good),
+        2 => (None, Quality::Refused),
+        4 => (Some(refuses), Quality::Good),
+        _ => return,
+    };
+    let run = web.has(Feature::ManualRuns).then_some(Act::Run);
+    let acts = [Act::Publish { quality }].into_iter().chain(run);
+    script
+        .steps
+        .extend(incident.map(|it| Step::Member(member, it)));
+    script.steps.extend(acts.map(|it| Step::App(Name::Web, it)));
+    script
+        .steps
+        .push(Step::Fleet(Happening::Wait { seconds: 90 }));
+    if incident == Some(Incident::Mislabel) {
+        script.steps.push(Step::Member(member, Incident::Relabel));
+    }
 }
 
 /// Lets `web` restart for its Secret, and ends the script with a new one.
@@ -232,8 +265,11 @@ impl Draw {
             return;
         };
         let is_staged = web.is_staged();
-        let fits =
-            |it: &Feature| !(is_staged && matches!(it, Feature::ManualRuns | Feature::AutoRuns));
+        let fits = |it: &Feature| match it {
+            Feature::ManualRuns | Feature::AutoRuns => !is_staged,
+            Feature::NoStrategy => !web.has(Feature::ManualRuns),
+            _ => true,
+        };
         let has_clusters = |it: &Feature| {
             *it != Feature::NoCanary
                 || web.last_stage.is_none() && self.script.members.iter().any(|it| it.stage > 0)

@@ -23,7 +23,7 @@ impl Draw {
     }
 
     /// Whether the hub may forget a cluster, or give it up. The models of shared objects and of syncs don't know that.
-    fn may_forget(&self) -> bool {
+    pub(super) fn may_forget(&self) -> bool {
         !self.has(Trait::Sharing) && self.script.synced.is_none()
     }
 
