@@ -9,6 +9,7 @@ use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::lease::unused;
 use windlass_hub::FIELD_MANAGER;
@@ -46,12 +47,25 @@ pub struct Pulse {
 }
 
 impl Pulse {
-    /// The last renewal, if a hub may have stopped since. None if the lease is missing or can't be read.
+    /// The last renewal, if a hub may have stopped since. None if there is no lease. It waits out an outage, and warns
+    /// a user who may not read the lease.
     pub async fn silent_since(&self, client: &Client) -> Option<Timestamp> {
         if self.witnessed.is_some_and(|it| it.elapsed() < TRUSTED) {
             return None;
         }
-        silent_since(&read(client).await.ok()??, clock::now())
+        loop {
+            match read(client).await.map_err(ApiError::from_kube) {
+                Ok(lease) => return silent_since(&lease?, clock::now()),
+                Err(error) if error.is_outage() => clock::sleep(POLL_INTERVAL).await,
+                Err(_) => {
+                    stdio::print_line_to_stderr(&format!(
+                        "warning: can't tell whether a hub runs, so the status may be outdated; ask for the right to \
+                         get, list and watch Lease {HUB_NAMESPACE}/{FIELD_MANAGER}"
+                    ));
+                    return None;
+                }
+            }
+        }
     }
 
     /// Returns when a hub has renewed the lease after this time, and has had time to check its statuses.

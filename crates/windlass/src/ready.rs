@@ -129,6 +129,20 @@ impl WaitFlags {
         conclude(&subject, &last, self.timeout)
     }
 
+    /// Why the version that the hub already has is known not to run. This doesn't wait.
+    ///
+    /// # Errors
+    /// The hub can't be read.
+    pub(crate) async fn known_failure(
+        &self,
+        hub: &Client,
+        placement: &Placement,
+        filter: &ApiFilter,
+    ) -> Result<Option<String>, Failure> {
+        let mut assessor = Assessor::new(hub, self.criteria(filter), watch::Sender::new(()));
+        assessor.known_failure(placement).await
+    }
+
     fn criteria<'a>(&self, filter: &'a ApiFilter) -> ReadinessCriteria<'a> {
         ReadinessCriteria {
             filter: Some(filter).filter(|_| !self.status_only),
@@ -258,7 +272,10 @@ async fn wait_until_ready_or_stalled(
 
 /// Only a hub that runs can vouch for a status. If there is none, this waits for one, and returns true.
 async fn wait_for_absent_hub(hub: &Client, pulse: &mut Pulse, last: &mut Readiness) -> bool {
+    // The timeout may end the wait at any moment.
+    let found = std::mem::replace(last, waiting_readiness(NO_ANSWER));
     let Some(renewed) = pulse.silent_since(hub).await else {
+        *last = found;
         return false;
     };
     *last = waiting_readiness(NO_HUB);

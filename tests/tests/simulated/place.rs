@@ -28,6 +28,8 @@ pub(crate) fn tests() -> Vec<Group> {
         app_brings_its_own_reserved_namespace,
         failures::an_override_that_cannot_work_is_refused_before_any_write,
         failures::a_dry_run_fails_where_place_would,
+        failures::a_preview_fails_if_the_strategy_lets_no_cluster_change,
+        failures::a_dry_run_fails_for_a_version_that_is_known_not_to_run,
         mistakes::every_command_refuses_a_mistake_with_its_line,
         mistakes::unknown_field_gets_one_warning_in_every_format,
         namespaces::created_namespace_stays_while_objects_are_in_it,

@@ -13,6 +13,15 @@ const INGRESS: &str =
 const INVALID: &str =
     "{apiVersion: v1, kind: ConfigMap, metadata: {name: bad, namespace: $NS}, data: {'a b': c}}";
 
+const LEASE_READER: [&str; 2] = [
+    "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: read-hub-lease, namespace: fleet-system},
+      rules: [{apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [windlass-hub],
+        verbs: [get, list, watch]}]}",
+    "{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: dev, namespace: fleet-system},
+      roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: read-hub-lease},
+      subjects: [{kind: ServiceAccount, name: dev, namespace: watchful}]}",
+];
+
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         what_needs_a_change_ends_the_wait,
@@ -244,7 +253,8 @@ fn untracked_object_is_named_with_the_end_of_its_period(fleet: &Fleet) {
         &["Waiting until 2", "0 of 2 clusters updated, 2 waiting."],
     );
     assert_eq!(output.matches(cause).count(), 2, "{output}");
-    expect(app, "windlass status $NS", 0, &[cause]);
+    // A pipeline sets this variable for its waits.
+    expect(app, "WINDLASS_TIMEOUT=5m windlass status $NS", 0, &[cause]);
 }
 
 fn approval_is_named_with_a_command_that_works(fleet: &Fleet) {
@@ -351,6 +361,10 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
     )]);
     app.says("ChangeRequired");
     App::new(fleet, "steady").place(&[], "");
+    let team = App::new(fleet, "watchful");
+    team.select(&TENANT);
+    team.write(&[&config_map("settings", "1")]);
+    team.run("windlass place web -n $NS -f $NS.yaml").unwrap();
     fleet.kill_hub();
     let app = App::new(fleet, "stale");
     app.kubectl("hub", "delete resourceenvelope all");
@@ -368,6 +382,21 @@ fn stopped_hub_is_named_and_its_last_status_ends_no_wait(fleet: &mut Fleet) {
         let output = expect(app, &format!("windlass {command}"), code, &[]);
         assert_eq!(output.matches("No hub is running").count(), 1, "{output}");
     }
+    let team = format!(
+        "KUBECONFIG={} windlass wait watchful/web --timeout 2s",
+        fleet.account_of("hub", "watchful", "dev").display()
+    );
+    expect(
+        app,
+        &team,
+        0,
+        &[
+            "can't tell whether a hub runs",
+            "Lease fleet-system/windlass-hub",
+        ],
+    );
+    fleet.apply("hub", &app.text(&LEASE_READER));
+    expect(app, &team, 3, &["No hub is running"]);
     fleet.start_hub();
     eventually("the fix is seen", || {
         !App::new(fleet, "stale").status().contains("ChangeRequired")

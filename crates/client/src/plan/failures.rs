@@ -64,9 +64,11 @@ impl View {
     /// Why the version itself can't run on a cluster.
     #[must_use]
     pub fn version_failure(&self) -> Option<String> {
+        let decided = self.preview.decided.as_ref();
+        let endless = decided.and_then(|it| it.rollout.endless_wait.as_ref());
         match self.faults().next() {
             Some((clusters, _)) => Some(format!("{clusters} can't get this version")),
-            None => self.obstacles.rejection.clone(),
+            None => self.obstacles.rejection.as_ref().or(endless).cloned(),
         }
     }
 

@@ -541,6 +541,7 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
     fn stuck_and_empty_rollouts_are_explained() {
         let stuck = Rollout {
             bake_seconds: None,
+            endless_wait: None,
             steps: Vec::new(),
             end: End::Stuck {
                 waiting: vec!["a".to_owned()],

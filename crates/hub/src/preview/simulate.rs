@@ -50,6 +50,9 @@ pub struct Rollout {
     /// The bake time, if clusters wait for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bake_seconds: Option<i64>,
+    /// Why it can't go on without another strategy.
+    #[serde(skip)]
+    pub endless_wait: Option<String>,
 }
 
 /// A change on a cluster.
@@ -156,6 +159,7 @@ pub(super) fn simulate_until(
             Some(at) => simulation.observed.now = at,
             None => {
                 rollout.end = simulation.end_reason(start, &plan, broken);
+                rollout.endless_wait = plan.endless_wait().map(str::to_owned);
                 break;
             }
         }

@@ -84,6 +84,13 @@ impl PlacementPlan {
         self.report.baking.is_some()
     }
 
+    /// Why the strategy never lets the waiting clusters have their turn.
+    #[must_use]
+    pub fn endless_wait(&self) -> Option<&str> {
+        let turn = self.report.turn.as_ref().filter(|it| it.is_endless)?;
+        Some(&turn.message)
+    }
+
     /// When to plan again even if nothing changes.
     #[must_use]
     pub fn wake_at(&self) -> Option<Timestamp> {

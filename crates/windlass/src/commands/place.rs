@@ -175,7 +175,7 @@ async fn preview(
     let draft = draft_placement(&client, version, existing.as_ref(), &args.policy).await?;
     draft.warn_without_writing();
     about_files.extend(draft.kept_policy_warning());
-    let (plan, mut warnings) = plan(&client, version, draft.manifest, filter).await?;
+    let (plan, mut warnings) = plan(&client, version, draft.manifest, filter.clone()).await?;
     // The default text of a plan has this warning anyway.
     if args.output != Format::Table {
         warnings.extend(missing_clusters_warning(&client, &draft.wanted).await);
@@ -191,7 +191,15 @@ async fn preview(
     };
     let obstacle = plan.fleet_failure();
     shown.print(vec![plan], warnings, &registry)?;
-    fail_for(obstacle)
+    fail_for(obstacle)?;
+    // Only the clusters know some failures. A source of Secrets may bring the fix, which no preview shows.
+    let unchanged = existing
+        .as_ref()
+        .filter(|it| !store::differs(it, &draft.wanted) && version.secret_sources.is_empty());
+    match unchanged {
+        Some(it) => fail_for(args.patience.known_failure(&client, it, &filter).await?),
+        None => Ok(()),
+    }
 }
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {

@@ -89,7 +89,7 @@ pub(crate) struct StatusArgs {
     #[arg(long, short, env = "WINDLASS_WATCH")]
     watch: bool,
     /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
-    #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = values::parse_positive_duration)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", value_parser = values::parse_positive_duration)]
     timeout: Option<Duration>,
     /// Instead, list the clusters on which this image runs: `nginx` for any tag and registry, `nginx:1.27`, or
     /// `sha256:DIGEST`.

@@ -111,6 +111,25 @@ impl<'a> Assessor<'a> {
         Ok(found)
     }
 
+    /// Why the version has failed, or was rolled back. A pause only delays it.
+    pub(super) async fn known_failure(
+        &mut self,
+        placement: &Placement,
+    ) -> Result<Option<String>, Failure> {
+        let found = self.assess_version(placement).await?;
+        if let Some(index) =
+            rollback::undone_index(self.hub, placement, self.criteria.filter).await?
+        {
+            return Ok(Some(found.after_rollback_of(index).readiness.message));
+        }
+        let is_paused = matches!(
+            GateReason::parse(&found.readiness.reason),
+            Some(GateReason::Paused | GateReason::ClusterPaused)
+        );
+        let is_over = found.needs_change || found.readiness.state == State::Stalled;
+        Ok((is_over && !is_paused).then_some(found.readiness.message))
+    }
+
     async fn assess_version(&mut self, placement: &Placement) -> Result<Assessment, Failure> {
         let (hub, tolerance) = (self.hub, self.criteria.tolerance);
         let reported = Assessment {

@@ -74,3 +74,41 @@ pub(super) fn a_dry_run_fails_where_place_would(fleet: &Fleet) {
         );
     }
 }
+
+pub(super) fn a_preview_fails_if_the_strategy_lets_no_cluster_change(fleet: &Fleet) {
+    let app = App::new(fleet, "rigid");
+    let never = "--set spec.strategy.rollingUpdate.maxUnavailable=0";
+    app.place(&[&config_map("a", "1")], never);
+    app.run("windlass place $NS -f $NS.yaml --dry-run").unwrap();
+    app.write(&[NAMESPACE, &config_map("a", "2")]);
+    for command in ["place $NS -f $NS.yaml --dry-run", "plan $NS -f $NS.yaml"] {
+        expect(app, command, 4, "maxUnavailable is 0");
+    }
+}
+
+pub(super) fn a_dry_run_fails_for_a_version_that_is_known_not_to_run(fleet: &Fleet) {
+    const PREVIEW: &str = "place $NS -f $NS.yaml --dry-run";
+    let app = App::new(fleet, "known");
+    let passes = |objects: &[&str]| {
+        app.write(&[&[NAMESPACE], objects].concat());
+        app.run(&format!("windlass {PREVIEW}")).unwrap();
+    };
+    let versions = ["1", "2", "3"].map(|it| config_map("a", it));
+    app.place(&[&versions[0]], "");
+    passes(&[&versions[0]]);
+    app.place(&[&versions[1]], "");
+    app.run("windlass rollback $NS --wait").unwrap();
+    expect(app, PREVIEW, 4, "Version 1 was rolled back");
+    // The fix can run, although the app is still paused.
+    passes(&[&versions[2]]);
+    app.try_place(&[NAMESPACE, &versions[2]], "--no-wait")
+        .unwrap();
+    passes(&[&versions[2]]);
+    app.run("windlass resume $NS").unwrap();
+
+    let invalid = config_map("b", "1").replace("key", "'a b'");
+    app.try_place(&[NAMESPACE, &versions[2], &invalid], "")
+        .unwrap_err();
+    expect(app, PREVIEW, 4, "ConfigMap known/b");
+    passes(&[&versions[2], &config_map("b", "1")]);
+}

@@ -57,6 +57,13 @@ impl fmt::Display for AppWriteOutcome {
     }
 }
 
+/// Whether a placement changes in more than the name of its version.
+pub(super) fn differs(existing: &Placement, wanted: &Placement) -> bool {
+    existing.spec != wanted.spec
+        || !settings_of(existing).eq(settings_of(wanted))
+        || existing.labels() != wanted.labels()
+}
+
 fn name_of(envelope: &Value) -> &str {
     envelope["metadata"]["name"].as_str().unwrap_or_default()
 }
@@ -124,9 +131,7 @@ impl StoredApp {
             .map(|it| self.write_envelope(hub, version, it, reference).boxed());
         let writes = stream::iter(Vec::from_iter(writes)).buffer_unordered(AT_ONCE);
         writes.try_collect::<()>().await.map_err(failed)?;
-        let is_changed = owner.spec != wanted.spec
-            || !settings_of(&owner).eq(settings_of(&wanted))
-            || owner.labels() != wanted.labels();
+        let is_changed = differs(&owner, &wanted);
         if self.placement.is_some() && (is_changed || owner.annotations() != wanted.annotations()) {
             update_placement(hub, &owner, wanted)
                 .await
