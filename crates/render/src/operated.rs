@@ -4,7 +4,16 @@ use serde_json::Value;
 use windlass_status::health::is_custom;
 
 /// Parts of a field's name, as in `imageName`, `numberOfInstances` and `chartRef`.
-const SIGNS: [&str; 4] = ["image", "replicas", "instances", "chart"];
+const SIGNS: [&str; 8] = [
+    "image",
+    "Image",
+    "replicas",
+    "Replicas",
+    "instances",
+    "Instances",
+    "chart",
+    "Chart",
+];
 
 /// Whether an object is a custom resource for which an operator probably runs Pods.
 #[must_use]
@@ -18,7 +27,6 @@ pub fn stands_for_pods(object: &Value) -> bool {
 fn has_sign(value: &Value) -> bool {
     match value {
         Value::Object(fields) => fields.iter().any(|(name, value)| {
-            let name = name.to_ascii_lowercase();
             // A label's key is the user's own.
             let is_sign = !name.contains('/') && SIGNS.iter().any(|it| name.contains(it));
             is_sign || has_sign(value)
@@ -46,6 +54,7 @@ mod tests {
             ("example.com/v1", json!({"template": {}}), true),
             ("cert-manager.io/v1", json!({"secretName": "tls", "dnsNames": ["image"]}), false),
             ("monitoring.coreos.com/v1", json!({"selector": {"matchLabels": {"helm.sh/chart": "web"}}}), false),
+            ("grafana.integreatly.org/v1beta1", json!({"instanceSelector": {}}), false),
             ("autoscaling/v2", json!({"maxReplicas": 3}), false),
         ] {
             let object = json!({"apiVersion": version, "spec": spec});

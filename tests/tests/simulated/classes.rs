@@ -94,7 +94,8 @@ pub(crate) fn tests() -> Vec<Group> {
         closed::run_waits_for_the_windows_of_a_removed_class,
         closed::automatic_run_goes_back_after_a_refusal_unless_a_threshold_says_stop,
         closed::automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster,
-        closed::earlier_drift_hides_no_failure_of_the_new_version,
+        closed::earlier_drift_hides_no_refusal_from_a_run,
+        closed::earlier_refusal_hides_no_crash_from_a_run,
         closed::first_version_that_fails_stalls_the_app,
         closed::rollback_of_a_rolling_update_outlasts_a_new_class,
     };

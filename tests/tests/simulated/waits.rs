@@ -298,7 +298,10 @@ fn failed_run_ends_the_wait_until_the_app_changes(fleet: &Fleet) {
         4,
         &["Update run staged-2 has not rolled out"],
     );
+    let preview = "windlass place $NS -f $NS.yaml --dry-run";
+    expect(app, preview, 4, &["Update run staged-2 has not rolled out"]);
     app.run(&send("2")).unwrap();
+    expect(app, preview, 0, &[]);
     expect(
         app,
         "windlass wait $NS --timeout 7s",

@@ -426,6 +426,7 @@ mod tests {
                 idle_overrides: vec!["ResourceOverride web/o has no effect: why".to_owned()],
                 rollout: Rollout {
                     bake_seconds: None,
+                    endless_wait: None,
                     steps: vec![
                         vec![change("new", Kind::Add), change("gone", Kind::Remove)],
                         vec![change("old", Kind::Update)],

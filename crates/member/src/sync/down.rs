@@ -74,7 +74,7 @@ fn counted_pods(id: &ManifestId, manifest: &Value, live: &Value) -> Pods {
         (_, Some(1..)) => Pods::MayServe,
         (Some(1..), Some(0)) => Pods::Missing,
         (Some(0), Some(0)) => Pods::NotWanted,
-        _ if stands_for_pods(manifest) => Pods::MayServe,
+        _ if counts.wanted.is_some() || stands_for_pods(manifest) => Pods::MayServe,
         _ => Pods::NotWanted,
     }
 }

@@ -19,6 +19,8 @@ pub(super) struct PendingChanges<'a> {
     removed_overrides: HashSet<ObjectKey>,
     /// A cluster gets another apply strategy, or has a copy whose version is unknown.
     has_others: bool,
+    /// A waiting cluster may serve.
+    has_something_to_lose: bool,
 }
 
 impl<'a> PendingChanges<'a> {
@@ -32,6 +34,7 @@ impl<'a> PendingChanges<'a> {
             ..Self::default()
         };
         for (cluster, next) in waiting {
+            all.has_something_to_lose |= cluster.stored.is_some_and(|it| !it.is_down());
             match cluster.version_after_plan() {
                 Some(has) => all.add(has, next),
                 None => all.has_others |= cluster.has_found_copy(),
@@ -59,7 +62,9 @@ impl<'a> PendingChanges<'a> {
     /// had its turn in this rollout, or has never been available since its last one.
     fn is_on_trial(&self, cluster: &ClusterPlan<'_>) -> bool {
         let turn = cluster.record.bake.as_ref().zip(cluster.stored);
-        turn.is_some_and(|(turn, it)| turn.version == self.latest || !was_available(it.binding))
+        self.has_something_to_lose
+            && turn
+                .is_some_and(|(turn, it)| turn.version == self.latest || !was_available(it.binding))
     }
 
     /// Whether a cluster may have got any of these changes. During a pause, clusters only go back.

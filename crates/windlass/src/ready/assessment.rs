@@ -122,6 +122,10 @@ impl<'a> Assessor<'a> {
         {
             return Ok(Some(found.after_rollback_of(index).readiness.message));
         }
+        if found.readiness.reason == reasons::ROLLOUT_PENDING {
+            self.runs.wait_listed(placement).await;
+            return Ok(self.describe_failed_run(placement).await);
+        }
         let is_paused = matches!(
             GateReason::parse(&found.readiness.reason),
             Some(GateReason::Paused | GateReason::ClusterPaused)

@@ -10,7 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::GateCondition;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
-use windlass_cluster::{Cache, Change};
+use windlass_cluster::{Cache, Change, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::HubState;
 use windlass_plan::planner::DesiredPlacement;
@@ -38,9 +38,9 @@ impl RunWatch {
         }
     }
 
-    fn runs_of(&mut self, placement: &Placement) -> Vec<Arc<UpdateRun>> {
+    fn cache_for(&mut self, placement: &Placement) -> &Cache<UpdateRun> {
         let key = ObjectKey::of(placement);
-        let cache = self.cache.get_or_insert_with(|| {
+        self.cache.get_or_insert_with(|| {
             let (notifier, name) = (self.notifier.clone(), key.name.clone());
             let on_change = move |change: &Change<UpdateRun>| {
                 let mut states = change.old.iter().chain(&change.new);
@@ -50,10 +50,22 @@ impl RunWatch {
             };
             let api = api_in(self.hub.clone(), &key.namespace);
             wait::watch_all("runs", api, watcher::Config::default(), on_change)
-        });
-        let mut all = cache.list();
-        all.retain(|it| it.spec.placement_name == key.name);
+        })
+    }
+
+    fn runs_of(&mut self, placement: &Placement) -> Vec<Arc<UpdateRun>> {
+        let mut all = self.cache_for(placement).list();
+        all.retain(|it| it.spec.placement_name == placement.name_any());
         all
+    }
+
+    /// Waits for the first list, for a caller that won't ask again.
+    pub(super) async fn wait_listed(&mut self, placement: &Placement) {
+        let (cache, until) = (
+            self.cache_for(placement),
+            clock::monotonic() + wait::SYNC_TIMEOUT,
+        );
+        drop(wait::for_cache_sync(cache, "listing the runs", until, Some("no answer")).await);
     }
 
     /// What the placement's run waits for.

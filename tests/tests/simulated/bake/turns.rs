@@ -107,8 +107,12 @@ fn fix_for_one_cluster_passes_others_that_fail(fleet: &Fleet) {
         ],
     );
     stays(app, "1111", 20);
-    for (image, expected) in [("'app:2'", "1121"), ("'app:3'", "1131")] {
-        apply(app, &[&patch(Some("member-3"), IMAGE, image)]);
+    for (member, image, expected) in [
+        ("member-3", "'app:2'", "1121"),
+        ("member-3", "'app:3'", "1131"),
+        ("member-2", "'app:4'", "1431"),
+    ] {
+        apply(app, &[&patch(Some(member), IMAGE, image)]);
         reaches(app, expected, NO_WAIT);
     }
 }

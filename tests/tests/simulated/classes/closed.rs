@@ -39,6 +39,25 @@ impl App<'_> {
         })
     }
 
+    fn add_refused_object(self) {
+        let name = self.name;
+        let manifest = format!(
+            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
+              metadata: {{name: side, namespace: {name}}}, data: {{bad: {{apiVersion: v1, kind: ConfigMap,
+                metadata: {{name: bad, namespace: {name}}}, data: {{'a b': c}}}}}}}}"
+        );
+        self.fleet.apply("hub", &manifest);
+    }
+
+    fn wait_until_canary_fails(self) {
+        let run = format!("csur {}", self.run("1/Open"));
+        let canary =
+            "{.status.stagesStatus[0].clusters[0].conditions[?(@.type=='Succeeded')].status}";
+        within(Duration::from_mins(2), "the canary has failed", || {
+            self.fleet.get("hub", &run, canary) == "False"
+        });
+    }
+
     /// Makes another version with the same objects.
     fn change_apply_strategy(self) {
         let patch =
@@ -208,40 +227,33 @@ pub(super) fn automatic_run_goes_back_after_a_crash_and_waits_for_a_slow_cluster
     }
 }
 
-pub(super) fn earlier_drift_hides_no_failure_of_the_new_version(fleet: &Fleet) {
-    let invalid = "{apiVersion: v1, kind: ConfigMap, metadata: {name: bad, namespace: $NS}, data: {'a b': c}}";
-    let envelope = format!(
-        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
-          metadata: {{name: side, namespace: $NS}}, data: {{bad: {invalid}}}}}"
+pub(super) fn earlier_drift_hides_no_refusal_from_a_run(fleet: &Fleet) {
+    let keeps_drift = "strategy: {applyStrategy: {whenToApply: IfNotDrifted}}";
+    let app = App::new(fleet, "drifted").place("windlass.dev/class: approved", keeps_drift);
+    app.approve("0");
+    app.wait_until_ready("1 1 1");
+    let edit = r#"{"data":{"version":"edited"}}"#;
+    fleet.kubectl(
+        MEMBERS[0],
+        &format!("-n drifted patch configmap app --type=merge -p {edit}"),
     );
-    for (name, is_refused) in [("drifted-crash", false), ("drifted-refusal", true)] {
-        let app = App::new(fleet, name);
-        app.deploy("image: 'web:1'");
-        let keeps_drift = "strategy: {applyStrategy: {whenToApply: IfNotDrifted}}";
-        app.place("windlass.dev/class: approved", keeps_drift);
-        app.approve("0");
-        app.wait_until_ready("1 1 1");
-        let edit = r#"{"data":{"version":"edited"}}"#;
-        fleet.kubectl(
-            MEMBERS[0],
-            &format!("-n {name} patch configmap app --type=merge -p {edit}"),
-        );
-        eventually("the drift is reported", || {
-            app.condition("Ready", "status") == "False"
-        });
-        unchanged_for(Duration::from_secs(5), || ());
-        match is_refused {
-            true => fleet.apply("hub", &envelope.replace("$NS", name)),
-            false => app.deploy("image: 'crash-after-3:2'"),
-        }
-        let run = format!("csur {}", app.run("1/Open"));
-        let canary =
-            "{.status.stagesStatus[0].clusters[0].conditions[?(@.type=='Succeeded')].status}";
-        within(Duration::from_mins(2), "the canary has failed", || {
-            fleet.get("hub", &run, canary) == "False"
-        });
-        eventually("the canary is back", || app.images() == ["web:1"; 3]);
-    }
+    eventually("the drift is reported", || {
+        app.condition("Ready", "status") == "False"
+    });
+    // Conditions have whole seconds.
+    unchanged_for(Duration::from_secs(5), || ());
+    app.add_refused_object();
+    app.wait_until_canary_fails();
+}
+
+pub(super) fn earlier_refusal_hides_no_crash_from_a_run(fleet: &Fleet) {
+    let app = App::new(fleet, "twice");
+    app.deploy("image: 'web:1'");
+    app.add_refused_object();
+    app.place("windlass.dev/class: approved", "strategy: {}");
+    app.wait_for("Stalled", "VersionNotRolledOut");
+    app.deploy("image: 'crash-after-3:2'");
+    app.wait_until_canary_fails();
 }
 
 pub(super) fn first_version_that_fails_stalls_the_app(fleet: &Fleet) {

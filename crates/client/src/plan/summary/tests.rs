@@ -65,6 +65,7 @@ fn update(clusters: &[String]) -> View {
         idle_overrides: Vec::new(),
         rollout: Rollout {
             bake_seconds: None,
+            endless_wait: None,
             steps: clusters.iter().map(step).collect(),
             end: End::Complete,
         },

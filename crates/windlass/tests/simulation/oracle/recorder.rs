@@ -313,7 +313,8 @@ impl Recorder {
         let (status, app) = (&object["status"], scene.wish.name);
         let snapshot = view::snapshot_name(app, text(status, "/resourceSnapshotIndexUsed"));
         let content = self.contents.get(&snapshot).copied().unwrap_or_default();
-        let mut is_flawed = content.is_flawed
+        let mut is_flawed = content.has_invalid_envelope
+            || content.has_refused_object
             || content.workload.is_some_and(|it| scene.wish.is_cut_off(it))
             || content.hooks.is_some_and(|it| scene.wish.is_missing(it));
         let (mut clusters, mut latest) = (BTreeMap::new(), None);

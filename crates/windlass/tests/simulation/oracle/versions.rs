@@ -22,8 +22,8 @@ pub(super) struct Content {
     /// The number in the Secret.
     pub secret: Option<u64>,
     pub has_claim: bool,
-    /// It has an invalid envelope, or an object that clusters refuse.
-    pub is_flawed: bool,
+    pub has_invalid_envelope: bool,
+    pub has_refused_object: bool,
 }
 
 pub(super) fn serial_of(secret: &Value) -> Option<u64> {
@@ -42,7 +42,8 @@ impl Content {
                 ("PersistentVolumeClaim", "app") => content.has_claim = true,
                 ("ResourceEnvelope", "parcel") => content.packed = first(),
                 ("ResourceEnvelope", "hooks") => content.hooks = first(),
-                ("ResourceEnvelope", "fault" | "refused") => content.is_flawed = true,
+                ("ResourceEnvelope", "fault") => content.has_invalid_envelope = true,
+                ("ResourceEnvelope", "refused") => content.has_refused_object = true,
                 _ => {}
             }
         }
