@@ -61,10 +61,11 @@ impl<'a> PendingChanges<'a> {
     /// Each cluster may have its own part of one change, as with an override or a label for each. So it counts if it has
     /// had its turn in this rollout, or has never been available since its last one.
     fn is_on_trial(&self, cluster: &ClusterPlan<'_>) -> bool {
-        let turn = cluster.record.bake.as_ref().zip(cluster.stored);
+        let Some((turn, stored)) = cluster.record.bake.as_ref().zip(cluster.stored) else {
+            return false;
+        };
         self.has_something_to_lose
-            && turn
-                .is_some_and(|(turn, it)| turn.version == self.latest || !was_available(it.binding))
+            && (turn.version == self.latest || !was_available(stored.binding))
     }
 
     /// Whether a cluster may have got any of these changes. During a pause, clusters only go back.
@@ -77,10 +78,11 @@ impl<'a> PendingChanges<'a> {
         self.has_others
             || self.is_on_trial(cluster)
             || self.snapshots.contains(has.snapshot.as_str())
-            || {
-                let own = has.overrides.keys();
-                own.iter().any(|it| self.added_overrides.contains(it))
-                    || self.removed_overrides.iter().any(|it| !own.contains(it))
-            }
+            || self.has_changed_override(&has.overrides.keys())
+    }
+
+    fn has_changed_override(&self, own: &[ObjectKey]) -> bool {
+        own.iter().any(|it| self.added_overrides.contains(it))
+            || self.removed_overrides.iter().any(|it| !own.contains(it))
     }
 }
