@@ -1,4 +1,6 @@
-//! Follows docs/guides/set-up-a-team.md. The team has only the Role on that page.
+//! Follows docs/guides/set-up-a-team.md. The team has only the rights on that page.
+
+use std::collections::BTreeSet;
 
 use serde_json::json;
 use windlass_tests::pages::{examples, shell};
@@ -20,7 +22,7 @@ const STAGES: &str = "
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         role_is_enough_for_the_life_of_an_app,
-        role_allows_nothing_outside_the_namespace,
+        team_can_only_read_the_hubs_lease_outside_its_namespace,
         further_rules_are_enough_for_stages,
     };
     vec![list.build()]
@@ -109,18 +111,29 @@ fn role_is_enough_for_the_life_of_an_app(fleet: &Fleet) {
     }
 }
 
-fn role_allows_nothing_outside_the_namespace(fleet: &Fleet) {
+fn team_can_only_read_the_hubs_lease_outside_its_namespace(fleet: &Fleet) {
     fleet.kubectl("hub", "create namespace red");
     // Such a list includes the cluster-wide rights.
-    for namespace in ["red", "default", "fleet-system"] {
+    let lease = "leases.coordination.k8s.io [] [windlass-hub] [get list watch]";
+    for (namespace, further) in [
+        ("red", None),
+        ("default", None),
+        ("fleet-system", Some(lease)),
+    ] {
         let rights = |user| {
-            succeed(
+            let table = succeed(
                 fleet,
                 user,
                 &format!("kubectl auth can-i --list -n {namespace}"),
-            )
+            );
+            let rows = table
+                .lines()
+                .map(|it| Vec::from_iter(it.split_whitespace()).join(" "));
+            BTreeSet::from_iter(rows)
         };
-        assert_eq!(rights(TEAM), rights(STRANGER), "{namespace}");
+        let mut expected = rights(STRANGER);
+        expected.extend(further.map(str::to_owned));
+        assert_eq!(rights(TEAM), expected, "{namespace}");
     }
     let map = "kubectl create configmap c --dry-run=client -o yaml";
     let quota = "kubectl create quota limits --hard pods=99 --dry-run=client -o yaml";

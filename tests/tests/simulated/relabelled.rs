@@ -203,20 +203,20 @@ fn the_only_other_cluster_goes_on_beside_a_blocked_one(fleet: &Fleet) {
         "--cluster-names member-3",
     );
     label(staging, "member-1 member-3", "yes");
-    let send = |value| {
+    let send = |value, flags: &str| {
         let files =
             [NAMESPACE, &config_map("settings", value)].map(|it| it.replace("$NS", "kiosk"));
-        let flags = "--clusters $NS=yes --no-wait";
-        staging.try_place(&[&files[0], &files[1]], flags).unwrap();
+        staging.try_place(&[&files[0], &files[1]], flags)
     };
-    send("1");
+    send("1", "--clusters $NS=yes --no-wait").unwrap();
     staging.says("another placement also places");
     label(staging, MEMBERS[2], "no");
     staging.says("LabelsMismatched");
-    send("2");
-    eventually("staging has the version", || {
-        values(prod) == ["2", "", "prod"]
-    });
+    has_all(
+        &send("2", "").unwrap_err(),
+        &["is stalled", "--cluster member-3"],
+    );
+    assert_eq!(values(prod), ["2", "", "prod"]);
 }
 
 fn a_run_waits_for_its_only_canary_that_fits_no_stage(fleet: &Fleet) {

@@ -32,7 +32,7 @@ use super::{addon_of, cluster_shortage};
 use crate::binding_status::refused::is_refused;
 use crate::planner::observed_state::ObservedState;
 use crate::planner::output::PlacementPlan;
-use crate::planner::summary::outdated_clusters;
+use crate::planner::summary::{outdated_clusters, summarize_selected_clusters};
 use crate::removal::selected;
 
 pub(super) fn is_reached(
@@ -56,7 +56,8 @@ pub(super) fn is_reached(
             }
             _ => false,
         };
-        return is_on_latest_version(observed, plan, &is_refusal);
+        return is_on_latest_version(observed, plan, &is_refusal)
+            || only_mismatched_clusters_remain(observed, plan);
     }
     match (GateReason::parse(&readiness.reason), &*readiness.reason) {
         (Some(GateReason::ClassNotFound), _) => true,
@@ -68,6 +69,17 @@ pub(super) fn is_reached(
         (_, reasons::NO_RESOURCE_SELECTED) => addon_of(&observed.placement).is_none(),
         (_, reasons::PROGRESSING) => plan.report.turn.as_ref().is_some_and(|it| it.is_endless),
         _ => cluster_shortage(&plan.report, readiness).is_some_and(|it| it.needs_change),
+    }
+}
+
+/// Such a cluster may be blocked with an earlier version, and then gives `Ready` its reason.
+fn only_mismatched_clusters_remain(observed: &ObservedState, plan: &PlacementPlan) -> bool {
+    let pauses = plan.report.held.by_cluster_pause.values();
+    let mismatched = pauses.filter(|it| it.is_for_labels()).count();
+    mismatched > 0 && {
+        let outdated = outdated_clusters(observed, &plan.latest, &plan.bindings.held);
+        let counts = summarize_selected_clusters(observed, &plan.latest, &outdated).counts();
+        counts.updated + mismatched == counts.total
     }
 }
 
