@@ -272,7 +272,7 @@ async fn wait_until_ready_or_stalled(
 
 /// Only a hub that runs can vouch for a status. If there is none, this waits for one, and returns true.
 async fn wait_for_absent_hub(hub: &Client, pulse: &mut Pulse, last: &mut Readiness) -> bool {
-    // The timeout may end the wait at any moment.
+    // If the timeout ends the wait while the Lease is read, `last` must not say Ready.
     let found = std::mem::replace(last, waiting_readiness(NO_ANSWER));
     let Some(renewed) = pulse.silent_since(hub).await else {
         *last = found;

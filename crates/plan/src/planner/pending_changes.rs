@@ -58,8 +58,8 @@ impl<'a> PendingChanges<'a> {
         self.has_others |= has.apply != next.apply;
     }
 
-    /// Each cluster may have its own part of one change, as with an override or a label for each. So it counts if it has
-    /// had its turn in this rollout, or has never been available since its last one.
+    /// One change can be a different override or label for each cluster. So a cluster counts as trying it if it was
+    /// updated in this rollout, or has not been available since its last update.
     fn is_on_trial(&self, cluster: &ClusterPlan<'_>) -> bool {
         let Some((turn, stored)) = cluster.record.bake.as_ref().zip(cluster.stored) else {
             return false;

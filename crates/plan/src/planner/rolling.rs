@@ -456,8 +456,8 @@ fn plan_within_budget(
     let config = context.observed.rolling_update();
     let target = (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted);
     let max_unavailable = config.and_then(|config| config.max_unavailable.as_ref());
-    // A bad version must not reach the only copy that can serve. But a cluster that no longer matches is no reserve
-    // to wait for: it may never serve this app again.
+    // A bad version must not reach the only copy that can serve. But the rollout doesn't wait for a cluster
+    // whose labels no longer match, because that may never serve this app again.
     let has_spare = count(&|turn| turn.cluster.pause().is_none() && has_app(turn.cluster)) > 1;
     let paused = bindings.iter_mut().zip(counted).filter(|(_, it)| {
         let pause = it.cluster.pause();

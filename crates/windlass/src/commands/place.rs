@@ -192,7 +192,7 @@ async fn preview(
     let obstacle = plan.fleet_failure();
     shown.print(vec![plan], warnings, &registry)?;
     fail_for(obstacle)?;
-    // Only the clusters know some failures. A source of Secrets may bring the fix, which no preview shows.
+    // If nothing changes, the status may know of a failure. But a Secret from the hub may have a new value that fixes it.
     let unchanged = existing
         .as_ref()
         .filter(|it| !store::differs(it, &draft.wanted) && version.secret_sources.is_empty());

@@ -54,8 +54,9 @@ impl RunWatch {
     }
 
     fn runs_of(&mut self, placement: &Placement) -> Vec<Arc<UpdateRun>> {
+        let name = placement.name_any();
         let mut all = self.cache_for(placement).list();
-        all.retain(|it| it.spec.placement_name == placement.name_any());
+        all.retain(|it| it.spec.placement_name == name);
         all
     }
 

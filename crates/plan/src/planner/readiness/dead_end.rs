@@ -72,7 +72,8 @@ pub(super) fn is_reached(
     }
 }
 
-/// Such a cluster may be blocked with an earlier version, and then gives `Ready` its reason.
+/// Whether all clusters have the version, except those whose labels no longer match. If one of those is blocked, the
+/// reason of `Ready` names its failure instead of its pause.
 fn only_mismatched_clusters_remain(observed: &ObservedState, plan: &PlacementPlan) -> bool {
     let pauses = plan.report.held.by_cluster_pause.values();
     let mismatched = pauses.filter(|it| it.is_for_labels()).count();

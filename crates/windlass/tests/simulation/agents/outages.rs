@@ -7,8 +7,8 @@ use serde_json::json;
 use windlass_cluster::simulated;
 
 use super::crowd::{Crowd, Sent};
-
 use crate::fleet::{HUB, MEMBER_CLUSTERS, merge};
+use crate::oracle::view::condition;
 use crate::scale::{PLACEMENTS, is_available, start, write};
 
 const HOUR: u64 = 3600;
@@ -27,11 +27,10 @@ impl Crowd {
 
     /// Whether the hub reports its only cluster as healthy.
     fn is_healthy(&self) -> bool {
-        let cluster = &self
+        let clusters = self
             .hub
-            .objects("memberclusters.cluster.kubernetes-fleet.io")[0];
-        let mut all = cluster["status"]["conditions"].as_array().unwrap().iter();
-        all.any(|it| it["type"] == "Healthy" && it["status"] == "True")
+            .objects("memberclusters.cluster.kubernetes-fleet.io");
+        condition(&clusters[0]["status"], "Healthy") == "True"
     }
 
     /// Changes the first app, and checks that all clusters get the change.
