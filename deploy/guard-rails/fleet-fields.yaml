@@ -12,7 +12,7 @@ spec:
       - apiGroups: [placement.kubernetes-fleet.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
-        resources: [clusterresourceplacements, resourceplacements]
+        resources: [clusterresourceplacements, resourceplacements, clusterschedulingpolicysnapshots, schedulingpolicysnapshots]
       - apiGroups: [placement.kubernetes-fleet.io]
         apiVersions: ["*"]
         operations: [UPDATE]
@@ -59,13 +59,14 @@ spec:
       messageExpression: >-
         request.userInfo.username + ' may change only the resource snapshot, overrides and state of a binding: ' +
         'the rest belongs to the hub (docs/operations/security.md, guard rails)'
-    # The record says which version has succeeded. A tool that replaces the placement may remove it.
+    # The ledger says where versions have passed. A tool that replaces the placement may remove it. The hub then reads
+    # its copy on a policy snapshot, or converts the record of an earlier release.
     - expression: >-
-        !request.resource.resource.endsWith('placements') || ['windlass.dev/auto-run-record'].all(key,
+        ['windlass.dev/ledger', 'windlass.dev/auto-run-record'].all(key,
         !(key in variables.annotations) || variables.annotations[?key] == variables.annotationsBefore[?key])
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not set the annotation windlass.dev/auto-run-record: only the hub does; ' +
+        request.userInfo.username + ' may not set the annotation windlass.dev/ledger or windlass.dev/auto-run-record: only the hub does; ' +
         'remove it from the manifest (docs/operations/security.md, guard rails)'
     - expression: >-
         !variables.isCluster || ['delivery', 'purge', 'delete-data', 'force-leave', 'migrate-to'].map(name, 'windlass.dev/' + name).all(key,

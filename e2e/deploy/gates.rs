@@ -12,7 +12,7 @@ use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 use super::{STRICT_OWNERS, forbidden, install_with_narrow_rights, start_hub_as_deployed};
 
 const ADMIN: &str = "admin";
-const RECORD: &str = "windlass.dev/auto-run-record";
+const RECORD: &str = "windlass.dev/ledger";
 
 /// The check never passes, so each run waits until somebody skips it.
 const SETTING: &str = "
@@ -274,7 +274,7 @@ fn only_the_hub_marks_runs_as_automatic(bed: &Bed) {
 }
 
 fn record_can_be_dropped_or_restored_but_not_forged(bed: &Bed) {
-    let refusal = "may not set the annotation windlass.dev/auto-run-record";
+    let refusal = "may not set the annotation windlass.dev/ledger";
     for scope in &SCOPES {
         let copy = bed.copy(scope.placement).to_string();
         assert!(copy.contains(RECORD), "{copy}");
@@ -463,10 +463,10 @@ fn replaced_placement_gets_its_record_back_without_a_run(bed: &Bed) {
         )
         .unwrap();
         eventually("the record has the version that succeeded", || {
-            let path = r"{.metadata.annotations.windlass\.dev/auto-run-record}";
+            let path = r"{.metadata.annotations.windlass\.dev/ledger}";
             bed.fleet
                 .get("hub", scope.placement, path)
-                .contains("success")
+                .contains("Succeeded")
                 && bed.condition(scope.placement, "AutoRun", "reason") == "UpToDate"
         });
         assert_eq!(bed.names(scope.runs), run);

@@ -254,8 +254,9 @@ pub const OF_PAUSE: [&str; 5] = [
     keys::ROLLBACK_TO,
 ];
 
-/// The annotations of a placement, by decision. The first one of each has its value.
-pub const OF_PLACEMENT: [&[&str]; 3] = [
+/// The annotations of a placement that the hub restores, by decision. The first one of each has its value.
+pub const OF_PLACEMENT: [&[&str]; 4] = [
+    &[keys::LEDGER],
     &OF_PAUSE,
     &[
         SkippableGate::Windows.skip_annotation(),

@@ -180,6 +180,13 @@ pub async fn resume(hub: &Writer, placement: &Placement, reason: &str) -> Result
     annotate(hub, placement, &values, "resuming the placement").await
 }
 
+/// Lets a rolling update head for the version on the hub again, although it was rolled back.
+pub async fn retry(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
+    let user = user_name_or_default(hub).await;
+    let values = [(keys::RETRY_OF, "latest"), (keys::REQUESTED_BY, &user)];
+    annotate(hub, placement, &values, "asking for the retry").await
+}
+
 /// Lets the latest version of a placement pass these gates.
 pub async fn skip_gates_for_placement(
     hub: &Writer,

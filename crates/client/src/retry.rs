@@ -27,10 +27,7 @@ pub async fn plan(
 ) -> Result<UpdateRun, Failure> {
     let key = ObjectKey::of(placement);
     if !placement.uses_runs() {
-        return Err(format!(
-            "placement {key} uses RollingUpdate, which has no runs and never gives up"
-        )
-        .into());
+        return Err(format!("placement {key} uses RollingUpdate, which has no runs").into());
     }
     let all = rollback::list_runs(hub, &key).await?;
     if let Some(active) = all

@@ -5,27 +5,26 @@ mod gated;
 mod in_progress;
 mod overrides;
 pub mod rolling;
+mod target;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kube::api::PartialObjectMeta;
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::conditions::RunCondition;
+use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::OVERRIDES_BEFORE;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::version::VersionName;
-use windlass_api::{ObjectKey, labels, text};
+use windlass_api::{ObjectKey, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::history::History;
-use windlass_plan::planner::rollback::unused_indexes;
-use windlass_status::conditions::is_true;
+use windlass_plan::planner::ledger::Ledger;
 use windlass_status::digest::Digest;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
@@ -33,6 +32,7 @@ use windlass_views::run::{has_ended, is_under_way};
 use self::departures::Departures;
 pub(crate) use self::gated::read_class_strategy;
 use self::in_progress::InProgress;
+use self::target::StoredVersions;
 use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure, decisions, objects};
 
@@ -82,6 +82,8 @@ pub struct Rollback {
     pub from: Vec<u64>,
     /// The clusters that leave these indexes.
     pub clusters: Vec<String>,
+    /// Digest of the version that it leaves.
+    pub leaves: Option<String>,
     /// The snapshot index to roll back to.
     pub to: u64,
     /// The runs in progress that the new run supersedes.
@@ -111,7 +113,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
         Some(InProgress::NeedsSuccessor(run, index)) => Target::of_run(run, index, &history),
         None => {
             let snapshots = list_snapshot_metadata(hub, key).await?;
-            Target::choose(request, &placement, &history, &runs, &bindings, &snapshots)?
+            Target::choose(request, &placement, &history, &bindings, &snapshots)?
         }
     };
     let is_same =
@@ -149,6 +151,9 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
         run,
         from: leaving.versions,
         clusters: leaving.clusters,
+        leaves: Ledger::of(&placement)
+            .running()
+            .map(|it| it.version.digest.clone()),
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),
         undoes: undoes.map(str::to_owned),
@@ -183,7 +188,6 @@ impl<'a> Target<'a> {
         request: &Request,
         placement: &Placement,
         history: &History<'a>,
-        runs: &[UpdateRun],
         bindings: &[Binding],
         snapshots: &[PartialObjectMeta<Snapshot>],
     ) -> Result<Self, Failure> {
@@ -197,23 +201,13 @@ impl<'a> Target<'a> {
                 only_back,
             });
         }
-        let (indexes, hashes) = (complete_indexes(snapshots), hashes_by_index(snapshots));
-        let mut ran = ever_deployed_indexes(name, runs, &running);
-        let unproven = gated::never_succeeded_indexes(placement, runs);
-        let rejected = gated::rolled_back_indexes(runs);
-        let now = running.last().and_then(|index| hashes.get(index));
-        let unused = unused_indexes(snapshots, bindings, runs);
-        ran.retain(|index| {
-            !history.has_only_failed(*index)
-                && !unproven.contains(index)
-                && !unused.contains(index)
-                && !rejected.contains(index)
-                && (now.is_none() || hashes.get(index) != now)
-        });
-        let is_running = |index: &u64| indexes.contains(index) && running.contains(index);
-        let index = match request.to.filter(is_running) {
+        let index = match request.to.filter(|it| running.contains(it)) {
             Some(index) if bindings.iter().any(may_run_any_version) => index,
-            _ => choose_target_index(name, request.to, &indexes, &running, &ran)?,
+            _ => StoredVersions::of(name, snapshots).choose(
+                request,
+                &running,
+                &Ledger::of(placement),
+            )?,
         };
         Ok(Self {
             index,
@@ -302,34 +296,10 @@ pub async fn version_notes(hub: &Writer, key: &ObjectKey, indexes: &[u64]) -> Ve
     distinct.filter_map(note).collect()
 }
 
-/// The hash of the content of each index.
-fn hashes_by_index(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &str> {
-    let each = snapshots.iter().filter_map(|it| {
-        let index = it.labels().get(labels::RESOURCE_INDEX)?.parse().ok()?;
-        Some((index, it.annotations().get(labels::RESOURCE_HASH)?.as_str()))
-    });
-    each.collect_map()
-}
-
-/// The indexes whose snapshots all exist.
-fn complete_indexes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
-    let mut groups: BTreeMap<u64, (usize, Option<usize>)> = BTreeMap::new();
-    for snapshot in snapshots {
-        let index = snapshot.labels().get(labels::RESOURCE_INDEX);
-        let Some(index) = index.and_then(|index| index.parse().ok()) else {
-            continue;
-        };
-        let parts = snapshot
-            .annotations()
-            .get(labels::NUMBER_OF_RESOURCE_SNAPSHOTS);
-        let (there, of) = groups.entry(index).or_default();
-        *there += 1;
-        *of = of.or_else(|| parts.and_then(|parts| parts.parse().ok()));
-    }
-    let whole = groups
-        .into_iter()
-        .filter(|(_, (there, of))| of.is_some_and(|of| *there >= of));
-    whole.map(|(index, _)| index).collect()
+/// The index of the version with this number or revision.
+pub async fn find_version(hub: &Writer, key: &ObjectKey, name: &str) -> Result<u64, Failure> {
+    let snapshots = list_snapshot_metadata(hub, key).await?;
+    StoredVersions::of(&key.name, &snapshots).find(name)
 }
 
 /// A cluster that has joined again shows its version only when a run reaches it.
@@ -350,35 +320,6 @@ fn running_indexes(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
         .collect()
 }
 
-/// The indexes that are known to have run on a cluster: those of the bindings, those of started runs, and those that
-/// runs have recorded as a cluster's previous version.
-fn ever_deployed_indexes(
-    placement: &str,
-    runs: &[UpdateRun],
-    running: &BTreeSet<u64>,
-) -> BTreeSet<u64> {
-    let mut ran = running.clone();
-    for status in runs.iter().filter_map(|run| run.status.as_ref()) {
-        let stages = status.stages_status.iter().flatten();
-        let clusters: Vec<_> = stages.flat_map(|stage| &stage.clusters).collect();
-        let had = clusters
-            .iter()
-            .filter_map(|cluster| cluster.previous.as_ref());
-        let had = had.filter_map(|had| had.resource_snapshot_name.as_deref());
-        ran.extend(had.filter_map(|had| master_snapshot_index(placement, had)));
-        let has_begun = clusters.iter().any(|cluster| {
-            let conditions = cluster.conditions.as_deref().unwrap_or_default();
-            is_true(conditions, RunCondition::Started.as_str())
-        });
-        let used = status.resource_snapshot_index_used.as_deref();
-        ran.extend(
-            used.filter(|_| has_begun)
-                .and_then(|used| used.parse::<u64>().ok()),
-        );
-    }
-    ran
-}
-
 /// A spec with the failure threshold and membership policy of the newest run. The threshold of a class is for new
 /// versions.
 fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
@@ -389,50 +330,6 @@ fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
         membership_changes: last.membership_changes,
         ..UpdateRunSpec::default()
     }
-}
-
-/// Chooses the snapshot index to roll back to.
-fn choose_target_index(
-    placement: &str,
-    to: Option<u64>,
-    indexes: &BTreeSet<u64>,
-    running: &BTreeSet<u64>,
-    ran: &BTreeSet<u64>,
-) -> Result<u64, Failure> {
-    let listed = || {
-        let all: Vec<String> = indexes.iter().map(u64::to_string).collect();
-        match all.as_slice() {
-            [] => "it has no versions".to_owned(),
-            all => format!("available: {}", all.join(", ")),
-        }
-    };
-    let Some(newest) = running.last() else {
-        return Err(format!(
-            "placement {placement} has not been deployed to any cluster yet, so there is nothing to roll back"
-        )
-        .into());
-    };
-    let Some(to) = to else {
-        let earlier = |index: &&u64| ran.contains(*index);
-        let earlier = indexes.range(..newest).rev().find(earlier).copied();
-        return earlier.ok_or_else(|| {
-            NeedsIndex(format!(
-                "the clusters of placement {placement} run version {newest}, and no earlier version is known to have \
-                 run on a cluster; choose one with --to; {}",
-                listed()
-            ))
-            .into()
-        });
-    };
-    if !indexes.contains(&to) {
-        return Err(format!("placement {placement} has no version {to}; {}", listed()).into());
-    }
-    if running.iter().eq([&to]) {
-        return Err(
-            format!("the clusters of placement {placement} already run version {to}").into(),
-        );
-    }
-    Ok(to)
 }
 
 /// Whether a user's active run rolls out this index. An automatic run has gates, and may leave out clusters.

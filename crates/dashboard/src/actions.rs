@@ -1,7 +1,7 @@
 //! Approves, stops, pauses, resumes and rolls back, with the same code as the commands.
 //!
 //! A confirmation page carries a digest of its question. The action runs only if the question is still the same, so
-//! a page that stayed open can't approve another stage or roll back to another version.
+//! a page that stayed open can't approve another stage or roll back from or to another version.
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
@@ -13,6 +13,7 @@ use windlass_client::rollback::{self, NeedsIndex, Rollback, rolling};
 use windlass_client::{Failure, checks, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::planner::rollback::is_version_running;
 use windlass_status::decisions::paused_condition;
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view;
@@ -102,7 +103,14 @@ async fn prepare_for_run(
             )
         }
         RunControlAction::Rollback => {
-            let plan = plan_rollback_run(hub, placement_of_run(&run)).await?;
+            let app = placement_of_run(&run);
+            if !is_version_running(&rollback::read_placement(hub, &app).await?, &run) {
+                return Err(format!(
+                    "{app} has changed since you were asked: its clusters no longer run the version of {key}"
+                )
+                .into());
+            }
+            let plan = plan_rollback_run(hub, app).await?;
             let question = Confirmation::rollback(&run, &plan);
             return Ok((question, ActionWrite::Create(Box::new(plan.run))));
         }

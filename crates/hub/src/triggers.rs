@@ -47,7 +47,7 @@ use windlass_api::member::LeftData;
 use windlass_api::member::MemberCluster;
 use windlass_api::profile::ClusterProfile;
 use windlass_api::registry::keys;
-use windlass_api::registry::keys::{AUTO_RUN_RECORD, CLASS, DELETE_HELD, DEPENDS_ON, REBALANCE};
+use windlass_api::registry::keys::{CLASS, DELETE_HELD, DEPENDS_ON, REBALANCE};
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::version::SIGNATURE_KEYS;
@@ -154,7 +154,7 @@ impl Triggers {
                 DELETE_HELD,
                 CLASS,
                 DEPENDS_ON,
-                AUTO_RUN_RECORD,
+                keys::RETRY_OF,
                 REBALANCE,
                 keys::REMOVE_FROM,
                 keys::SKIP_DELETE_HOOKS,

@@ -9,6 +9,7 @@
 
 pub mod addon;
 pub mod agent;
+pub mod ledger;
 pub mod placed_object;
 pub mod rollback;
 pub mod runtime;

@@ -40,8 +40,9 @@
 //!   what is then written: `planner/writes.rs`.
 //! - **What a gate holds back:** the table in `planner/gates/hold.rs`; in a run: `planner/runs/input.rs`; in a rolling
 //!   update: `planner/rolling.rs`; its conditions: `planner/gates/report.rs`.
-//! - **When an automatic run starts:** the table in `planner/auto_run.rs`; its record:
-//!   `planner/gates/auto_run_record.rs`.
+//! - **When an automatic run starts:** the table in `planner/auto_run.rs`.
+//! - **What has become of a version:** `planner/ledger.rs`; who writes it: the table in `planner/recording.rs`; what it
+//!   proves: `planner/evidence.rs`.
 //! - **Whether a run's version is still wanted, and still works; where its rollback goes:** the tables in
 //!   `planner/wanted.rs` and `crates/rollout/src/run/regression.rs`; `planner/runs/fallback.rs`.
 //! - **Which stages a check measures:** `planner/runs/measured.rs`; which clusters: `crates/hub/src/checks/subject.rs`.

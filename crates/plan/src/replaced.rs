@@ -31,13 +31,6 @@ pub fn cluster_since(cluster: &MemberCluster) -> Option<&String> {
     cluster.annotations().get(keys::CLUSTER_SINCE)
 }
 
-/// Since when a name has certainly stood for this very cluster. Another one may have had it before a leave.
-#[must_use]
-pub(crate) fn named_since(cluster: &MemberCluster) -> Option<Timestamp> {
-    let replaced = cluster_since(cluster).and_then(|it| it.parse::<Timestamp>().ok());
-    replaced.max(cluster.creation_timestamp().map(|it| it.0))
-}
-
 /// What a new binding records about its cluster.
 pub(crate) fn reporter_of(cluster: &MemberCluster) -> Option<ReportingCluster> {
     Some(ReportingCluster {

@@ -56,6 +56,9 @@ entries! {
             SKIP_WINDOWS_BY = "windlass.dev/skip-windows-by", Annotation(Name);
             /// Who has skipped the dependencies. On a run, this alone skips them.
             SKIP_DEPENDENCIES_BY = "windlass.dev/skip-dependencies-by", Annotation(Name);
+            /// Marks a retry. A run has the name of the earlier run, if you named one. A rolling update has `latest`,
+            /// until the hub has seen it.
+            RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
         }
         on "a run" by "a command" {
             /// Who has aborted it.
@@ -66,8 +69,6 @@ entries! {
             REQUESTED_REASON = "windlass.dev/requested-reason", Annotation(Text);
             /// `GENERATION/USER`: who has stopped or resumed it. The name counts only for that generation of the run.
             STATE_BY = "windlass.dev/state-by", Annotation(Text);
-            /// Marks a retry. It has the name of the earlier run, if you named one.
-            RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
             /// The rollback asks for the approval `RUN-now`.
             NOW = "windlass.dev/now", Annotation(Boolean);
             /// The run skips clusters with an earlier version, or in a new stage. `rollback` sets it without `--to`.
@@ -489,15 +490,17 @@ entries! {
             PAUSED = "windlass.dev/paused", Annotation(Digest);
         }
     }
-    "automatic-runs": Record {
-        on "a placement" by "the hub" {
-            /// `run`: UID of the last automatic run. `started`: digest of the last version that has had its run, or
-            /// needed none. `success`: the last version that succeeded, with its run and time. `preceding`: the one
-            /// that succeeded before it; absent after a rollback. `catchUp`: digest of the last catch-up run's work,
-            /// until that is done. `success.stages` and `precedingStages`: digests of the selectors of the stages in
-            /// which these versions have succeeded. `success.untried`: overrides that have changed without a run.
-            AUTO_RUN_RECORD = "windlass.dev/auto-run-record", Annotation(Json);
+    "ledger": Record {
+        on "a placement, with a copy on its latest policy snapshot" by "the hub" {
+            /// `versions`: oldest first, each with its snapshots, its `outcome`, and the verdicts of `stages` by the
+            /// digest of their selector. `running`, `previous`: digests of the versions that a rollback leaves, and goes
+            /// to. `rollback`: the target of a rolling update. `started`: digest of the last version that has had its
+            /// run, or needed none. `run`: UID of the last automatic run. `catchUp`: digest of the last catch-up run's
+            /// work, until that is done.
+            LEDGER = "windlass.dev/ledger", Annotation(Json);
         }
+    }
+    "automatic-runs": Record {
         on "an automatic run" by "the hub" {
             /// `version`: the run of a new version. `catch-up`: it updates or removes only the clusters that are
             /// behind.

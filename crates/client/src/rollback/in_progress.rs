@@ -13,17 +13,17 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_plan::planner::gates::is_rollback;
 use windlass_plan::planner::rollback::{deciding_run, is_users_rollback};
 use windlass_status::decisions::rollback_condition;
-use windlass_status::runs::{has_started_rollback, has_succeeded, index_used};
+use windlass_status::runs::{clusters, has_started_rollback, has_succeeded, index_used};
 use windlass_views::run::has_ended;
 use windlass_views::run::state::AutoRun;
 
-use super::gated::previous_indexes;
 use super::{NeedsIndex, Request, UnderWay, running_indexes};
 use crate::Failure;
 
@@ -85,6 +85,14 @@ pub(super) fn find<'a>(
         true => Ok(Some(InProgress::NeedsSuccessor(run, index))),
         false => continues,
     }
+}
+
+/// The versions that the run's clusters had before it.
+fn previous_indexes(run: &UpdateRun) -> impl Iterator<Item = u64> {
+    clusters(run).filter_map(|it| {
+        let snapshot = it.previous.as_ref()?.resource_snapshot_name.as_deref()?;
+        master_snapshot_index(&run.spec.placement_name, snapshot)
+    })
 }
 
 /// The status of a new run has no index yet.

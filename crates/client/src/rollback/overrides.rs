@@ -2,20 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::gitops::GitOpsTool;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
 use windlass_api::scoped::Binding;
 use windlass_api::text::some_of;
-use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::owner::{named_by, override_kind};
+use windlass_plan::owner::named_by;
 use windlass_plan::planner::history::History;
 
-use crate::kubernetes::ApiErrorContext;
 use crate::{Failure, api_failure};
 
 /// The maximum number of cluster names in a warning.
@@ -56,10 +52,7 @@ pub(crate) async fn require_snapshots(
     index: u64,
 ) -> Result<(), Failure> {
     for key in needed {
-        if matches!(
-            read_creation_time(hub, &key).await?,
-            SnapshotCreationTime::Gone
-        ) {
+        if is_gone(hub, &key).await? {
             return Err(format!(
                 "the clusters can't get back what they ran with version {index}, because override snapshot {key} no \
                  longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
@@ -68,16 +61,6 @@ pub(crate) async fn require_snapshots(
         }
     }
     Ok(())
-}
-
-/// Whether Argo CD or Flux manages an override, as far as the user may know.
-pub(super) async fn is_managed_by_tool(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
-    let namespace = Some(key.namespace.as_str()).filter(|it| !it.is_empty());
-    let live = hub.get_dyn(&override_kind(key), namespace, &key.name).await;
-    let live = none_if_refused_or_missing(live).context("reading an override")?;
-    Ok(live
-        .flatten()
-        .is_some_and(|it| GitOpsTool::of(&it.metadata).is_some()))
 }
 
 fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
@@ -91,38 +74,19 @@ fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<Stri
     })
 }
 
-/// When an override snapshot was created.
-pub(crate) enum SnapshotCreationTime {
-    At(Timestamp),
-    Gone,
-    /// The user can't read it. The hub checks it before it changes a cluster.
-    Unknown,
-}
-
-pub(crate) async fn read_creation_time(
-    hub: &Writer,
-    key: &ObjectKey,
-) -> Result<SnapshotCreationTime, Failure> {
+/// If the user can't read a snapshot, the hub checks it before it changes a cluster.
+async fn is_gone(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
     let client = hub.client().clone();
-    let found = if key.namespace.is_empty() {
+    let is_gone = if key.namespace.is_empty() {
         let api = Api::<ClusterResourceOverrideSnapshot>::all(client);
-        api.get_opt(&key.name)
-            .await
-            .map(|found| found.map(|it| it.metadata))
+        api.get_opt(&key.name).await.map(|it| it.is_none())
     } else {
         let api = Api::<ResourceOverrideSnapshot>::namespaced(client, &key.namespace);
-        api.get_opt(&key.name)
-            .await
-            .map(|found| found.map(|it| it.metadata))
+        api.get_opt(&key.name).await.map(|it| it.is_none())
     };
-    match found.map_err(ApiError::from_kube) {
-        Ok(Some(found)) => Ok(found
-            .creation_timestamp
-            .map_or(SnapshotCreationTime::Unknown, |at| {
-                SnapshotCreationTime::At(at.0)
-            })),
-        Ok(None) => Ok(SnapshotCreationTime::Gone),
-        Err(ApiError::Rejected(_)) => Ok(SnapshotCreationTime::Unknown),
+    match is_gone.map_err(ApiError::from_kube) {
+        Ok(is_gone) => Ok(is_gone),
+        Err(ApiError::Rejected(_)) => Ok(false),
         Err(error) => Err(api_failure("reading the override snapshots", &error)),
     }
 }

@@ -3,10 +3,13 @@
 use kube::ResourceExt;
 
 use windlass_api::decisions::OF_PAUSE;
+use windlass_api::registry::reasons::ROLLING_BACK;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::rolling::RollingUpdateRollback;
+use windlass_plan::planner::ledger::Ledger;
 use windlass_plan::planner::rollback::rollback_target_of;
+use windlass_status::decisions::rollback_condition;
 use windlass_views::placement::observed_index;
 
 use super::app::App;
@@ -18,8 +21,9 @@ pub(crate) fn offered(app: &App<'_>) -> Vec<PlacementAction> {
     if app.overview.placement.metadata.deletion_timestamp.is_some() {
         return Vec::new();
     }
-    // Even the first version may have had other overrides, which a rollback restores.
-    let can_go_back = app.overview.versions.keys().any(Option::is_some);
+    let placement = app.overview.placement;
+    let is_going_back = rollback_condition(placement).is_some_and(|it| it.reason == ROLLING_BACK);
+    let can_go_back = Ledger::of(placement).previous().is_some() && !is_going_back;
     let pause = match app.is_paused() {
         true => PlacementAction::Resume,
         false => PlacementAction::Pause,
@@ -67,7 +71,7 @@ pub(crate) fn resume(placement: &Placement) -> Confirmation {
             "Update runs can continue. With automatic runs, a version that has not had its run gets one.".to_owned()
         }
         Some(target) => format!(
-            "This ends the rollback to version {}. The clusters get the version on the hub again, so fix or revert it first.",
+            "The clusters get the version on the hub. If that is one that was rolled back, they stay on version {}.",
             target.index
         ),
         None => "The clusters get the version on the hub.".to_owned(),
@@ -89,7 +93,7 @@ pub(crate) fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> 
     };
     let mut effects = vec![
         format!("The rolling update takes the clusters {way}."),
-        "The placement is paused until you resume it, so that the version on the hub doesn't come back.".to_owned(),
+        "The placement is paused until you resume it, because the next version may have the same fault.".to_owned(),
     ];
     effects.extend(
         pause_message(placement)
@@ -99,6 +103,10 @@ pub(crate) fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> 
     let mut question = Confirmation::new(placement, "Roll back", &what, effects);
     question.asks_for_reason = true;
     question.terms.push(format!("{:?}", plan.target));
+    let leaves = Ledger::of(placement)
+        .running()
+        .map(|it| it.version.digest.clone());
+    question.terms.extend(leaves);
     question.terms.extend(pause_terms(placement));
     question
 }
@@ -133,25 +141,35 @@ mod tests {
     }
 
     #[test]
-    fn roll_back_is_offered_once_a_cluster_has_a_version() {
-        for (index, words, expected) in [
-            ("", "RolloutStarted=Unknown", false),
-            ("0", "Available", true),
-            ("2", "Available", true),
+    fn roll_back_is_offered_if_there_is_an_earlier_version_and_no_rollback_in_progress() {
+        for (previous, words, expected) in [
+            ("", "Ready", false),
+            ("a", "Ready", true),
+            ("a", "RollbackComplete=False/RollingBack", false),
+            ("a", "RollbackComplete", true),
         ] {
-            let placed = app("web", "Ready", &[entry("a", index, words)], &[]);
+            let ledger = ledger("a", previous);
+            let placed = app("web", words, &[entry("a", "2", "Available")], &[]);
             let context = ClusterContext::default();
-            let actions = offered(&App::of(placed.overview(&context)));
-            assert_eq!(
-                actions.contains(&PlacementAction::Rollback),
-                expected,
-                "{index}"
-            );
+            let mut placement = Placement::clone(placed.overview(&context).placement);
+            placement
+                .annotations_mut()
+                .insert(keys::LEDGER.to_owned(), ledger);
+            let mut overview = placed.overview(&context);
+            overview.placement = &placement;
+            let actions = offered(&App::of(overview));
+            let is_offered = actions.contains(&PlacementAction::Rollback);
+            assert_eq!(is_offered, expected, "{previous} {words}");
         }
     }
 
+    fn ledger(running: &str, previous: &str) -> String {
+        let versions = ["a", "b"].map(|it| json!({"digest": it, "index": 1, "hash": "h"}));
+        json!({"versions": versions, "running": running, "previous": previous}).to_string()
+    }
+
     #[test]
-    fn roll_back_names_the_pause_that_it_replaces_and_no_later_one_passes() {
+    fn roll_back_is_bound_to_the_version_that_it_leaves_and_the_pause_that_it_replaces() {
         let plan = RollingUpdateRollback {
             target: RollbackTarget::default(),
             from: vec![1],
@@ -161,6 +179,8 @@ mod tests {
         let paused = |reason| [(keys::PAUSE, "true"), (keys::PAUSE_REASON, reason)];
         let rows = [
             (web("", &[]), None),
+            (web("", &[(keys::LEDGER, &ledger("a", ""))]), None),
+            (web("", &[(keys::LEDGER, &ledger("b", ""))]), None),
             (web("", &paused("")), Some("The placement is paused")),
             (web("Paused", &paused("a freeze")), Some("about Paused")),
             (web("Paused", &paused("an audit")), Some("about Paused")),

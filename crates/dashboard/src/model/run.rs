@@ -9,6 +9,7 @@ use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::text::{self, agree, count};
 use windlass_client::decisions::is_paused;
 use windlass_client::rollback::Rollback;
+use windlass_plan::planner::rollback::is_version_running;
 use windlass_status::decisions::paused_condition;
 use windlass_status::digest::Digest;
 use windlass_views::run::newest_first;
@@ -86,7 +87,7 @@ pub(crate) fn run_page_view(
     if matches!(step::stopping(run), Ok(Step::To(_))) {
         actions.push((RunControlAction::Stop, "Stop".to_owned()));
     }
-    if view.stage > 0 {
+    if placement.is_some_and(|it| is_version_running(it, run)) {
         actions.push((RunControlAction::Rollback, "Roll back".to_owned()));
     }
     RunPageView {
@@ -250,9 +251,13 @@ impl Confirmation {
         let mut question =
             Self::new(about, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
         question.asks_for_reason = true;
-        question
-            .terms
-            .extend(plan.undoes.iter().chain(&plan.warning).cloned());
+        question.terms.extend(
+            plan.undoes
+                .iter()
+                .chain(&plan.warning)
+                .chain(&plan.leaves)
+                .cloned(),
+        );
         question
     }
 
@@ -297,22 +302,22 @@ mod tests {
         let asked = "ApprovalRequestCreated";
         for (state, words, stage, task, expected) in [
             ("Initialize", "Initialized", "", "", "Start"),
-            ("Run", "Progressing", "Progressing", "", "Stop, Roll back"),
+            ("Run", "Progressing", "Progressing", "", "Stop"),
             (
                 "Run",
                 "Progressing=False/UpdateRunWaiting",
                 "Progressing",
                 asked,
-                "Approve prod, Stop, Roll back",
+                "Approve prod, Stop",
             ),
             (
                 "Stop",
                 "Progressing=False/UpdateRunStopped",
                 "Progressing",
                 "",
-                "Resume, Roll back",
+                "Resume",
             ),
-            ("Run", "Succeeded=False", "Progressing", asked, "Roll back"),
+            ("Run", "Succeeded=False", "Progressing", asked, ""),
             ("Run", "Initialized=False", "", "", ""),
         ] {
             let actions = run_page_view(&run(state, words, stage, task), None, &[], 40).actions;
@@ -358,6 +363,34 @@ mod tests {
             ),
         ] {
             assert_eq!(target_version(&runs, common), expected, "{runs:?}");
+        }
+    }
+
+    #[test]
+    fn run_page_offers_a_rollback_only_while_clusters_have_its_version() {
+        // Columns: the index that the clusters run, whether the run has taken its clusters back, and the result.
+        for (running, is_undone, expected) in [
+            (2, false, true),
+            (1, false, false),
+            (3, false, false),
+            (2, true, false),
+        ] {
+            let mut run = Arc::unwrap_or_clone(run("Run", "Succeeded=False", "", ""));
+            let status = run.status.get_or_insert_default();
+            status.resource_snapshot_index_used = Some("2".to_owned());
+            status.rollback_status = is_undone.then(Vec::new);
+            let mut web = Arc::unwrap_or_clone(placement("web", "2", "", &[]));
+            let ledger = json!({"versions": [{"digest": "d", "index": running, "hash": "h"}], "running": "d"});
+            web.annotations_mut().insert(
+                windlass_api::registry::keys::LEDGER.to_owned(),
+                ledger.to_string(),
+            );
+            let actions = run_page_view(&run, Some(&web), &[], 40).actions;
+            assert_eq!(
+                actions.len(),
+                usize::from(expected),
+                "{running} {is_undone}"
+            );
         }
     }
 

@@ -197,7 +197,7 @@ fn first_closed_gate(placement: &Placement, all: &[windlass_api::Condition]) -> 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use windlass_api::registry::keys::AUTO_RUN_RECORD;
+    use windlass_api::registry::keys::LEDGER;
 
     use super::*;
 
@@ -250,13 +250,13 @@ mod tests {
             (json!({CLASS: "a"}), both, Some(json!({CLASS: "a"}))),
             (
                 json!({}),
-                json!({CLASS: "a", AUTO_RUN_RECORD: "r"}),
-                Some(json!({AUTO_RUN_RECORD: "r"})),
+                json!({CLASS: "a", LEDGER: "r"}),
+                Some(json!({LEDGER: "r"})),
             ),
             (
-                json!({CLASS: "b", AUTO_RUN_RECORD: "forged"}),
-                json!({CLASS: "a", AUTO_RUN_RECORD: "r"}),
-                Some(json!({CLASS: "b", AUTO_RUN_RECORD: "r"})),
+                json!({CLASS: "b", LEDGER: "forged"}),
+                json!({CLASS: "a", LEDGER: "r"}),
+                Some(json!({CLASS: "b", LEDGER: "r"})),
             ),
         ] {
             let written = placement_with_updated_gates(

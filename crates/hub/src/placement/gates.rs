@@ -8,7 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::dependencies_of;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::placement::ImageSet;
-use windlass_api::registry::keys::AUTO_RUN_RECORD;
+use windlass_api::registry::keys::LEDGER;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
@@ -160,11 +160,33 @@ impl Actor {
         state.observed.read_gates(&source);
     }
 
-    /// Sends the writes of a plan's gates. After a new record, the observed state has the written placement.
-    pub(super) async fn write_gates(
+    /// Writes the ledger and the decisions of users. The observed state then has the written placement.
+    pub(super) async fn write_annotations(
         &self,
         observed: &mut ObservedState,
         plan: &PlacementPlan,
+    ) -> Result<(), ApiError> {
+        if plan.ledger.is_none() && plan.annotations.is_empty() {
+            return Ok(());
+        }
+        let mut changed = Placement::clone(&observed.placement);
+        let all = changed.annotations_mut();
+        let decided = plan.annotations.iter().cloned();
+        all.extend(decided.map(|(key, value)| (key.to_owned(), value)));
+        if let Some(ledger) = &plan.ledger {
+            all.insert(LEDGER.to_owned(), ledger.clone());
+            all.remove(windlass_migrate::ledger::RECORD);
+        }
+        observed.placement = Arc::new(self.put_placement(&changed).await?);
+        Ok(())
+    }
+
+    /// Sends the writes of a plan's gates, unless its annotations could not be `written`.
+    pub(super) async fn write_gates(
+        &self,
+        observed: &ObservedState,
+        plan: &PlacementPlan,
+        written: Result<(), ApiError>,
     ) -> Result<(), ApiError> {
         let queues = &self.world.queues;
         for dependent in plan
@@ -174,7 +196,10 @@ impl Actor {
         {
             queues.enqueue_for_binding_status(dependent);
         }
-        let written = self.send_gate_writes(observed, plan).await;
+        let written = match written {
+            Ok(()) => self.send_gate_writes(plan).await,
+            failed => failed,
+        };
         let mut memory = self.memory.entry(observed.key()).or_default();
         memory.due_run.clone_from(&plan.due);
         memory.gate_error = match &written {
@@ -184,23 +209,7 @@ impl Actor {
         written
     }
 
-    async fn send_gate_writes(
-        &self,
-        observed: &mut ObservedState,
-        plan: &PlacementPlan,
-    ) -> Result<(), ApiError> {
-        let record = plan
-            .auto_run_record
-            .clone()
-            .map(|record| (AUTO_RUN_RECORD, record));
-        if record.is_some() || !plan.annotations.is_empty() {
-            let mut changed = Placement::clone(&observed.placement);
-            let all = plan.annotations.iter().cloned().chain(record);
-            changed
-                .annotations_mut()
-                .extend(all.map(|(key, value)| (key.to_owned(), value)));
-            observed.placement = Arc::new(self.put_placement(&changed).await?);
-        }
+    async fn send_gate_writes(&self, plan: &PlacementPlan) -> Result<(), ApiError> {
         if let Some(run) = &plan.auto_run {
             self.world.runs.observe(self.create_or_get(run).await?);
         }

@@ -195,6 +195,7 @@ impl Actor {
             timers: source.timers,
             failure: None,
             aborted: None,
+            annotation_error: None,
             content_error: None,
             is_rejected: false,
         }

@@ -9,7 +9,8 @@
 //! | a policy snapshot, or the first resource snapshot | the last decision stays in force, and the status reports why |
 //! | the status of an update run | the run waits, and its clusters don't change |
 //! | a binding | the others are written, and the status reports why |
-//! | an automatic run, its record, a pause or a metric check | the rollout waits, and the status reports why |
+//! | the ledger | update runs wait, unless they go back |
+//! | an automatic run, a pause or a metric check | the rollout waits, and the status reports why |
 //! | the status | a shorter one reports why |
 
 use std::sync::Arc;
@@ -207,8 +208,21 @@ impl Actor {
                 state.record_failure("can't record the name of the version", error);
             }
         }
+        // A step that ends a stage or a run must find its verdict in the ledger.
+        state.annotation_error = self
+            .write_annotations(&mut state.observed, plan)
+            .await
+            .err();
         for step in &plan.runs.steps {
             let name = step.run.name_any();
+            if let Some(error) = state
+                .annotation_error
+                .as_ref()
+                .filter(|_| plan.ledger.is_some())
+                && !step.goes_back(&state.observed)
+            {
+                return Err(FailedWrite::Run(name, error.clone()));
+            }
             if let Err(error) = self.write_run(&state.observed, step).await {
                 self.refresh_runs(&mut state.observed);
                 self.report_successor_blocked(state, step, &error).await;
@@ -277,8 +291,12 @@ impl Actor {
         let (failed, written) = self.write_bindings(&plan.bindings).await;
         self.handle_move_plan(&state.observed, &plan.moves, &failed);
         let written = self.escalate_write_failure(&key, written).await;
-        if let Err(error) = self.write_gates(&mut state.observed, &plan).await {
-            state.record_failure("can't write an automatic run or a metric check", error);
+        let annotated = state.annotation_error.take().map_or(Ok(()), Err);
+        if let Err(error) = self.write_gates(&state.observed, &plan, annotated).await {
+            state.record_failure(
+                "can't write the ledger, an automatic run or a metric check",
+                error,
+            );
         }
         if written.is_ok()
             && let Err(error) = self

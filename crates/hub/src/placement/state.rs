@@ -42,6 +42,8 @@ pub(super) struct PlacementReconcileState {
     pub(super) failure: Option<ApiError>,
     /// The failed request that the reconcile could not continue without.
     pub(super) aborted: Option<ApiError>,
+    /// Why the ledger and the decisions of the last plan are not written.
+    pub(super) annotation_error: Option<ApiError>,
     /// Why a snapshot that the status shows can't be read. All other writes continue.
     pub(super) content_error: Option<ApiError>,
     /// The API server rejects the decisions, so the status reports why they don't apply.

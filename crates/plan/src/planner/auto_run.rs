@@ -2,7 +2,7 @@
 //!
 //! | situation | what happens |
 //! |---|---|
-//! | the record is outdated | it is updated, and nothing else |
+//! | the ledger changes | nothing else |
 //! | a run is active, and no newer version may replace it ([`wanted`]) | it continues, unless it is stuck |
 //! | the latest version has not had its run | a run for it, unless the placement is paused |
 //! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
@@ -10,10 +10,9 @@
 //! A cluster without any version doesn't wait for a run if the last success has passed its stage. Nor does one that has
 //! that content under another index.
 
-mod passed_stages;
 mod progress;
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
@@ -34,14 +33,13 @@ use super::cluster::admission::Admission;
 use super::cluster::{ClusterPlans, VersionOrigin};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::auto_run_record::{
-    AutoRunIntent, AutoRunRecord, RecordedVersion, RunAdmission, digest,
-};
+use super::gates::automatic::AutoRunIntent;
 use super::gates::hold::RolloutChange;
 use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
 use super::inherited_version::without_held_overrides;
 use super::last_copy::LastCopy;
+use super::ledger::{Entry, Ledger, Outcome, Version, digest};
 use super::observed_state::{Due, Writes};
 use super::output::{RunsPlan, sooner};
 use super::protection::is_kept_if_deselected;
@@ -85,25 +83,8 @@ struct NextAutoRun {
     newer: Option<String>,
 }
 
-/// Adds the run that the hub has created last to the record. Returns whether there is one.
-fn admit_created_run(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let runs = context.observed.runs.iter().map(|open| &*open.run);
-    let next = runs.filter(|run| !is_initialized(run)).filter_map(|run| {
-        match context.auto_runs.admission(context.observed, run) {
-            RunAdmission::Next(intent) => Some((run, intent)),
-            _ => None,
-        }
-    });
-    let Some((run, intent)) = next.max_by_key(|(run, _)| run.creation_timestamp()) else {
-        return false;
-    };
-    write_record(&context.auto_runs.with_run(run, intent), context, draft);
-    true
-}
-
-fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
-    draft.plan.auto_run_record =
-        Some(json!(passed_stages::with_stages(context, record)).to_string());
+/// The next run must follow from a ledger that is stored.
+fn wait_for_ledger(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
     draft.plan.due.clone_from(&context.observed.due);
     draft.plan.report.kept.push(GateCondition::AutoRun);
     draft.plan.report.auto_run = context
@@ -116,7 +97,10 @@ fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, draft: &mut P
 /// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
 pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
-    if admit_created_run(context, draft) || observed.unselected.is_some() {
+    let is_admitting = draft.ledger.iter().any(|it| it.run != context.ledger.run);
+    if is_admitting {
+        return wait_for_ledger(context, draft);
+    } else if observed.unselected.is_some() {
         return;
     }
     let Some(settings) = observed
@@ -144,13 +128,15 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
         progress: AutoRunProgress::of(context, &draft.plan.runs),
         succeeded: LastSucceededVersion::of(context),
     };
-    let mut record = auto.progress.updated_record();
     let catch_up = auto.catch_up_digest();
-    if catch_up.is_none() && auto.progress.active_run().is_none() {
-        record.catch_up = None;
-    }
-    if record != context.auto_runs {
-        return write_record(&record, context, draft);
+    if let Some(ledger) = &mut draft.ledger {
+        if auto.progress.active_run().is_none() && *ledger == context.ledger {
+            ledger.catch_up.take_if(|_| catch_up.is_none());
+            accept_without_run(context, ledger);
+        }
+        if *ledger != context.ledger {
+            return wait_for_ledger(context, draft);
+        }
     }
     draft.plan.expired_runs = auto.progress.expired_runs();
     let mut next = NextAutoRun::default();
@@ -164,6 +150,49 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
             adopt_succeeded_snapshots(context, succeeded, &mut draft.clusters);
         }
     }
+}
+
+/// The version on the hub needs no run if the clusters run a success, and it is that one or changes none of them.
+fn accept_without_run<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledger) {
+    let latest = context.latest_version();
+    if ledger.has_had_run(&latest.digest)
+        && !ledger
+            .entry(&latest.digest)
+            .is_none_or(Entry::has_succeeded)
+        || ledger.started.as_ref() == Some(&latest.digest) && context.is_latest_last_success()
+    {
+        return;
+    }
+    let mut all = bindings_with_version(context).peekable();
+    let running = context.ledger.running().filter(|_| all.peek().is_some());
+    let is_good = running.is_none_or(Entry::has_succeeded);
+    let changes_nothing = running.is_some() && all.all(|it| context.has_latest_content(it));
+    if !is_good || !(changes_nothing || context.is_latest_last_success()) {
+        return;
+    }
+    ledger.started = Some(latest.digest.clone());
+    let entry = ledger.make_newest(latest);
+    if !entry.has_succeeded() {
+        entry.outcome = Outcome::Succeeded;
+        // The proof of the same content would be lost with the snapshot of a deleted override.
+        let has_fewer = |it: &&Entry| {
+            latest
+                .overrides
+                .iter()
+                .all(|key| it.version.overrides.contains(key))
+        };
+        entry.stages = running
+            .filter(has_fewer)
+            .map_or_else(|| Some(BTreeMap::new()), |it| it.stages.clone());
+    }
+}
+
+/// The selected bindings that have a version.
+fn bindings_with_version<'a, 'b>(
+    context: &'b PlanContext<'a>,
+) -> impl Iterator<Item = &'b StoredBinding<'a>> {
+    let all = context.selected_bindings();
+    all.filter(|it| it.version.is_some())
 }
 
 /// Gives clusters the snapshots of the last version that succeeded if they already have its content, as after a revert.
@@ -247,9 +276,9 @@ fn run_not_started_note(why: &str) -> GateNote {
 
 impl AutoRunPlanner<'_> {
     fn plan_next_run(&self, catch_up: Option<String>, plan: &mut NextAutoRun) -> GateNote {
-        let (observed, record) = (self.context.observed, &self.context.auto_runs);
+        let (observed, ledger) = (self.context.observed, &self.context.ledger);
         let latest = self.context.latest_version();
-        let is_new = record.started.as_ref() != Some(&latest.digest) && self.needs_run();
+        let is_new = !self.context.has_latest_had_run() && self.has_work();
         let (active, is_behind) = (self.progress.active_run(), catch_up.is_some());
         let is_held = is_new && !observed.allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
@@ -257,7 +286,7 @@ impl AutoRunPlanner<'_> {
             Some(succeeded)
                 if active.is_none()
                     && is_behind
-                    && catch_up != record.catch_up
+                    && catch_up != ledger.catch_up
                     && self.can_catch_up(succeeded) =>
             {
                 Some(self.intent(succeeded.version, catch_up))
@@ -299,10 +328,10 @@ impl AutoRunPlanner<'_> {
         }
     }
 
-    fn intent(&self, version: &RecordedVersion, catch_up: Option<String>) -> AutoRunIntent {
+    fn intent(&self, version: &Version, catch_up: Option<String>) -> AutoRunIntent {
         let is_return = catch_up.is_none() && wanted::is_revert_to_good_version(self.context);
         AutoRunIntent {
-            after: self.context.auto_runs.last_uid(self.context.observed),
+            after: self.context.ledger.last_uid(self.context.observed),
             version: version.clone(),
             catch_up,
             is_return,
@@ -358,17 +387,13 @@ impl AutoRunPlanner<'_> {
         )
     }
 
-    fn needs_run(&self) -> bool {
-        self.has_work() && !self.progress.is_complete_without_record()
-    }
-
     /// Whether a version has anything to change. A placement is often created before its resources, and a run without
     /// any would only make them wait.
     fn has_work(&self) -> bool {
         let observed = self.context.observed;
         self.context.selected_bindings().next().is_some()
             && (!observed.manifests.is_empty()
-                || self.progress.bindings_with_version().next().is_some())
+                || bindings_with_version(self.context).next().is_some())
     }
 
     /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
@@ -377,9 +402,9 @@ impl AutoRunPlanner<'_> {
         if let Some(why) = self.why_run_cannot_start(&run) {
             return run_not_started_note(&why);
         }
-        let is_restored = self.context.auto_runs.last_succeeded_version().is_some()
+        let is_restored = self.context.ledger.last_success().is_some()
             && self.succeeded.is_none()
-            && self.progress.bindings_with_version().next().is_none();
+            && bindings_with_version(self.context).next().is_none();
         let settle_time = self
             .context
             .observed
@@ -529,8 +554,8 @@ impl AutoRunPlanner<'_> {
 
     /// The note while no run is active or due.
     fn idle_note(&self, is_behind: bool) -> GateNote {
-        let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
-        let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
+        let latest = self.context.latest_version();
+        let what = if !self.context.is_latest_last_success() && self.has_work() {
             // Whoever has rejected a version most likely wants a fix, so a retry comes last.
             if let Some(message) = self.progress.rolled_back_message() {
                 return GateNote::new(GateReason::VersionNotRolledOut, &message);

@@ -22,9 +22,9 @@ use windlass_status::processing::reachable_since;
 use windlass_status::runs::index_used;
 
 use super::choice::CurrentPolicy;
-use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::gates::hold::RolloutHold;
 use super::gates::windows::WindowStates;
+use super::ledger::{Ledger, Version};
 use super::mismatched;
 use super::observed_state::ObservedState;
 use super::replicas;
@@ -45,10 +45,10 @@ pub(crate) struct PlanContext<'a> {
     pub policy_snapshot: &'a str,
     pub(super) policy: CurrentPolicy<'a>,
     pub(super) windows: WindowStates<'a>,
-    latest_version: OnceCell<RecordedVersion>,
+    latest_version: OnceCell<Version>,
     /// The request for a rebalance, if it is valid.
     pub rebalance: Option<Rebalance>,
-    pub(super) auto_runs: AutoRunRecord,
+    pub(super) ledger: Ledger,
     pub(super) versions: VersionResolver<'a>,
     /// The bindings of `observed`.
     pub stored: Vec<StoredBinding<'a>>,
@@ -91,7 +91,7 @@ impl<'a> PlanContext<'a> {
             windows: WindowStates::new(observed),
             latest_version: OnceCell::new(),
             rebalance: Rebalance::of(&observed.placement).and_then(Result::ok),
-            auto_runs: AutoRunRecord::of(&observed.placement),
+            ledger: observed.ledger.clone(),
             stored: observed.bindings.iter().map(read).collect(),
             versions,
             ending,
@@ -207,9 +207,9 @@ impl<'a> PlanContext<'a> {
     }
 
     /// The version that is on the hub now, for all clusters.
-    pub(super) fn latest_version(&self) -> &RecordedVersion {
+    pub(super) fn latest_version(&self) -> &Version {
         self.latest_version
-            .get_or_init(|| RecordedVersion::latest(self.observed, self.latest))
+            .get_or_init(|| self.observed.latest_version(self.latest))
     }
 
     /// Whether [`Self::latest_version`] has everything that users have applied.
@@ -220,11 +220,14 @@ impl<'a> PlanContext<'a> {
             && observed.overrides.has_all_snapshots()
     }
 
-    /// Whether a recorded version has the content that is on the hub now.
-    pub(super) fn is_latest(&self, version: &RecordedVersion) -> bool {
-        version.has_content_of(self.latest_version(), &|key| {
-            self.versions.override_snapshot(key)
-        })
+    /// Whether the version on the hub is the last one that has succeeded.
+    pub(super) fn is_latest_last_success(&self) -> bool {
+        self.ledger.is_last_success(&self.latest_version().digest)
+    }
+
+    /// Whether the hub starts no further run for the version on the hub.
+    pub(super) fn has_latest_had_run(&self) -> bool {
+        self.ledger.has_had_run(&self.latest_version().digest)
     }
 
     /// The version that a run gives a cluster, with the cluster's current labels.

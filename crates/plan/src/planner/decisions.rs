@@ -28,7 +28,7 @@ use super::cluster::admission::{
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::auto_run_record::{AutoRunIntent, is_automatic};
+use super::gates::automatic::{AutoRunIntent, is_automatic};
 use super::gates::hold::{RolloutChange, RolloutHold};
 use super::gates::is_rollback;
 use super::holds::confirm_selection;
@@ -76,10 +76,10 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         .0
         .into_iter()
         .filter(|(key, value)| stored.get(*key) != Some(value));
-    draft.plan.annotations = changed.collect();
+    draft.plan.annotations.extend(changed);
     draft.plan.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
     let is_held = |it: &ClusterPlan<'_>| it.waits_for.contains(&RolloutHold::Paused);
-    if context.observed.decided.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
+    if context.observed.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
         draft.plan.report.newer = Some(newer_version_message(context));
     }
 }
@@ -94,11 +94,7 @@ fn gate_skip_after_plan(
         context.observed,
         context.observed.decided.get(gate.skip_annotation())?,
     );
-    if let Some(rollback) = observed
-        .decided
-        .rollback_digest()
-        .filter(|_| !observed.uses_runs())
-    {
+    if let Some(rollback) = observed.rollback_digest().filter(|_| !observed.uses_runs()) {
         let mut waits = draft.clusters.iter().flat_map(|it| &it.waits_for);
         if value == rollback || value == SKIP_LATEST && waits.any(|it| it.is_skipped(&[gate])) {
             return Some(rollback);
@@ -164,7 +160,7 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
             .iter()
             .all(|it| find(&it.conditions, RunCondition::Progressing).is_none());
     let rolls_forward = observed.auto_run_settings().is_some()
-        || observed.class_problem().is_some() && context.auto_runs.started.is_some();
+        || observed.class_problem().is_some() && context.ledger.started.is_some();
     let differs = |entry| {
         let version = context.version_from_run(run, entry);
         version.is_none_or(|it| {

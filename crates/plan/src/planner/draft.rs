@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use super::cluster::ClusterPlans;
 use super::context::PlanContext;
+use super::ledger::Ledger;
 use super::output::{Missing, PlacementPlan};
 
 /// What the steps have decided so far.
@@ -11,6 +12,8 @@ pub(crate) struct PlanDraft<'a> {
     pub clusters: ClusterPlans<'a>,
     /// It gets its snapshots and bindings after the last step. Its schedule is empty while the selection is unknown.
     pub plan: PlacementPlan,
+    /// The ledger after this plan; none outside the steps that write it.
+    pub ledger: Option<Ledger>,
     /// When a rolling update can continue even if nothing changes.
     pub wake_at: Option<Timestamp>,
     /// Whether to plan again after any write of a binding. A write that changes no cluster causes no status, which
@@ -26,6 +29,7 @@ impl<'a> PlanDraft<'a> {
         Self {
             clusters: ClusterPlans::of(context),
             plan,
+            ledger: None,
             wake_at: None,
             continues: false,
         }

@@ -12,11 +12,11 @@ use windlass_api::placement::PlacementStatus;
 use windlass_scheduler::Schedule;
 
 use super::bindings::BindingPlan;
-use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::observed_state::{ClusterShortage, HeldEdit, ObservedState, Writes};
 use super::output::{Missing, PlacementPlan};
 use super::policy::PolicyPlan;
+use super::recording::read_context;
 use super::resource_snapshots::{self, SnapshotPlan};
 use super::steps::{PlannerStep, STEPS};
 use super::version_statuses::versions_after;
@@ -61,7 +61,7 @@ pub(crate) fn execute_steps(observed: &ObservedState, steps: &[&[PlannerStep]]) 
         true => policy::plan(observed),
         false => PolicyPlan::default(),
     };
-    let context = PlanContext::new(observed, &latest, &policy.latest);
+    let context = read_context(observed, &latest, &policy.latest);
     let mut draft = PlanDraft::of(&context);
     for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);

@@ -1,210 +1,192 @@
-//! What the hub's records prove about a version on a cluster.
+//! What the ledger and a cluster's binding prove about a version on that cluster.
 //!
-//! | question | records |
-//! |---|---|
-//! | was it available there? | the cluster's binding; the statuses of runs that have ended |
-//! | has it succeeded in that cluster's stage? | the record of automatic runs; the statuses of runs that have succeeded |
-//!
-//! All compare content, so the effect of overrides counts, and the names of snapshots don't.
+//! All answers compare content, so the effect of overrides counts, and the names of snapshots don't. A version that
+//! changes nothing for a cluster therefore has the proof of the one before it there.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, HashMap};
 
-use kube_core::ResourceExt;
-use windlass_api::conditions::RunCondition;
-use windlass_api::registry::condition_types;
-use windlass_api::run::ClusterStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::UpdateRun;
-use windlass_rollout::run::is_over;
-use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, find, find_custom_condition, has_succeeded, is};
+use windlass_render::Cluster;
+use windlass_status::assignment::Assignment;
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::StageId;
-use super::gates::is_rollback;
-use super::stages::{StageSelectors, configured_stages};
+use super::ledger::{Entry, Outcome, Verdict, Version};
+use super::stages::StageSelectors;
 use super::stored::StoredBinding;
-use super::succeeded::LastSucceededVersion;
 use super::version::ResolvedVersion;
-use crate::overrides::pinned;
-use crate::record::Labels;
-use crate::replaced::named_since;
+use crate::overrides::resolved::Lists;
+use crate::overrides::version::Version as OverrideVersion;
+use crate::owner::parent_of_named;
+use crate::snapshots::Group;
 
-/// Reads each record when it is first needed. An ordinary update needs none.
+/// A version with its snapshots.
+pub(super) struct LoadedVersion<'a> {
+    context: &'a PlanContext<'a>,
+    version: &'a Version,
+    /// The newest resource snapshot with its content.
+    snapshot: Option<String>,
+    /// In order.
+    overrides: Vec<OverrideVersion>,
+    /// For each of its override snapshots that is gone, the override's current one.
+    gone: Vec<Option<&'a OverrideVersion>>,
+}
+
+impl<'a> LoadedVersion<'a> {
+    pub(super) fn new(context: &'a PlanContext<'a>, version: &'a Version) -> Self {
+        let (observed, latest) = (context.observed, context.latest_version());
+        let version = match version.digest == latest.digest {
+            true => latest,
+            false => version,
+        };
+        let (mut overrides, mut gone) = (Vec::new(), Vec::new());
+        for key in version.override_keys() {
+            let mut current = observed.overrides.current_versions().iter();
+            match observed.override_snapshot(&key) {
+                Some(found) => overrides.push(found),
+                None => gone.push(current.find(|it| Some(it.parent()) == parent_of_named(&key))),
+            }
+        }
+        overrides.stable_sort_by_key(OverrideVersion::precedence);
+        let groups = observed.groups.iter().map(|(_, it)| it);
+        let same = groups.filter(|it| it.hash().is_some_and(|it| version.has_resources(it)));
+        let is_latest = version.has_resources(&context.latest.hash);
+        Self {
+            context,
+            version,
+            snapshot: match is_latest {
+                true => Some(context.latest.name.clone()),
+                false => same.filter_map(Group::name).last(),
+            },
+            overrides,
+            gone,
+        }
+    }
+
+    /// What it gives a cluster; none if its resources are gone.
+    pub(super) fn on(&self, name: &str) -> Option<ResolvedVersion> {
+        let labels = &*self.context.labels_and_values(name);
+        let all = self.overrides.iter();
+        let lists = Lists::from_versions(
+            all.filter(|it| it.as_override().matches(Cluster { name, labels })),
+        );
+        let (snapshot, apply) = (self.snapshot.as_ref()?, self.version.apply.as_ref());
+        let assignment = Assignment::new(snapshot, lists.as_snapshots(), apply);
+        Some(self.context.versions.with_labels(name, assignment, labels))
+    }
+
+    /// Whether a cluster that has `version` has this one. A changed label may still wait for its rollout.
+    pub(super) fn is(&self, cluster: &str, version: &ResolvedVersion) -> bool {
+        self.has_resources_of(version)
+            && self.on(cluster).is_some_and(|own| {
+                own.has_content_of(version)
+                    || own.overrides == version.overrides && own.apply == version.apply
+            })
+    }
+
+    pub(super) fn has_resources_of(&self, version: &ResolvedVersion) -> bool {
+        let (context, name) = (self.context, &version.snapshot);
+        let hash = match *name == context.latest.name {
+            true => Some(&*context.latest.hash),
+            false => context.observed.groups.hash_of(name),
+        };
+        version.content.is_some() && hash.is_some_and(|it| self.version.has_resources(it))
+    }
+
+    /// Whether it is certain to give a cluster this content.
+    fn gives(&self, name: &str, version: &ResolvedVersion) -> bool {
+        let is_for_others = |current: &Option<&OverrideVersion>| {
+            let labels = &*self.context.labels_and_values(name);
+            current.is_some_and(|it| !it.as_override().matches(Cluster { name, labels }))
+        };
+        self.has_resources_of(version)
+            && self.gone.iter().all(is_for_others)
+            && self.on(name).is_some_and(|it| it.has_content_of(version))
+    }
+}
+
+/// Loads the versions when they are first needed. An ordinary update needs none.
 pub(super) struct Evidence<'a> {
     context: &'a PlanContext<'a>,
-    last: OnceCell<Option<LastSucceededVersion<'a>>>,
-    preceding: OnceCell<Option<LastSucceededVersion<'a>>>,
-    runs: OnceCell<Vec<EndedRun<'a>>>,
+    /// The run that asks. Without automatic runs, its strategy says which stage a cluster is in.
+    run: Option<&'a UpdateRun>,
+    selectors: OnceCell<StageSelectors<'a>>,
+    versions: OnceCell<Vec<LoadedVersion<'a>>>,
 }
 
 impl<'a> Evidence<'a> {
     pub(super) fn new(context: &'a PlanContext<'a>) -> Self {
         Self {
             context,
-            last: OnceCell::new(),
-            preceding: OnceCell::new(),
-            runs: OnceCell::new(),
+            run: None,
+            selectors: OnceCell::new(),
+            versions: OnceCell::new(),
         }
     }
 
-    pub(crate) fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
-        self.last
-            .get_or_init(|| LastSucceededVersion::of(self.context))
-            .as_ref()
+    pub(super) fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
+        Self {
+            run: Some(run),
+            ..Self::new(context)
+        }
     }
 
-    fn ended_runs(&self) -> &[EndedRun<'a>] {
-        self.runs.get_or_init(|| {
-            let context = self.context;
-            let ended = context.observed.all_runs.iter().filter(|run| is_over(run));
-            ended.map(|run| EndedRun::of(context, run)).collect()
+    pub(super) fn selectors(&self) -> &StageSelectors<'a> {
+        self.selectors.get_or_init(|| match self.run {
+            Some(run) => StageSelectors::for_run(self.context, run),
+            None => StageSelectors::of_class(self.context),
         })
     }
 
-    /// Whether this is the last version that succeeded, and has done so in the cluster's stage.
-    pub(crate) fn is_last_success_in_stage(
-        &self,
-        stored: &StoredBinding<'_>,
-        version: &ResolvedVersion,
-    ) -> bool {
-        self.last_success().is_some_and(|it| {
-            it.has_passed_stage_of(stored)
-                && it.version_for_cluster(&stored.binding.spec) == *version
+    fn entries(&self) -> impl DoubleEndedIterator<Item = (&'a Entry, &LoadedVersion<'a>)> {
+        let (context, all) = (self.context, &self.context.ledger.versions);
+        let load = |it: &'a Entry| LoadedVersion::new(context, &it.version);
+        all.iter()
+            .zip(self.versions.get_or_init(|| all.iter().map(load).collect()))
+    }
+
+    /// Whether this content has passed the stage of a cluster.
+    pub(super) fn has_passed(&self, stored: &StoredBinding<'_>, version: &ResolvedVersion) -> bool {
+        self.selectors().stage_of(stored).is_some_and(|stage| {
+            self.entries().any(|(entry, loaded)| {
+                entry.verdict(stage) == Some(Verdict::Passed)
+                    && loaded.gives(stored.cluster, version)
+            })
         })
     }
 
-    /// Whether a version was available on a cluster before, or has succeeded in its stage.
-    pub(crate) fn proves_rollback(
+    /// Whether a version was available on a cluster before, or has passed its stage.
+    pub(super) fn proves_rollback(
         &self,
         stored: &StoredBinding<'_>,
         version: &ResolvedVersion,
     ) -> bool {
         let history = stored.earlier_content(&self.context.versions);
-        let has_brought_it = |run: &EndedRun<'_>| {
-            // A run knows only the cluster's name, which another cluster may have taken since.
-            let since = self.context.member(stored.cluster).and_then(named_since);
-            let entry = run.finished.get(stored.cluster).filter(|it| {
-                find(&it.conditions, RunCondition::Succeeded).map(|it| it.last_transition_time.0)
-                    >= since
-            });
-            let given = entry.and_then(|it| {
-                self.context
-                    .pinned_version_from_run(run.run, it, &run.labels)
-            });
-            given.is_some_and(|it| it.has_content_of(version))
-        };
-        version.content.is_some_and(|it| history.contains(it))
-            || self.has_succeeded_in_stage(stored, version)
-            || self.ended_runs().iter().any(has_brought_it)
+        version.content.is_some_and(|it| history.contains(it)) || self.has_passed(stored, version)
     }
 
-    pub(crate) fn has_succeeded_in_stage(
-        &self,
-        stored: &StoredBinding<'_>,
-        version: &ResolvedVersion,
-    ) -> bool {
-        let context = self.context;
-        let preceding = self
-            .preceding
-            .get_or_init(|| LastSucceededVersion::preceding(context));
-        let mut recorded = self.last_success().into_iter().chain(preceding);
-        recorded.any(|it| {
-            it.has_passed_stage_of(stored) && self.has_recorded_content(it, stored, version)
-        }) || self
-            .ended_runs()
-            .iter()
-            .any(|it| it.has_passed(context, stored, version))
+    /// The entry of a cluster's version. If several give it that content, one that has succeeded comes first.
+    fn entry_of(&self, cluster: &str, version: &ResolvedVersion) -> Option<&'a Entry> {
+        let own = self.entries().filter(|(_, it)| it.is(cluster, version));
+        own.map(|(it, _)| it).max_by_key(|it| it.has_succeeded())
     }
 
-    fn has_recorded_content(
-        &self,
-        success: &LastSucceededVersion<'_>,
-        stored: &StoredBinding<'_>,
-        version: &ResolvedVersion,
-    ) -> bool {
-        let spec = &stored.binding.spec;
-        if self.context.is_latest(success.version) {
-            return version.has_content_of(&self.context.versions.latest(spec));
-        }
-        // A new cluster may get a current override in place of the recorded one. That proves nothing.
-        let is_recorded = |key| success.version.override_keys().any(|it| it == key);
-        let given = success.version_for_cluster(spec);
-        given.has_content_of(version) && given.overrides.keys().into_iter().all(is_recorded)
-    }
-}
-
-/// Whether a run that has ended was a rollback without gates. Its success adds nothing to what was proven before.
-pub(super) fn has_skipped_gates(run: &UpdateRun) -> bool {
-    let mut status = run.status.iter();
-    is_rollback(run, &[])
-        && status.all(|it| find_custom_condition(it, condition_types::GATES_APPLY).is_none())
-}
-
-struct EndedRun<'a> {
-    run: &'a UpdateRun,
-    labels: BTreeMap<String, Labels>,
-    /// The clusters on which its version has become available.
-    finished: HashMap<&'a str, &'a ClusterStatus>,
-    selectors: StageSelectors<'a>,
-    /// For each stage whose gates it has passed, one cluster per distinct list of overrides.
-    passed: BTreeMap<StageId, Vec<&'a ClusterStatus>>,
-}
-
-impl<'a> EndedRun<'a> {
-    fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
-        let finished = clusters(run).filter(|it| has_finished(context, it));
-        let finished: HashMap<_, _> = finished.map(|it| (&*it.cluster_name, it)).collect();
-        let mut passed = BTreeMap::<StageId, Vec<&ClusterStatus>>::new();
-        let counts = has_succeeded(run) && !has_skipped_gates(run);
-        for (config, stage) in configured_stages(run).filter(|_| counts) {
-            let distinct = passed.entry(StageId::of(config)).or_default();
-            for entry in &stage.clusters {
-                let overrides = OverrideSnapshots::from(entry);
-                if finished.contains_key(&*entry.cluster_name)
-                    && distinct
-                        .iter()
-                        .all(|it| OverrideSnapshots::from(*it) != overrides)
-                {
-                    distinct.push(entry);
-                }
-            }
-        }
-        Self {
-            run,
-            labels: pinned::run_pinned_labels(run),
-            finished,
-            selectors: StageSelectors::for_run(context, run),
-            passed,
-        }
+    pub(super) fn is_known(&self, cluster: &str, version: &ResolvedVersion) -> bool {
+        self.entries().rev().any(|(_, it)| it.is(cluster, version))
     }
 
-    /// Whether it has taken a version through the stage of a cluster.
-    fn has_passed(
-        &self,
-        context: &PlanContext<'_>,
-        stored: &StoredBinding<'_>,
-        version: &ResolvedVersion,
-    ) -> bool {
-        let peers = self
-            .selectors
-            .stage_of(stored)
-            .and_then(|it| self.passed.get(it));
-        peers.into_iter().flatten().any(|peer| {
-            let mut entry = ClusterStatus::clone(peer);
-            stored.cluster.clone_into(&mut entry.cluster_name);
-            let given = context.version_from_run(self.run, &entry);
-            given.is_some_and(|it| it.has_content_of(version))
-        })
+    pub(super) fn is_rejected(&self, cluster: &str, version: &ResolvedVersion) -> bool {
+        self.entry_of(cluster, version)
+            .is_some_and(Entry::is_rejected)
     }
-}
 
-/// Whether a cluster of a run has succeeded with the snapshots that have these names now. A placement or an override
-/// that was created again uses the same names for other content.
-pub(super) fn has_finished(context: &PlanContext<'_>, entry: &ClusterStatus) -> bool {
-    let end = find(&entry.conditions, RunCondition::Succeeded).map(|it| it.last_transition_time.0);
-    let overrides = OverrideSnapshots::from(entry).keys();
-    let created = overrides.filter_map(|key| context.versions.override_snapshot(&key)?.created());
-    let mut created = created.chain(context.observed.placement.creation_timestamp());
-    is(&entry.conditions, RunCondition::Succeeded) && created.all(|it| Some(it.0) <= end)
+    /// Whether a version is rejected, or is from a run that has not succeeded.
+    pub(super) fn is_unverified(&self, cluster: &str, version: &ResolvedVersion) -> bool {
+        self.entry_of(cluster, version)
+            .is_some_and(|entry| match entry.outcome {
+                Outcome::Open => entry.stages.is_some(),
+                Outcome::Succeeded => false,
+                Outcome::Rejected => true,
+            })
+    }
 }

@@ -13,7 +13,7 @@ use kube_core::ResourceExt;
 use serde::Serialize;
 use windlass_api::class::{GateReason, class_of};
 use windlass_api::collections::StableSort;
-use windlass_api::registry::keys::{AUTO_RUN_RECORD, REBALANCE};
+use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, names, text};
 use windlass_gates::Problem;
@@ -29,12 +29,13 @@ use super::gates::windows::WindowStates;
 use super::gates::{GateSource, is_rollback};
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
+use super::recording::read_context;
 use super::steps::ROLLOUT;
 use crate::record::{EVICTING, FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
 use crate::removal::selected;
 use crate::snapshots::{Groups, meta_of};
 
-/// Maximum number of records in a row. One admits a run, and one notes what has started and succeeded.
+/// Maximum number of ledgers in a row. One admits a run, and one notes what has started and succeeded.
 const RECORDS: usize = 4;
 
 /// What the class and the dependencies of a placement would do.
@@ -178,11 +179,12 @@ pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
     loop {
         observed.read_gates(source);
         let mut plan = plan(&observed);
-        let Some(record) = records.next().and_then(|_| plan.auto_run_record.take()) else {
+        let is_awaited = observed.uses_runs() && records.next().is_some();
+        let Some(record) = plan.ledger.take_if(|_| is_awaited) else {
             return Settled { observed, plan };
         };
         let annotations = Arc::make_mut(&mut observed.placement).annotations_mut();
-        annotations.insert(AUTO_RUN_RECORD.to_owned(), record);
+        annotations.insert(LEDGER.to_owned(), record);
     }
 }
 
@@ -191,7 +193,7 @@ impl Settled {
     #[must_use]
     pub fn forecast(&self) -> Forecast {
         let plan = &self.plan;
-        let context = &PlanContext::new(&self.observed, &plan.latest, &plan.policy.latest);
+        let context = &read_context(&self.observed, &plan.latest, &plan.policy.latest);
         let run = self.plan.auto_run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
         let new_clusters = self.new_clusters();

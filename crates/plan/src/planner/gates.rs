@@ -1,6 +1,6 @@
 //! What a placement's class and dependencies allow (docs/reference/classes.md).
 
-pub(crate) mod auto_run_record;
+pub(crate) mod automatic;
 mod class;
 pub(super) mod division_report;
 pub(super) mod hold;
@@ -14,28 +14,28 @@ pub(super) mod windows;
 
 use windlass_api::class::class_of;
 use windlass_api::moves::MoveCondition;
+use windlass_api::registry::keys;
 use windlass_gates::Problem;
 
-use self::auto_run_record::{AutoRunRecord, digest};
+pub(crate) use self::automatic as auto_run_record;
 use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 pub use self::read::clusters_with_a_version;
 pub use self::runs::{is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
+use super::ledger::{Ledger, digest};
 use super::observed_state::ObservedState;
 use super::observed_state::decided::{self, Decided};
 use super::scheduled_copies;
 use crate::record::LAST_AVAILABLE;
 use crate::removal::selected;
 
-impl Decided {
+impl ObservedState {
     /// Stands for the target of a rollback in a skip.
     pub(crate) fn rollback_digest(&self) -> Option<String> {
         self.rollback_target()
             .map(|it| digest(&serde_json::json!(it)))
     }
-}
 
-impl ObservedState {
     /// Whether the placement has a class or dependencies, or is paused.
     #[must_use]
     pub(crate) fn has_gates(&self) -> bool {
@@ -96,6 +96,8 @@ impl ObservedState {
             self.dependency_problem()
                 .map(|_| RolloutHold::DependencyProblem),
             self.decided.is_paused().then_some(RolloutHold::Paused),
+            // With runs, the hub creates none for such a version.
+            (self.is_latest_rejected && !self.uses_runs()).then_some(RolloutHold::Rejected),
         ];
         holds.into_iter().flatten()
     }
@@ -149,14 +151,12 @@ pub(super) fn failover_fallback_snapshots(
 
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
 pub(super) fn pinned_snapshot(observed: &ObservedState) -> Option<String> {
+    let decided = Decided::of(observed);
+    let ledger = Ledger::read(decided.get(keys::LEDGER), &observed.placement);
     if !observed.uses_runs() {
-        return decided::rollback_snapshot_name(
-            observed,
-            &Decided::of(observed).rollback_target()?,
-        );
+        let target = decided.requested_rollback().or(ledger.rollback)?;
+        return decided::rollback_snapshot_name(observed, &target);
     }
     class_of(&*observed.placement)?;
-    AutoRunRecord::of(&observed.placement)
-        .last_succeeded_version()?
-        .snapshot(observed)
+    observed.snapshot_of(&ledger.last_success()?.version)
 }

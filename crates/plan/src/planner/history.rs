@@ -21,15 +21,15 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{self, clusters, index_used};
 
 use super::bindings::on;
-use super::gates::auto_run_record::is_catch_up;
+use super::gates::automatic::is_catch_up;
 use super::gates::runs::write_order;
+use super::ledger::Ledger;
 use super::observed_state::ObservedState;
-use super::rollback::snapshot_sort_key;
 use super::runs::{grace, named_index};
 use crate::overrides::pinned;
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::version::Version;
-use crate::owner::{parent_of_named, placement_of_run};
+use crate::owner::placement_of_run;
 use crate::record::{Labels, UPDATE_RUN};
 use crate::removal::is_selected;
 
@@ -100,8 +100,6 @@ pub struct History<'a> {
     clusters: BTreeMap<&'a str, ClusterVersionHistory>,
     /// The version that each cluster's binding currently asks for.
     now: BTreeMap<&'a str, Ran>,
-    /// Indexes that runs have started to roll out.
-    started: BTreeSet<u64>,
 }
 
 impl<'a> History<'a> {
@@ -125,7 +123,6 @@ impl<'a> History<'a> {
             runs,
             clusters: BTreeMap::new(),
             now: BTreeMap::new(),
-            started: BTreeSet::new(),
         };
         for (position, run) in history.runs.clone().into_iter().enumerate() {
             history.add_run(position, run, &bindings);
@@ -190,7 +187,6 @@ impl<'a> History<'a> {
                 until: position + 1,
             }
             .restrict_to_scope(self.scope);
-            self.started.insert(index);
             let timeline = self.clusters.entry(name).or_default();
             if let Some(previous) = previous {
                 timeline.add_observed_version(previous.restrict_to_scope(self.scope));
@@ -210,12 +206,6 @@ impl<'a> History<'a> {
     fn good_versions(&self, index: u64) -> impl Iterator<Item = &Ran> {
         let all = self.clusters.values().flat_map(|timeline| &timeline.good);
         all.filter(move |ran| ran.index == index)
-    }
-
-    /// Whether runs have started to roll out an index, but it has not succeeded on any cluster.
-    #[must_use]
-    pub fn has_only_failed(&self, index: u64) -> bool {
-        self.started.contains(&index) && self.good_versions(index).next().is_none()
     }
 
     /// The run that came after clusters last got an index; none if no run did.
@@ -362,7 +352,7 @@ pub fn overrides_for(
                 .map(|ran| (cluster, *ran)),
         );
     }
-    let shared = shared_overrides(&own, &overrides, find);
+    let shared = recorded_overrides(observed, index, find);
     for spec in staying {
         let cluster = spec.target_cluster.as_str();
         let mut lists = match (own.get(cluster), &shared) {
@@ -379,32 +369,25 @@ pub fn overrides_for(
     overrides
 }
 
-/// The overrides for clusters without an earlier version: those that the `others` go back to, and the current ones that
-/// concern none of them. None if there are no others, or a snapshot is gone.
-fn shared_overrides(
-    others: &BTreeMap<&str, &Ran>,
-    current: &Resolved,
+/// The overrides for clusters that no run names: those of the version in the ledger. None if a snapshot is gone.
+fn recorded_overrides(
+    observed: &ObservedState,
+    index: u64,
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Option<Vec<Version>> {
-    let mut by_parent = BTreeMap::from_iter(
-        current
-            .current_versions()
-            .iter()
-            .map(|it| (it.parent(), it.clone())),
+    let (ledger, hash) = (
+        Ledger::of(&observed.placement),
+        observed.groups.get(index)?.hash()?,
     );
-    for key in others.keys().flat_map(|it| current.lists(&on(it)).keys()) {
-        by_parent.remove(&parent_of_named(&key)?);
-    }
-    let mut earlier = Vec::from_iter(BTreeSet::from_iter(
-        others.values().flat_map(|it| it.snapshots()),
-    ));
-    earlier.stable_sort_by_key(snapshot_sort_key);
-    for key in earlier {
-        by_parent.insert(parent_of_named(&key)?, find(&key)?);
-    }
-    let mut all = Vec::from_iter(by_parent.into_values());
-    all.stable_sort_by_key(Version::precedence);
-    (!others.is_empty()).then_some(all)
+    let previous = ledger
+        .previous()
+        .filter(|it| it.version.has_resources(hash));
+    let entry = previous.or_else(|| ledger.with_resources(hash))?;
+    entry
+        .version
+        .override_keys()
+        .map(|key| find(&key))
+        .collect()
 }
 
 /// The overrides with which a run has tried its version. A tenant gets the current ones of administrators.

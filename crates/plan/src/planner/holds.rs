@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
+use windlass_api::class::GateReason;
 use windlass_api::decisions::SkippableGate;
 use windlass_gates::SETTLE_TIME;
 use windlass_status::decisions::paused_condition;
@@ -12,6 +13,7 @@ use super::cluster::{ClusterPlan, ClusterPlans};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::hold::{BlockingGates, RolloutHold};
+use super::gates::report::GateNote;
 use super::moves::version_for_vacancy;
 use super::observed_state::Due;
 use super::output::{Missing, sooner};
@@ -105,7 +107,8 @@ pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft
 fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
     let decided = &context.observed.decided;
     let target = || {
-        decided
+        context
+            .observed
             .rollback_digest()
             .unwrap_or_else(|| context.latest_version().digest.clone())
     };
@@ -186,5 +189,13 @@ pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanD
     if held.by_window.is_some() || !context.observed.runs.is_empty() {
         draft.plan.recheck_at = sooner(draft.plan.recheck_at, context.windows.next_change());
     }
+    draft.plan.report.rejection = held.by_rejection.then(|| {
+        let message = format!(
+            "Version {} was rolled back, and stays off the clusters; place a fix, or try it again: windlass run retry {}",
+            context.latest.index,
+            context.observed.key()
+        );
+        GateNote::new(GateReason::VersionNotRolledOut, &message)
+    });
     draft.plan.report.add_gate_notes(context.observed, held);
 }

@@ -6,10 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_api::ObjectKey;
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs;
 
 use super::context::PlanContext;
-use super::evidence::has_finished;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::{Lists, placement_key};
@@ -137,7 +135,7 @@ fn last_free_snapshot(
     }
     let placement = context.observed.key();
     for earlier in snapshots_before(&key) {
-        let Some(found) = context.versions.override_snapshot(&earlier) else {
+        let Some(found) = context.observed.override_snapshot(&earlier) else {
             return Some(key);
         };
         if !is_held(&earlier) {
@@ -165,7 +163,7 @@ pub(super) fn is_held_by_window(
         first.master.as_ref()?.metadata.creation_timestamp.as_ref()
     });
     let written = context
-        .versions
+        .observed
         .override_snapshot(key)
         .and_then(|it| it.created());
     let is_new = written.zip(resources).is_some_and(|(written, resources)| {
@@ -177,18 +175,14 @@ pub(super) fn is_held_by_window(
     is_new && !is_rolled_out(context, key)
 }
 
-/// Whether a cluster has an override snapshot, or has had it in a run that succeeded.
+/// Whether a cluster has an override snapshot, or a version with it has succeeded in a stage.
 pub(super) fn is_rolled_out(context: &PlanContext<'_>, key: &ObjectKey) -> bool {
-    // The record of the last success is no proof: it also names overrides that have reached no cluster.
     let has_succeeded = || {
-        let succeeded = context
-            .observed
-            .all_runs
-            .iter()
-            .filter(|run| runs::has_succeeded(run));
-        succeeded.flat_map(|run| runs::clusters(run)).any(|entry| {
-            has_finished(context, entry)
-                && OverrideSnapshots::from(entry).keys().any(|it| it == *key)
+        let mut all = context.ledger.versions.iter();
+        all.any(|it| {
+            it.stages.is_some()
+                && it.has_served()
+                && it.version.override_keys().any(|it| it == *key)
         })
     };
     let is_bound = |it: &StoredBinding<'_>| named_by(&it.binding.spec).contains(key);
@@ -204,10 +198,15 @@ fn rolled_out_overrides(context: &PlanContext<'_>) -> Vec<ObjectKey> {
     // During a rollout, the oldest version is the one that has passed all stages.
     bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
     let namespace = context.observed.placement.metadata.namespace.as_ref();
-    // A tenant can edit the record of the last success, so it never decides about an administrator's overrides.
-    let succeeded = context.observed.succeeded_overrides.keys();
-    let succeeded = succeeded.filter(|key| namespace.is_none_or(|it| *it == key.namespace));
-    succeeded.cloned().chain(bound).collect()
+    // A tenant's ledger never decides about an administrator's overrides.
+    let last = context.observed.auto_run_settings();
+    let last = last.and_then(|_| context.ledger.last_success());
+    let succeeded = last.into_iter().flat_map(|it| it.version.override_keys());
+    let succeeded = succeeded.filter(|key| {
+        namespace.is_none_or(|it| *it == key.namespace)
+            && context.observed.override_snapshot(key).is_some()
+    });
+    succeeded.chain(bound).collect()
 }
 
 /// Translates the override snapshots of one cluster for another.
@@ -261,7 +260,7 @@ impl OverrideTranslator<'_> {
 /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
 fn has_rule_for_cluster(context: &PlanContext<'_>, key: &ObjectKey, name: &str) -> Option<bool> {
     let (found, labels) = (
-        context.versions.override_snapshot(key)?,
+        context.observed.override_snapshot(key)?,
         context.labels(name),
     );
     Some(found.as_override().matches(Cluster { name, labels }))

@@ -10,7 +10,7 @@ use windlass_status::runs::{index_used, is};
 use super::cluster::ClusterPlan;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::gates::auto_run_record::is_catch_up;
+use super::gates::automatic::is_catch_up;
 use super::observed_state::RolloutLag;
 use super::runs;
 use super::stored::StoredBinding;
@@ -63,17 +63,15 @@ pub(super) fn report_lag_to_dependents<'a>(
 
 /// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
 fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
-    let (observed, record) = (context.observed, &context.auto_runs);
+    let observed = context.observed;
     if observed.auto_run_settings().is_none() {
         return observed.uses_runs() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
         !is_catch_up(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
     };
-    record.started.as_ref() == Some(&context.latest_version().digest)
-        && !record
-            .last_succeeded_version()
-            .is_some_and(|it| context.is_latest(it))
+    context.has_latest_had_run()
+        && !context.is_latest_last_success()
         && !observed.runs.iter().any(|open| is_attempt(&open.run))
 }
 
@@ -86,7 +84,8 @@ fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
                 Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
             )
         };
-        return observed.decided.rollback_target().is_some()
+        return observed.rollback_target().is_some()
+            || observed.is_latest_rejected
             || context
                 .selected_bindings()
                 .any(|it| is_broken(it) && context.has_latest_content(it));

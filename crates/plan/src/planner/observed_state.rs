@@ -3,6 +3,7 @@
 pub(super) mod decided;
 mod dependency;
 mod remembered;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,6 +31,7 @@ use self::decided::Decided;
 pub(crate) use self::dependency::Dependency;
 pub use self::dependency::RolloutLag;
 pub use self::remembered::{ClusterShortage, Due, OtherClusters};
+use super::ledger::Ledger;
 use super::left_data::LeftOnCluster;
 use super::open::{OpenEvictions, OpenRun};
 use crate::binding_status::first_status::period_of;
@@ -125,13 +127,17 @@ pub struct ObservedState {
     pub gated: GatedRollout,
     /// What people have decided with commands.
     pub decided: Decided,
+    /// The ledger as it is stored. The steps of a plan read that of their context.
+    pub ledger: Ledger,
+    /// Whether that rejects the version on the hub.
+    pub is_latest_rejected: bool,
     /// The images that the hub has lately sent to the placement's clusters.
     pub image_sets: Vec<Arc<ImageSet>>,
     /// Whether other placements depend on this one.
     pub has_dependents: bool,
     /// By cluster, a placement that runs there and depends on this one. It is read only while a copy may be removed.
     pub dependents: BTreeMap<String, ObjectKey>,
-    /// The override snapshots that the record, the open runs, a rollback and a failover may name, as far as they exist.
+    /// The override snapshots that the ledger, the open runs, a rollback and a failover may name, as far as they exist.
     pub earlier_overrides: BTreeMap<ObjectKey, Version>,
     /// The placements that this one depends on, if it names any.
     pub dependencies: Option<Result<Vec<Dependency>, Problem>>,
@@ -141,15 +147,13 @@ pub struct ObservedState {
     pub all_runs: Vec<Arc<UpdateRun>>,
     /// The strategy of automatic runs.
     pub auto_run_strategy: Option<Arc<UpdateStrategy>>,
-    /// The override snapshots of the last version that succeeded, as far as they exist.
-    pub succeeded_overrides: BTreeMap<ObjectKey, Version>,
     /// The clusters that have an orphan of the app. It is read only while the policy could add such a cluster.
     pub orphans: BTreeSet<String>,
     /// The automatic run or the rolling update that the previous plan has needed.
     pub due: Option<Due>,
     /// Plans an automatic run without waiting for further changes. A preview sets this.
     pub skips_delay: bool,
-    /// Why the previous plan's automatic run, its record or a metric check could not be written.
+    /// Why the previous plan's ledger, automatic run or metric check could not be written.
     pub gate_write_error: Option<String>,
     /// The workloads that ask for division; none if that is unknown, so that all counts stay.
     pub workloads: Option<Arc<Workloads>>,

@@ -1,5 +1,6 @@
 //! The result of planning a placement: everything to write.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -28,17 +29,17 @@ pub struct PlacementPlan {
     pub policy: PolicyPlan,
     /// Which clusters are selected, and why the others are not.
     pub schedule: Schedule,
+    /// A new value of the placement's annotation `keys::LEDGER`.
+    pub ledger: Option<String>,
+    /// Other annotations of the placement, for the decisions of users. They are in the same write.
+    pub annotations: Vec<(&'static str, String)>,
     /// Update runs. A run records each step before its bindings change.
     pub runs: RunsPlan,
     /// Bindings, with the changes of update runs.
     pub bindings: BindingPlan,
-    /// A new value of the placement's annotation `keys::AUTO_RUN_RECORD`.
-    pub auto_run_record: Option<String>,
-    /// Other annotations of the placement to set, for the decisions of users.
-    pub annotations: Vec<(&'static str, String)>,
     /// For the placements that depend on this one, if there are any.
     pub lag: Option<RolloutLag>,
-    /// An automatic run to create. It starts after a later plan has added it to the record.
+    /// An automatic run to create. It starts after a later plan has named it in the ledger.
     pub auto_run: Option<UpdateRun>,
     /// Metric checks to create.
     pub checks: Vec<MetricCheck>,
@@ -118,6 +119,19 @@ pub struct RunsPlan {
     pub needs_current: bool,
     /// Whether a further step can follow these steps at once. A status write triggers no reconcile by itself.
     pub continues: bool,
+}
+
+impl RunsPlan {
+    /// A run with the status that these steps give it.
+    pub(super) fn after_step<'a>(&self, run: &'a UpdateRun) -> Cow<'a, UpdateRun> {
+        let mut steps = self.steps.iter();
+        let step = steps.rfind(|it| it.run.metadata.uid == run.metadata.uid);
+        let mut run = Cow::Borrowed(run);
+        if let Some(step) = step.filter(|it| run.status.as_ref() != Some(&it.plan.status)) {
+            run.to_mut().status = Some(step.plan.status.clone());
+        }
+        run
+    }
 }
 
 /// The next step of an update run.

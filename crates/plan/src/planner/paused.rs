@@ -1,4 +1,4 @@
-//! The versions that a paused rolling update gives clusters instead of the latest one.
+//! The versions that a rolling update gives clusters while it is paused, or the latest one is rejected.
 //!
 //! | the cluster | gets |
 //! |---|---|
@@ -17,9 +17,9 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 
 use super::cluster::ClusterPlan;
 use super::context::PlanContext;
-use super::gates::auto_run_record::key_of;
 use super::gates::hold::RolloutChange;
 use super::inherited_version::inherited_version;
+use super::ledger::key_of;
 use super::observed_state::ObservedState;
 use super::observed_state::decided::rollback_snapshot_name;
 use super::rollback::snapshot_sort_key;
@@ -28,7 +28,6 @@ use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::{named_by, parent_of_named};
-use crate::record::LAST_AVAILABLE;
 
 pub(super) struct PausedRollout<'a> {
     context: &'a PlanContext<'a>,
@@ -52,11 +51,16 @@ struct ResolvedRollbackTarget {
 
 /// The override snapshots of each version that a cluster has, or had before.
 fn known_overrides(context: &PlanContext<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
-    let mut known = BTreeSet::new();
-    for stored in context.stored.iter().filter(|it| it.version.is_some()) {
-        known.insert(BTreeSet::from_iter(named_by(&stored.binding.spec)));
-        let before = LAST_AVAILABLE.get(stored.binding);
-        known.extend(before.map(|it| BTreeSet::from_iter(OverrideSnapshots::from(&it).keys())));
+    let recorded = context.ledger.versions.iter();
+    let mut known = BTreeSet::from_iter(recorded.map(|it| it.version.override_keys().collect()));
+    let versioned = context.stored.iter().filter(|it| it.version.is_some());
+    known.extend(versioned.map(|it| BTreeSet::from_iter(named_by(&it.binding.spec))));
+    for before in context
+        .stored
+        .iter()
+        .filter_map(|it| it.record.last_available.as_ref())
+    {
+        known.insert(OverrideSnapshots::from(before).keys().collect());
     }
     known
 }
@@ -65,10 +69,7 @@ impl ResolvedRollbackTarget {
     /// A tenant writes the target, and it passes the pause. So it never decides about an administrator's overrides, and
     /// only brings back what some cluster has or had.
     fn of(context: &PlanContext<'_>) -> Option<Self> {
-        let (observed, target) = (
-            context.observed,
-            context.observed.decided.rollback_target()?,
-        );
+        let (observed, target) = (context.observed, context.observed.rollback_target()?);
         let namespace = observed.key().namespace;
         let is_own = |key: &ObjectKey| namespace.is_empty() || key.namespace == namespace;
         let applies = |it: &OverrideVersion| {
@@ -88,7 +89,7 @@ impl ResolvedRollbackTarget {
             .iter()
             .map(|text| key_of(text))
             .filter(|key| is_own(key) && known.iter().any(|keys| keys.contains(key)));
-        let restored = named.filter_map(|key| context.versions.override_snapshot(&key));
+        let restored = named.filter_map(|key| context.observed.override_snapshot(&key));
         let restored = Vec::from_iter(restored.filter(applies));
         let dropped = target
             .without
@@ -131,7 +132,7 @@ impl ResolvedRollbackTarget {
     ) -> ResolvedVersion {
         let labels = &*context.labels_and_values(name);
         let kept = has.overrides.keys().into_iter();
-        let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));
+        let kept = kept.filter_map(|key| context.observed.override_snapshot(&key));
         let mut all = Vec::from_iter(kept.filter(|it| !self.changed.contains(&it.parent())));
         let matching = self
             .restored
@@ -233,7 +234,10 @@ impl<'a> PausedRollout<'a> {
             Some(has) => match self.rolled_back(name, has) {
                 Some(target) if self.is_before_target(has) => (target, RolloutChange::CatchUp),
                 Some(target) => (target, RolloutChange::Rollback),
-                None if is_revert && self.is_latest_running => {
+                None if is_revert
+                    && self.is_latest_running
+                    && !context.observed.is_latest_rejected =>
+                {
                     (latest.clone(), RolloutChange::Revert)
                 }
                 None => return None,

@@ -28,12 +28,12 @@ use super::cluster::admission::{Admission, asked_change};
 use super::cluster::{ClusterPlan, RunDirection, RunOrigin, VersionOrigin};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::evidence::{Evidence, has_skipped_gates};
-use super::gates::auto_run_record::StageId;
+use super::evidence::Evidence;
 use super::gates::hold::{RolloutChange, RolloutHold};
-use super::gates::runs::write_order;
+use super::gates::runs::{has_skipped_gates, write_order};
+use super::ledger::StageId;
 use super::runs::to_run_binding;
-use super::stages::{StageSelectors, configured_stages, rollback_clusters};
+use super::stages::{configured_stages, rollback_clusters};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::pinned::run_pinned_labels;
@@ -147,7 +147,6 @@ struct MissedChange<'a> {
 
 struct CatchUp<'a> {
     context: &'a PlanContext<'a>,
-    evidence: Evidence<'a>,
     /// The newest first.
     ended: Vec<FinishedRun<'a>>,
     /// The bindings that have their version from a run, and are not ready with it, although they could be.
@@ -184,7 +183,6 @@ impl<'a> CatchUp<'a> {
         });
         Self {
             context,
-            evidence: Evidence::new(context),
             ended,
             unready: unready.collect(),
             started: HashMap::new(),
@@ -299,11 +297,11 @@ impl<'a> CatchUp<'a> {
         version: &ResolvedVersion,
     ) -> bool {
         let mut peers = seat.stage.clusters.iter();
-        let selectors = StageSelectors::for_run(self.context, run);
-        !has_skipped_gates(run)
+        let evidence = Evidence::for_run(self.context, run);
+        !has_skipped_gates(run, &[])
             && peers.any(|it| runs::is(&it.conditions, RunCondition::Succeeded))
-            && selectors.stage_of(stored) == Some(&StageId::of(seat.config))
-            || self.evidence.proves_rollback(stored, version)
+            && evidence.selectors().stage_of(stored) == Some(&StageId::of(seat.config))
+            || evidence.proves_rollback(stored, version)
     }
 }
 
@@ -311,7 +309,7 @@ impl<'a> CatchUp<'a> {
 fn exists(context: &PlanContext<'_>, version: &ResolvedVersion) -> bool {
     let mut overrides = version.overrides.keys().into_iter();
     context.observed.groups.by_name(&version.snapshot).is_some()
-        && overrides.all(|key| context.versions.override_snapshot(&key).is_some())
+        && overrides.all(|key| context.observed.override_snapshot(&key).is_some())
 }
 
 fn end_of(run: &UpdateRun) -> Option<Timestamp> {

@@ -13,12 +13,14 @@ use windlass_api::run::RunState;
 use windlass_api::scoped::{Binding, Placement, SnapshotMeta, UpdateRun};
 use windlass_api::{ObjectKey, labels};
 use windlass_rollout::run::{holder, is_initialized, is_over};
+use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::is_true;
 use windlass_status::runs::{self, index_used};
 
-use super::gates::auto_run_record::{RecordedVersion, digest, is_automatic, is_catch_up};
+use super::gates::automatic::{AutoRunIntent, is_automatic, is_catch_up};
 use super::gates::is_rollback;
 use super::gates::runs::{end_condition, write_order};
+use super::ledger::{Ledger, Version, digest};
 use super::observed_state::ObservedState;
 use crate::conditions::conditions_in;
 use crate::owner::placement_of;
@@ -32,6 +34,27 @@ pub fn rollback_target_of(placement: &Placement) -> Option<RollbackTarget> {
     serde_json::from_str(all.get(keys::ROLLBACK_TO).filter(|_| is_paused)?).ok()
 }
 
+/// As [`rollback_target_of`], but also after the pause, until a new version replaces the target.
+#[must_use]
+pub fn rollback_in_force(placement: &Placement) -> Option<RollbackTarget> {
+    rollback_target_of(placement).or_else(|| Ledger::of(placement).rollback)
+}
+
+/// Whether a rollback would leave the version of this run.
+#[must_use]
+pub fn is_version_running(placement: &Placement, run: &UpdateRun) -> bool {
+    let ledger = Ledger::of(placement);
+    let is_of_run = |running: &Version| match AutoRunIntent::of(run) {
+        Some(intent) => intent.version.digest == running.digest,
+        None => {
+            let mut given = runs::clusters(run).flat_map(|it| OverrideSnapshots::from(it).keys());
+            index_used(run) == Some(running.index)
+                && given.all(|key| running.override_keys().any(|it| it == key))
+        }
+    };
+    !runs::has_started_rollback(run) && ledger.running().is_some_and(|it| is_of_run(&it.version))
+}
+
 /// The id of a rolling update's rollback in the status.
 #[must_use]
 pub fn rolling_rollback_id(target: &RollbackTarget) -> String {
@@ -43,7 +66,7 @@ pub fn rolling_rollback_id(target: &RollbackTarget) -> String {
 pub fn undone_version(observed: &ObservedState, latest: &LatestSnapshot) -> UndoneVersion {
     UndoneVersion {
         index: latest.index,
-        digest: RecordedVersion::latest(observed, latest).digest,
+        digest: observed.latest_version(latest).digest,
     }
 }
 
@@ -97,8 +120,7 @@ pub fn is_users_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
 }
 
 /// Orders the snapshots of one override.
-#[must_use]
-pub fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
+pub(super) fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
     (key.name.len(), key.name.clone())
 }
 
@@ -118,8 +140,7 @@ pub(super) fn reported_index(binding: &Binding) -> Option<u64> {
 
 /// The indexes that a later one has replaced while no cluster ran them, and that have no cluster or run now. They may
 /// be drafts, or lack the objects that a restore had not brought back yet.
-#[must_use]
-pub fn unused_indexes<'a>(
+pub(super) fn unused_indexes<'a>(
     snapshots: impl IntoIterator<Item = &'a SnapshotMeta>,
     bindings: impl IntoIterator<Item = &'a Binding>,
     runs: impl IntoIterator<Item = &'a UpdateRun>,
@@ -143,4 +164,43 @@ pub fn unused_indexes<'a>(
     let is_unused =
         |index: &u64| !used.contains(index) && gaps.values().any(|it| it.contains(index));
     gaps.keys().copied().filter(is_unused).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_index_is_unused_until_a_cluster_reports_it_or_a_run_rolls_it_out() {
+        // No cluster had a report when index 3 appeared, but one ran index 0 before.
+        let snapshots = [None, None, Some("1"), Some("0")].into_iter().zip(0..);
+        let snapshots: Vec<SnapshotMeta> = Vec::from_iter(snapshots.map(|(first, index): (Option<&str>, u64)| {
+        let annotations = json!({ labels::NUMBER_OF_RESOURCE_SNAPSHOTS: "1", keys::FIRST_UNUSED_INDEX: first.unwrap_or_default() });
+        let meta = json!({ "labels": { labels::RESOURCE_INDEX: index.to_string() }, "annotations": annotations });
+        serde_json::from_value(json!({ "metadata": meta })).unwrap()
+    }));
+        // Columns: the snapshot that a binding of index 1 reports, the index of a run, and the result.
+        for (reported, used, expected) in [
+            (None, "3", vec![1, 2]),
+            (Some("web-1-snapshot"), "3", vec![2]),
+            (None, "2", vec![1]),
+        ] {
+            let (mut binding, mut run) = (Binding::default(), UpdateRun::default());
+            binding
+                .labels_mut()
+                .insert(labels::PARENT_PLACEMENT.into(), "web".into());
+            binding.spec.resource_snapshot_name = "web-1-snapshot".into();
+            binding.status =
+                serde_json::from_value(json!({ "observedResourceSnapshotName": reported }))
+                    .unwrap();
+            run.status =
+                serde_json::from_value(json!({ "resourceSnapshotIndexUsed": used })).unwrap();
+            assert_eq!(
+                Vec::from_iter(unused_indexes(&snapshots, &[binding], &[run])),
+                expected
+            );
+        }
+    }
 }

@@ -1,7 +1,8 @@
 //! The step of a rolling update. [`plan_rolling`] has its budgets.
 //!
 //! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
-//! follows a lost one. While the placement is paused, [`PausedRollout`] chooses the versions.
+//! follows a lost one. While the placement is paused or its version is rejected, [`PausedRollout`] chooses
+//! the versions.
 
 use std::collections::HashSet;
 
@@ -188,9 +189,9 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             .is_some_and(|(version, _)| *version != latest)
         {
             // The status must say that the cluster lacks the version on the hub.
-            cluster
-                .waits_for
-                .extend([RolloutHold::Paused, RolloutHold::Turn]);
+            let holds = context.observed.placement_holds();
+            let holds = holds.filter(|it| it.blocks_change(RolloutChange::NewTarget));
+            cluster.waits_for.extend(holds.chain([RolloutHold::Turn]));
         }
         let lost = version_of_lost_binding(context, cluster)
             .map(|version| (version, RolloutChange::Replacement));

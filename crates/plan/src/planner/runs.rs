@@ -9,6 +9,7 @@ mod input;
 pub mod measured;
 mod notes;
 mod only_back;
+pub(super) mod pass_over;
 mod planner;
 mod replacements;
 
@@ -36,8 +37,9 @@ use super::cluster::{ClusterPlans, RoleInPlacement, RunDirection, RunOrigin, Ver
 use super::context::PlanContext;
 use super::decisions::{gates_skipped_by_run, needs_pause};
 use super::draft::PlanDraft;
-use super::gates::auto_run_record::RunAdmission;
+use super::gates::automatic::RunAdmission;
 use super::gates::hold::RolloutChange;
+use super::gates::is_rollback;
 use super::observed_state::ObservedState;
 use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
@@ -51,6 +53,12 @@ const STRAY: &str = "the run has the label windlass.dev/auto-run, but is not the
     may come from a backup. To roll out its version, create a run without that label";
 
 impl RunStep {
+    /// Whether it takes clusters back.
+    #[must_use]
+    pub fn goes_back(&self, observed: &ObservedState) -> bool {
+        self.plan.status.rollback_status.is_some() || is_rollback(&self.run, &observed.bindings)
+    }
+
     /// A step that only changes the status.
     fn status_only(run: &Arc<UpdateRun>, status: UpdateRunStatus) -> Self {
         let plan = RunPlan {
@@ -267,7 +275,7 @@ fn initialize_new_runs(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
         let strategy = planner
             .shared_strategy(&open.run)
             .or(open.strategy.as_ref());
-        let initialized = match planner.context.auto_runs.admission(observed, &open.run) {
+        let initialized = match planner.context.ledger.admission(observed, &open.run) {
             RunAdmission::Next(_) => continue,
             RunAdmission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, observed.now))),
             RunAdmission::Admitted => {

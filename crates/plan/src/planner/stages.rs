@@ -6,7 +6,7 @@ use windlass_api::scoped::UpdateRun;
 use windlass_scheduler::selector::Selector;
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::StageId;
+use super::ledger::StageId;
 use super::stored::StoredBinding;
 
 /// The stages of a strategy.

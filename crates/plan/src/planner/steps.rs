@@ -7,7 +7,7 @@ use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::{
     auto_run, decisions, division, evictions, found, holds, lag, last_copy, moves, paused_clusters,
-    rolling, runs, scheduling,
+    recording, rolling, runs, scheduling,
 };
 
 pub(crate) type PlannerStep = for<'a> fn(&'a PlanContext<'a>, &mut PlanDraft<'a>);
@@ -33,8 +33,12 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
         runs::advance_runs,
         // Gives resumed clusters the version of the run that has passed over them.
         paused_clusters::catch_up_after_pause,
+        // Writes down what these steps have done to versions.
+        recording::record_versions,
         // Asks for automatic runs, and gives new clusters the last version that succeeded.
         auto_run::plan_auto_run,
+        // Asks for the write of the ledger.
+        recording::store_ledger,
         // Records and reports what people have decided with commands.
         decisions::record_user_decisions,
         // Tells the placements that depend on this one which clusters lack its latest version.

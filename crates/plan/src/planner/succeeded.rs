@@ -1,114 +1,64 @@
 //! The last version that succeeded, and the clusters that lack it.
 
-use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::RunCondition;
 use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
-use windlass_rollout::run::is_over;
+use windlass_render::Cluster;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::runs::{has_succeeded, is};
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::{
-    AutoRunIntent, RecordedVersion, StageId, StageIds, is_catch_up,
-};
-use super::stages::{StageSelectors, configured_stages};
+use super::evidence::Evidence;
+use super::ledger::{Entry, StageId, Verdict, Version};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
-use crate::overrides::resolved::{Lists, Resolved};
+use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::parent_of_named;
 
 /// The last version that succeeded.
 pub(super) struct LastSucceededVersion<'a> {
     context: &'a PlanContext<'a>,
-    pub version: &'a RecordedVersion,
+    entry: &'a Entry,
+    pub version: &'a Version,
     /// Name of its resource snapshot.
     pub snapshot: String,
     /// Its overrides in order; none if it is the latest version.
     overrides: Option<Vec<OverrideVersion>>,
-    /// The labels of the clusters. The observed state's overrides lack them if no override applies at present.
-    labels: Resolved,
-    selectors: StageSelectors<'a>,
-    stages: OnceCell<StageIds>,
-    /// The overrides that no run has tried.
-    untried: BTreeSet<String>,
+    evidence: Evidence<'a>,
 }
 
 impl<'a> LastSucceededVersion<'a> {
-    /// None if no version has succeeded, or its snapshot is lost.
+    /// None without runs, if no version has succeeded, or if its snapshot is lost.
     pub(super) fn of(context: &'a PlanContext<'a>) -> Option<Self> {
-        let success = context.auto_runs.success.as_ref()?;
-        Some(Self {
-            untried: success.untried.clone(),
-            ..Self::from_record(context, success.version.as_ref()?, success.stages.as_ref())?
-        })
-    }
-
-    /// The version that succeeded before the last one.
-    pub(crate) fn preceding(context: &'a PlanContext<'a>) -> Option<Self> {
-        let record = &context.auto_runs;
-        Self::from_record(
-            context,
-            record.preceding.as_ref()?,
-            record.preceding_stages.as_ref(),
-        )
-    }
-
-    pub(crate) fn from_record(
-        context: &'a PlanContext<'a>,
-        version: &'a RecordedVersion,
-        stages: Option<&StageIds>,
-    ) -> Option<Self> {
-        let observed = context.observed;
+        let entry = context.ledger.last_success();
+        let entry = entry.filter(|_| context.observed.uses_runs())?;
+        let version = &entry.version;
         let is_latest = version == context.latest_version();
         Some(Self {
             context,
+            entry,
             version,
-            snapshot: version.snapshot(observed)?,
-            labels: Resolved::default()
-                .with_placement_and_clusters(observed.key(), observed.clusters.clone()),
+            snapshot: context.observed.snapshot_of(version)?,
             overrides: (!is_latest).then(|| earlier_overrides(context, version)),
-            untried: BTreeSet::new(),
-            selectors: StageSelectors::of_class(context),
-            stages: stages.cloned().map(OnceCell::from).unwrap_or_default(),
+            evidence: Evidence::new(context),
         })
     }
 
-    /// The stages in which it has succeeded. If the record doesn't name them, those count that run it or have run it.
-    pub(super) fn stages(&self) -> &StageIds {
-        self.stages.get_or_init(|| {
-            let has_run_it = |stored: &&StoredBinding<'_>| {
-                let content = self.version_for_cluster(&stored.binding.spec).content;
-                stored.binding.spec.resource_snapshot_name == self.snapshot
-                    || self.has_same_content(stored)
-                    || content.is_some_and(|it| {
-                        stored.earlier_content(&self.context.versions).contains(it)
-                    })
-            };
-            let running = self.context.stored.iter().filter(has_run_it);
-            running
-                .filter_map(|it| self.selectors.stage_of(it).cloned())
-                .collect()
-        })
+    fn stage_of(&self, stored: &StoredBinding<'_>) -> Option<&StageId> {
+        self.evidence.selectors().stage_of(stored)
     }
 
+    /// Whether it has passed the stage of a cluster, or another version has that gives the cluster the same.
     pub(crate) fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
-        let stage = self.selectors.stage_of(stored);
-        let gets_untried = || {
-            let keys = self.override_snapshots(&stored.binding.spec).keys();
-            keys.iter()
-                .filter_map(parent_of_named)
-                .any(|it| self.untried.contains(&it.to_string()))
-        };
-        stage.is_some_and(|it| self.stages().contains(it))
-            && (self.untried.is_empty() || !gets_untried())
+        self.stage_of(stored).and_then(|it| self.entry.verdict(it)) == Some(Verdict::Passed)
+            || self
+                .evidence
+                .has_passed(stored, &self.version_for_cluster(&stored.binding.spec))
     }
 
     /// Whether a catch-up run would be an ordinary update for a cluster: it runs other content, and this version has
@@ -122,10 +72,8 @@ impl<'a> LastSucceededVersion<'a> {
     pub(crate) fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {
         let (context, record) = (self.context, &stored.record);
         let is_on_trial = || {
-            let mut runs = context.observed.all_runs.iter();
-            context.auto_runs.catch_up.is_some()
+            context.ledger.catch_up.is_some()
                 && record.update_run.is_some()
-                && !runs.any(|run| stored.is_updated_by(run) && has_succeeded(run))
                 && self.has_same_content(stored)
         };
         let waits = match stored.version {
@@ -159,7 +107,7 @@ impl<'a> LastSucceededVersion<'a> {
                     .overrides
                     .keys()
                     .iter()
-                    .all(|key| versions.override_snapshot(key).is_some())
+                    .all(|key| context.observed.override_snapshot(key).is_some())
         });
         served.or_else(|| {
             (has_passed || index(lost) >= Some(self.version.index))
@@ -184,9 +132,13 @@ impl<'a> LastSucceededVersion<'a> {
     pub(super) fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
         match &self.overrides {
             None => self.context.observed.overrides.lists(spec),
-            Some(earlier) => self
-                .labels
-                .snapshot_lists_for(earlier, &spec.target_cluster),
+            Some(earlier) => {
+                let name = &spec.target_cluster;
+                let labels = &*self.context.labels_and_values(name);
+                let applies =
+                    |it: &&OverrideVersion| it.as_override().matches(Cluster { name, labels });
+                Lists::from_versions(earlier.iter().filter(applies))
+            }
         }
     }
 
@@ -223,43 +175,23 @@ impl<'a> LastSucceededVersion<'a> {
     /// Those of [`Self::bindings_needing_catch_up`] that a run may take without a user's retry.
     pub(crate) fn bindings_for_next_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let failed = self.failed_stages();
+        let mut all = self.context.stored.iter();
+        let has_passed_any = !failed.is_empty() && all.any(|it| self.has_passed_stage_of(it));
         self.bindings_needing_catch_up().filter(move |it| {
-            let is_elsewhere = || {
-                self.selectors
-                    .stage_of(it)
-                    .is_none_or(|it| !failed.contains(it))
-            };
-            failed.is_empty()
-                || self.has_passed_stage_of(it)
-                || !self.stages().is_empty() && is_elsewhere()
+            let is_elsewhere = || self.stage_of(it).is_none_or(|it| !failed.contains(it));
+            failed.is_empty() || self.has_passed_stage_of(it) || has_passed_any && is_elsewhere()
         })
     }
 
     /// The stages that a catch-up run has failed to update to this version. That was the version's one run there.
-    fn failed_stages(&self) -> StageIds {
-        let runs = || self.context.observed.all_runs.iter();
-        let successes = runs().filter(|run| has_succeeded(run) && !is_catch_up(run));
-        let since = successes.filter_map(|run| run.creation_timestamp()).max();
-        let failed = runs().filter(|run| {
-            is_catch_up(run)
-                && is_over(run)
-                && !has_succeeded(run)
-                && !run
-                    .status
-                    .iter()
-                    .any(|it| is(&it.conditions, RunCondition::Superseded))
-                && run.creation_timestamp() >= since
-                && AutoRunIntent::of(run).is_some_and(|it| it.version.is_same_as(self.version))
-        });
-        let stages = failed
-            .flat_map(|run| configured_stages(run))
-            .filter(|(_, it)| !it.clusters.is_empty());
-        let mut stages = StageIds::from_iter(stages.map(|(config, _)| StageId::of(config)));
-        stages.retain(|stage| {
+    fn failed_stages(&self) -> BTreeSet<&StageId> {
+        let all = self.entry.stages.iter().flatten();
+        let failed = all.filter(|(_, it)| **it == Verdict::Failed);
+        let has_update = |stage: &&StageId| {
             let mut all = self.context.stored.iter();
-            all.any(|it| self.selectors.stage_of(it) == Some(stage) && self.is_update_for(it))
-        });
-        stages
+            all.any(|it| self.stage_of(it) == Some(stage) && self.is_update_for(it))
+        };
+        failed.map(|(stage, _)| stage).filter(has_update).collect()
     }
 
     /// The clusters that have this content under the names of other snapshots. They need no run.
@@ -305,8 +237,8 @@ impl<'a> LastSucceededVersion<'a> {
 }
 
 /// The overrides of an earlier version. If no cluster used a snapshot, it may be gone, and the override's current one
-/// applies. A tenant can edit the record, so it never decides about an administrator's overrides.
-fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Vec<OverrideVersion> {
+/// applies. A tenant's ledger never decides about an administrator's overrides.
+fn earlier_overrides(context: &PlanContext<'_>, version: &Version) -> Vec<OverrideVersion> {
     let (current, namespace) = (
         context.observed.overrides.current_versions(),
         context.observed.key().namespace,
@@ -317,13 +249,18 @@ fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Ve
         .filter(|key| is_recorded(&key.namespace));
     let recorded = keys.filter_map(|key| {
         let parent = parent_of_named(&key);
-        let newer = || current.iter().find(|it| Some(it.parent()) == parent);
-        context.observed.earlier_overrides.get(&key).or_else(newer)
+        let newer = || {
+            current
+                .iter()
+                .find(|it| Some(it.parent()) == parent)
+                .cloned()
+        };
+        context.observed.override_snapshot(&key).or_else(newer)
     });
     let others = current
         .iter()
         .filter(|it| !is_recorded(&it.key().namespace));
-    let mut all: Vec<OverrideVersion> = recorded.chain(others).cloned().collect();
+    let mut all: Vec<OverrideVersion> = recorded.chain(others.cloned()).collect();
     all.stable_sort_by_key(OverrideVersion::precedence);
     all
 }

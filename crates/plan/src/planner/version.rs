@@ -3,7 +3,6 @@
 
 use std::cell::RefCell;
 
-use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
@@ -17,7 +16,6 @@ use super::observed_state::ObservedState;
 use super::renumbered::{names_other_content, snapshot_with_recorded_content};
 use crate::effect::Effect;
 use crate::overrides::resolved::{Lists, effect_on_cluster};
-use crate::overrides::version::Version as OverrideVersion;
 use crate::record::{Labels, SnapshotHash};
 use crate::snapshots::LatestSnapshot;
 
@@ -181,9 +179,11 @@ impl<'a> VersionResolver<'a> {
         content.filter(|_| !version.apply.reports_diff())
     }
 
-    pub(crate) fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
-        let known = self.observed.overrides.version(key.clone()).ok();
-        known.or_else(|| self.observed.earlier_overrides.get(key).cloned())
+    pub(crate) fn override_snapshot(
+        &self,
+        key: &windlass_api::ObjectKey,
+    ) -> Option<crate::overrides::version::Version> {
+        self.observed.override_snapshot(key)
     }
 
     fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> ResolvedVersion {

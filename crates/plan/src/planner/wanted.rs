@@ -26,7 +26,7 @@ use windlass_rollout::run::{is_initialized, is_over};
 use windlass_status::runs::{self, clusters, has_started_rollback, is_changed_by_run};
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::{AutoRunIntent, RecordedVersion, is_automatic, is_catch_up};
+use super::gates::automatic::{AutoRunIntent, is_automatic, is_catch_up};
 use super::gates::hold::RolloutChange;
 use super::gates::is_rollback;
 
@@ -45,13 +45,12 @@ pub(super) fn is_latest_due_for_run(context: &PlanContext<'_>) -> bool {
     context.observed.auto_run_settings().is_some()
         && context.is_latest_known()
         && context.selected_bindings().next().is_some()
-        && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
+        && !context.has_latest_had_run()
 }
 
 /// Whether that version is more than a revert to what a rollback brings back anyway.
 pub(super) fn is_fix_waiting(context: &PlanContext<'_>) -> bool {
-    is_latest_due_for_run(context)
-        && !is_latest(context, context.auto_runs.last_succeeded_version())
+    is_latest_due_for_run(context) && !context.is_latest_last_success()
 }
 
 /// What a run and its placement report while the version on the hub waits for that run.
@@ -87,28 +86,25 @@ pub(super) fn rollback_yields_early(context: &PlanContext<'_>, run: &UpdateRun) 
 
 /// Whether the version on the hub has succeeded last, or before that. Its run is then a rollback.
 pub(super) fn is_revert_to_good_version(context: &PlanContext<'_>) -> bool {
-    let record = &context.auto_runs;
-    is_latest(context, record.last_succeeded_version())
-        || is_latest(context, record.preceding.as_ref())
-}
-
-fn is_latest(context: &PlanContext<'_>, version: Option<&RecordedVersion>) -> bool {
-    version.is_some_and(|it| context.is_latest(it))
+    context
+        .ledger
+        .is_recent_success(&context.latest_version().digest)
 }
 
 /// Whether the version on the hub has succeeded while the run of another one was stopped before its first cluster.
 fn is_overtaken(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     context.is_latest_known()
-        && is_latest(context, context.auto_runs.last_succeeded_version())
-        && AutoRunIntent::of(run)
-            .is_some_and(|it| it.catch_up.is_none() && !context.is_latest(&it.version))
+        && context.is_latest_last_success()
+        && AutoRunIntent::of(run).is_some_and(|it| {
+            it.catch_up.is_none() && it.version.digest != context.latest_version().digest
+        })
         && !clusters(run).any(is_changed_by_run)
 }
 
 /// Whether the hub has recorded another run, which takes over once it starts. Its version no longer counts as due.
 fn has_successor(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     let last = context
-        .auto_runs
+        .ledger
         .run
         .as_ref()
         .filter(|uid| run.metadata.uid.as_ref() != Some(*uid));
@@ -160,7 +156,7 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
             false => RunDisposition::Finishes,
         };
     }
-    if is_latest(context, context.auto_runs.last_succeeded_version()) {
+    if context.is_latest_last_success() {
         return match is_catch_up(run) || is_rollback(run, &observed.bindings) {
             true => RunDisposition::Finishes,
             false => RunDisposition::Withdrawn,

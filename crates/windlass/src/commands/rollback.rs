@@ -1,15 +1,14 @@
 //! `windlass rollback`: brings back an earlier version, with an update run or in a paused rolling update.
 
 use kube::ResourceExt;
-use windlass_api::class::GateCondition;
+use windlass_api::class::{GateCondition, class_of};
 use windlass_api::conditions::Status;
-use windlass_api::registry::keys::AUTO_RUN_RECORD;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{
-    Request, Rollback, UnderWay, create, plan, rolling, version_notes,
+    Request, Rollback, UnderWay, create, find_version, plan, rolling, version_notes,
 };
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, runs};
@@ -21,7 +20,6 @@ use windlass_views::run::{has_ended, is_under_way, view};
 use windlass_views::table::line;
 
 use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
-use crate::flags::values;
 use crate::ready::rollback::RollbackWaitFlags;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
@@ -32,11 +30,11 @@ const NAMED: usize = 3;
 pub(crate) struct RollbackArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
-    /// Number of the version to go back to. Default: that of a rollback in progress, or else the version that the
+    /// The version to go back to, by number or commit. Default: that of a rollback in progress, or else the version that the
     /// clusters ran before, also if only overrides have changed since. Without this flag, a cluster that has an even
     /// earlier version keeps it.
-    #[arg(long, value_name = "VERSION", value_parser = values::parse_version)]
-    to: Option<u64>,
+    #[arg(long, value_name = "VERSION")]
+    to: Option<String>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.
     #[arg(long)]
     strategy: Option<String>,
@@ -73,7 +71,10 @@ async fn start(hub: &Writer, placement: &Placement, args: &RollbackArgs) -> Resu
     let app = args.of.word();
     let request = Request {
         placement: key.clone(),
-        to: args.to,
+        to: match &args.to {
+            Some(name) => Some(find_version(hub, &key, name).await?),
+            None => None,
+        },
         strategy: args.strategy.clone(),
         current_overrides: args.current_overrides,
     };
@@ -175,7 +176,7 @@ async fn print_version_names(hub: &Writer, placement: &ObjectKey, indexes: &[u64
 /// Says what the run waits for, and whether the placement is paused. The hub decides both in the run's first step.
 async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, args: &RollbackArgs) {
     let (app, flags) = (args.of.word(), &args.of.at.suggested_flags());
-    let may_pause = placement.annotations().contains_key(AUTO_RUN_RECORD);
+    let may_pause = class_of(placement).is_some();
     let was_paused = decisions::is_paused(placement);
     let has_begun = async || {
         let run = runs::read(hub, run).await.ok()?;
@@ -260,7 +261,7 @@ fn closed_gate_message(placement: &Placement, flags: &str) -> Option<String> {
 
 fn paused_message(placement: &ObjectKey, flags: &str) -> String {
     format!(
-        "The placement is paused, so that the version on the hub doesn't come back. After you have fixed or reverted \
+        "The placement is paused, because the next version may have the same fault. After you have fixed or reverted \
          it: windlass resume {}{flags}",
         placement.name
     )

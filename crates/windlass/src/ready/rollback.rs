@@ -17,7 +17,7 @@ use windlass_hub::preview::gates::read_visible_gates;
 use windlass_hub::preview::{Proposal, tenant};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::rollback::{
-    deciding_run, is_users_rollback, rollback_target_of, rolling_rollback_id, undone_version,
+    deciding_run, is_users_rollback, rollback_in_force, rolling_rollback_id, undone_version,
 };
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::conditions::status;
@@ -124,7 +124,7 @@ async fn read_request(
 ) -> Result<Option<RequestedRollback>, ApiError> {
     let open = |id| RequestedRollback { id, ended: None };
     if !placement.uses_runs() {
-        return Ok(rollback_target_of(placement).map(|it| open(rolling_rollback_id(&it))));
+        return Ok(rollback_in_force(placement).map(|it| open(rolling_rollback_id(&it))));
     }
     let key = ObjectKey::of(placement);
     let runs = objects::list::<UpdateRun>(&api_in(hub.clone(), &key.namespace), None).await?;
@@ -249,21 +249,25 @@ pub(super) async fn undone_index(
     }
 }
 
-/// Fails if the placement is paused, because a user has rolled back the version on the hub.
+/// Fails if a user has rolled back the version on the hub.
 pub(crate) async fn refuse_undone_version(
     hub: &Client,
     key: &ObjectKey,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
-    let paused = objects::existing(hub, key).await?;
-    let Some(placement) = paused.filter(decisions::is_paused) else {
+    let Some(placement) = objects::existing(hub, key).await? else {
         return Ok(());
     };
     if undone_index(hub, &placement, Some(filter)).await?.is_none() {
         return Ok(());
     }
+    let next = match decisions::is_paused(&placement) {
+        true => "and then continue: windlass resume",
+        false if placement.uses_runs() => return Ok(()),
+        false => "or try it again: windlass run retry",
+    };
     let message = format!(
-        "{} is stalled: this version was rolled back; place a fix, and then continue: windlass resume {key}{}",
+        "{} is stalled: this version was rolled back; place a fix, {next} {key}{}",
         placement_text(key),
         suggest::flags()
     );

@@ -8,7 +8,7 @@ use super::{App, BAD, EXTERNAL, ROLLING, class, strategy};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const APPROVED: &str = "windlass.dev/class: approved";
-const RECORD: &str = "windlass.dev/auto-run-record";
+const RECORD: &str = "windlass.dev/ledger";
 
 /// Waits until a run waits, and returns its message.
 fn waiting(app: App<'_>, summary: &str) -> String {
@@ -65,7 +65,6 @@ pub(super) fn relabelled_cluster_takes_no_success_into_its_new_stage(fleet: &Fle
     let select = |on| app.place_on(on, APPROVED, EXTERNAL);
     select(&[1]).settle("1 - -");
     fleet.kubectl("hub", "label cluster member-1 stage=prod --overwrite");
-    // The runs must tell the same as the record.
     fleet.kubectl("hub", &format!("annotate crp relabelled {RECORD}-"));
     waiting(select(&[1, 2]), "+0/Open");
     assert_eq!(app.versions(), "1 - -");
@@ -80,11 +79,11 @@ pub(super) fn record_without_stages_counts_for_those_that_run_the_version(fleet:
         fleet.get(
             "hub",
             "crp upgraded",
-            r"{.metadata.annotations.windlass\.dev/auto-run-record}",
+            r"{.metadata.annotations.windlass\.dev/ledger}",
         )
     };
     let mut record: Value = serde_json::from_str(&read()).unwrap();
-    record["success"]
+    record["versions"][0]
         .as_object_mut()
         .unwrap()
         .remove("stages")

@@ -73,9 +73,9 @@ pub(super) fn rolled_back_version_does_not_start_again(fleet: &Fleet) {
     let message = app.wait_for("Stalled", "VersionNotRolledOut");
     assert!(message.contains(&app.run("0/False")), "{message}");
 
-    // The failed run prevents another one even without the record.
-    fleet.kubectl("hub", "annotate crp back windlass.dev/auto-run-record-");
-    let record = r"{.metadata.annotations.windlass\.dev/auto-run-record}";
+    // A GitOps tool replaces the placement.
+    fleet.kubectl("hub", "annotate crp back windlass.dev/ledger-");
+    let record = r"{.metadata.annotations.windlass\.dev/ledger}";
     eventually("the record is back", || {
         fleet.get("hub", "crp back", record).contains("started")
     });

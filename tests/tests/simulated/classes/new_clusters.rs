@@ -124,7 +124,7 @@ pub(super) fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(f
     };
     eventually("the override is a part of the last success", is_recorded);
     // A GitOps tool replaces the placement.
-    fleet.kubectl("hub", "annotate crp untried windlass.dev/auto-run-record-");
+    fleet.kubectl("hub", "annotate crp untried windlass.dev/ledger-");
     eventually("the record is back", is_recorded);
     select(&[2, 3]).run("+0/Open");
     assert_eq!(app.versions(), "- 1 -");

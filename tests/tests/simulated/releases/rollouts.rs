@@ -28,7 +28,10 @@ pub(super) const STORIES: [Story; 8] = [
         holds: |fleet| App::named(fleet, "paused").runs_versions("1 1 1"),
         go_on: |fleet| {
             let app = App::named(fleet, "paused");
-            app.command("resume paused").runs_versions("2 2 2");
+            app.command("resume paused")
+                .wait_for("Stalled", "VersionNotRolledOut");
+            app.runs_versions("1 1 1");
+            app.command("run retry paused").runs_versions("2 2 2");
         },
     },
     Story {

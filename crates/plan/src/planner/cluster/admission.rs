@@ -1,5 +1,6 @@
 //! The one decision whether a cluster may get some content (docs/development/design.md#gates).
 
+use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
 
 use kube_core::ResourceExt;
@@ -16,13 +17,14 @@ use super::ClusterPlan;
 use crate::overrides::pinned;
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::Evidence;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::automatic::is_catch_up;
 use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::is_rollback;
 use crate::planner::inherited_version::{
     inherited_version, is_held_by_window, without_held_overrides,
 };
 use crate::planner::stored::StoredBinding;
+use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
 
 /// A version that a cluster may get now. Only [`Admission::admit`] makes one.
@@ -38,6 +40,7 @@ impl Permit {
 pub(in crate::planner) struct Admission<'a> {
     context: &'a PlanContext<'a>,
     evidence: Evidence<'a>,
+    last_success: OnceCell<Option<LastSucceededVersion<'a>>>,
     run: Option<&'a UpdateRun>,
     /// The gates that a user lets that run pass.
     skipped: Vec<SkippableGate>,
@@ -48,6 +51,7 @@ impl<'a> Admission<'a> {
         Self {
             context,
             evidence: Evidence::new(context),
+            last_success: OnceCell::new(),
             run: None,
             skipped: Vec::new(),
         }
@@ -60,6 +64,7 @@ impl<'a> Admission<'a> {
         skipped: Vec<SkippableGate>,
     ) -> Self {
         Self {
+            evidence: Evidence::for_run(context, run),
             run: Some(run),
             skipped,
             ..Self::new(context)
@@ -97,7 +102,7 @@ impl<'a> Admission<'a> {
         let is_held =
             |key: &_| is_held_by_window(self.context, key, &version.snapshot, &cluster.name);
         let is_update = || {
-            let known = self.evidence.last_success().zip(cluster.stored);
+            let known = self.last_success().zip(cluster.stored);
             known.is_some_and(|(last, stored)| last.is_update_for(stored))
         };
         let change = match self.run {
@@ -138,6 +143,11 @@ impl<'a> Admission<'a> {
         }
     }
 
+    fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
+        let read = || LastSucceededVersion::of(self.context);
+        self.last_success.get_or_init(read).as_ref()
+    }
+
     /// Whether a cluster follows a lost binding, and this is the version for its replacement.
     fn fills_vacancy(&self, cluster: &ClusterPlan<'_>, version: &ResolvedVersion) -> bool {
         let context = self.context;
@@ -149,7 +159,7 @@ impl<'a> Admission<'a> {
         if !context.observed.uses_runs() {
             return *lost == version.snapshot;
         }
-        let known = self.evidence.last_success().zip(cluster.stored);
+        let known = self.last_success().zip(cluster.stored);
         known
             .and_then(|(last, stored)| last.version_for_replacement(stored))
             .is_some_and(|it| without_held_overrides(context, &cluster.name, &it) == *version)
@@ -209,7 +219,13 @@ impl<'a> Admission<'a> {
             }
             RolloutChange::CatchUp => {
                 is_rolling
-                    || stored.is_some_and(|it| evidence.is_last_success_in_stage(it, version))
+                    || self
+                        .last_success()
+                        .zip(stored)
+                        .is_some_and(|(last, stored)| {
+                            last.has_passed_stage_of(stored)
+                                && last.version_for_cluster(&stored.binding.spec) == *version
+                        })
             }
             RolloutChange::Update | RolloutChange::NewTarget | RolloutChange::Removal => false,
         }
@@ -289,7 +305,10 @@ pub(in crate::planner) fn unproven_clusters<'r>(
     context: &PlanContext<'_>,
     run: &'r UpdateRun,
 ) -> BTreeSet<&'r str> {
-    let (evidence, labels) = (Evidence::new(context), pinned::run_pinned_labels(run));
+    let (evidence, labels) = (
+        Evidence::for_run(context, run),
+        pinned::run_pinned_labels(run),
+    );
     let bindings: HashMap<&str, &StoredBinding<'_>> = context
         .selected_bindings()
         .map(|it| (it.cluster, it))

@@ -67,21 +67,10 @@ fn runs_after_steps<'a>(context: &PlanContext<'a>, plan: &RunsPlan) -> Vec<Cow<'
         open.iter()
             .all(|it| it.run.metadata.uid != run.metadata.uid)
     });
-    let after = |run: &'a UpdateRun| {
-        let step = plan
-            .steps
-            .iter()
-            .rfind(|it| it.run.metadata.uid == run.metadata.uid);
-        let mut run = Cow::Borrowed(run);
-        if let Some(step) = step.filter(|it| run.status.as_ref() != Some(&it.plan.status)) {
-            run.to_mut().status = Some(step.plan.status.clone());
-        }
-        run
-    };
     open.iter()
         .map(|it| &it.run)
         .chain(ended)
-        .map(|it| after(it))
+        .map(|it| plan.after_step(it))
         .collect()
 }
 
@@ -122,7 +111,7 @@ impl<'a> TargetFinder<'a, '_> {
     }
 
     fn of_rolling_update(&self) -> Option<CurrentTarget> {
-        let target = self.context.observed.decided.rollback_target()?;
+        let target = self.context.observed.rollback_target()?;
         let paused = PausedRollout::of(self.context)?;
         let driver = match paused.has_rollback_target() {
             true => RollbackDriver::RollingUpdate,

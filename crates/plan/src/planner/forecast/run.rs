@@ -12,8 +12,9 @@ use windlass_status::runs::index_used;
 
 use crate::planner::cluster::admission::unproven_clusters;
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::{default_action, is_catch_up};
+use crate::planner::gates::automatic::{default_action, is_catch_up};
 use crate::planner::gates::is_rollback;
+use crate::planner::runs::pass_over::{StageGates, gates_of_stages};
 use crate::planner::runs::{RunFacts, RunPlanner};
 
 /// An automatic run that would start.
@@ -122,7 +123,10 @@ impl Run {
             ),
             on_failure: default_action(run),
             stages: stages
-                .map(|(config, status)| Stage::of(run, checks, config, status))
+                .zip(gates_of_stages(context, run))
+                .map(|((config, status), gates)| {
+                    Stage::of(run, checks, config, status).with_only(gates)
+                })
                 .collect(),
             removes: status
                 .deletion_stage_status
@@ -134,6 +138,14 @@ impl Run {
 }
 
 impl Stage {
+    fn with_only(mut self, gates: StageGates) -> Self {
+        self.checks.retain(|_| gates == StageGates::All);
+        for tasks in [&mut self.before, &mut self.after] {
+            tasks.retain(|it| gates.keeps(it.type_));
+        }
+        self
+    }
+
     fn of(
         run: &UpdateRun,
         checks: &[ClassCheck],

@@ -8,7 +8,6 @@ use windlass_api::class::{GateReason, class_of};
 use windlass_api::decisions::SkippableGate;
 use windlass_gates::{Class, Problem};
 
-use super::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::source::GateSource;
 use crate::planner::observed_state::ObservedState;
 use crate::snapshots::LatestSnapshot;
@@ -58,10 +57,9 @@ impl ObservedState {
             hash: self.hash.to_string(),
             ..LatestSnapshot::default()
         };
-        let latest = RecordedVersion::latest(self, &snapshot);
+        let latest = self.latest_version(&snapshot);
         // The status of a large placement may lag behind the start of a run.
-        let has_had_run =
-            AutoRunRecord::of(&self.placement).started.as_ref() == Some(&latest.digest);
+        let has_had_run = self.ledger.started.as_ref() == Some(&latest.digest);
         let is_skipped = self
             .decided
             .skips_gate(SkippableGate::Windows, &latest.digest);

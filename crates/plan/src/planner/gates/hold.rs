@@ -49,6 +49,8 @@ pub(crate) enum RolloutHold {
     DependencyProblem,
     /// A user has paused the placement.
     Paused,
+    /// A person has taken the version on the hub off the clusters of a rolling update.
+    Rejected,
     /// The cluster is paused. No gate is stricter: it also stops rollbacks, and removals unless its labels are the cause.
     ClusterPaused(Pause),
     /// The cluster's windows are closed.
@@ -117,7 +119,7 @@ impl RolloutHold {
             _ if matches!(change, Undo | NewCopy | Adopt) => false,
             Self::ClassProblem => !matches!(change, NewTarget | Rollback | Settings),
             Self::DependencyProblem => is_forward || matches!(change, Replacement | Removal),
-            Self::Paused => matches!(change, NewTarget | Update),
+            Self::Paused | Self::Rejected => matches!(change, NewTarget | Update),
             Self::Settling => matches!(change, Update),
             Self::Window(_) | Self::TimeZone(_) => is_forward || matches!(change, Removal),
             Self::Dependency(_) => is_forward || matches!(change, Replacement),
@@ -140,6 +142,7 @@ impl RolloutHold {
             }
             Self::ClassProblem
             | Self::Paused
+            | Self::Rejected
             | Self::ClusterPaused(_)
             | Self::Overrides
             | Self::Move
@@ -161,7 +164,9 @@ impl RolloutHold {
 
     pub(crate) const fn scope(&self) -> HoldScope {
         match self {
-            Self::ClassProblem | Self::DependencyProblem | Self::Paused => HoldScope::Placement,
+            Self::ClassProblem | Self::DependencyProblem | Self::Paused | Self::Rejected => {
+                HoldScope::Placement
+            }
             // The run must not pass the new copy over, because the next cluster may be the last one that serves.
             Self::FirstTry => HoldScope::Run,
             Self::ClusterPaused(_)
@@ -204,7 +209,12 @@ impl RolloutHold {
             // A move waits for the end of a run before it removes a copy that has served.
             Self::Move => return None,
             // These arise only in a rolling update, or after the run's step.
-            Self::Settling | Self::Overrides | Self::Turn | Self::Stage | Self::Count => {
+            Self::Rejected
+            | Self::Settling
+            | Self::Overrides
+            | Self::Turn
+            | Self::Stage
+            | Self::Count => {
                 return None;
             }
         })
@@ -216,6 +226,7 @@ impl RolloutHold {
 pub(crate) struct BlockingGates {
     pub by_problem: bool,
     pub by_pause: bool,
+    pub by_rejection: bool,
     /// The paused clusters that the rollout would change.
     pub by_cluster_pause: BTreeMap<String, Pause>,
     /// The closed windows that open first.
@@ -233,6 +244,7 @@ impl BlockingGates {
         match hold {
             RolloutHold::ClassProblem | RolloutHold::DependencyProblem => self.by_problem = true,
             RolloutHold::Paused => self.by_pause = true,
+            RolloutHold::Rejected => self.by_rejection = true,
             RolloutHold::ClusterPaused(pause) => {
                 self.by_cluster_pause
                     .insert(cluster.to_owned(), pause.clone());
@@ -269,7 +281,7 @@ impl BlockingGates {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        !(self.by_problem || self.by_pause)
+        !(self.by_problem || self.by_pause || self.by_rejection)
             && self.by_cluster_pause.is_empty()
             && self.by_window.is_none()
             && self.by_time_zone.is_none()

@@ -9,7 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, dependencies_of};
 use windlass_api::collections::CollectMap;
-use windlass_api::registry::keys::REBALANCE;
+use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::Problem;
 use windlass_gates::dependencies::resolve;
@@ -17,13 +17,13 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify, pending_status};
 
-use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use super::runs::is_rollback;
 use super::source::{GateSource, PreviousPlan};
 use crate::cluster::is_cordoned;
 use crate::overrides::plan::HISTORY;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
+use crate::planner::ledger::{Ledger, key_of};
 use crate::planner::observed_state::decided::Decided;
 use crate::planner::observed_state::{Dependency, ObservedState};
 use crate::planner::scheduled_copies;
@@ -37,6 +37,8 @@ impl ObservedState {
     /// because each costs a preview a request.
     pub fn read_gates(&mut self, source: &dyn GateSource) {
         self.decided = Decided::of(self);
+        self.ledger = Ledger::read(self.decided.get(LEDGER), &self.placement);
+        self.is_latest_rejected = self.has_rejected_version();
         self.has_dependents = source.has_dependents();
         self.dependencies = read_dependencies(self, source);
         self.read_class(source);
@@ -86,13 +88,7 @@ impl ObservedState {
             true => source.runs(&self.key()),
             false => Vec::new(),
         };
-        let record = has_auto_runs.then(|| AutoRunRecord::of(&self.placement));
-        let succeeded = record
-            .iter()
-            .filter_map(AutoRunRecord::last_succeeded_version);
-        self.succeeded_overrides =
-            existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
-        let mut earlier = rollback_override_keys(self, record.as_ref());
+        let mut earlier = rollback_override_keys(self);
         if has_failover || self.bindings.iter().any(|it| EVICTING.is_set(it)) {
             earlier.extend(failover_override_keys(self));
         }
@@ -103,8 +99,6 @@ impl ObservedState {
             earlier.extend(missed_override_keys(&self.all_runs));
         }
         self.earlier_overrides = existing_override_snapshots(earlier, source);
-        self.earlier_overrides
-            .extend(self.succeeded_overrides.clone());
     }
 }
 
@@ -158,12 +152,9 @@ fn is_moving(observed: &ObservedState) -> bool {
             .any(|it| REPLACES.is_set(it) || EVICTING.is_set(it))
 }
 
-/// The override snapshots that a rollback, the open runs and the record's preceding version name.
-fn rollback_override_keys(
-    observed: &ObservedState,
-    record: Option<&AutoRunRecord>,
-) -> BTreeSet<ObjectKey> {
-    let target = observed.decided.rollback_target().unwrap_or_default();
+/// The override snapshots that a rollback, the open runs and the ledger name.
+fn rollback_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
+    let target = observed.rollback_target().unwrap_or_default();
     let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
     let runs = observed.runs.iter();
     for entry in runs.flat_map(|open| windlass_status::runs::clusters(&open.run)) {
@@ -171,8 +162,18 @@ fn rollback_override_keys(
         let both = previous.chain([entry.into()]);
         keys.extend(both.flat_map(OverrideSnapshots::keys));
     }
-    let preceding = record.iter().flat_map(|it| it.preceding.iter());
-    keys.extend(preceding.flat_map(RecordedVersion::override_keys));
+    let recorded = observed.ledger.versions.iter();
+    keys.extend(recorded.flat_map(|it| it.version.override_keys()));
+    if observed.decided.get(LEDGER).is_none() {
+        let before = observed
+            .bindings
+            .iter()
+            .filter_map(|it| LAST_AVAILABLE.get(it));
+        for version in before {
+            keys.extend(OverrideSnapshots::from(&version).keys());
+        }
+    }
+    keys.retain(|key| observed.overrides.version(key.clone()).is_err());
     keys
 }
 

@@ -91,6 +91,8 @@ pub(crate) struct Report {
     pub gated: Option<GatedRollout>,
     /// The pause, while it lasts.
     pub pause: Option<GateNote>,
+    /// Why a rolling update doesn't head for the version on the hub.
+    pub rejection: Option<GateNote>,
     /// Who has ended the last pause.
     resumed: Option<String>,
     /// The condition Paused stays as it is, because the end of the pause has not taken effect.
@@ -181,6 +183,7 @@ impl Report {
         let dependencies = self.dependencies.iter().filter(|note| !is_problem(note));
         let mut all = problems
             .chain(pause)
+            .chain(&self.rejection)
             .chain(auto_run)
             .chain(&self.window)
             .chain(dependencies);

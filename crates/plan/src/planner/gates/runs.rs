@@ -8,16 +8,17 @@ use serde_json::json;
 use windlass_api::binding::BindingSpec;
 use windlass_api::class::CheckPhase;
 use windlass_api::conditions::RunCondition;
-use windlass_api::registry::keys;
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_api::{Condition, names};
 use windlass_gates::Class;
 use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, find, index_used};
+use windlass_status::runs::{clusters, find, find_custom_condition, index_used};
 
-use super::auto_run_record::{AutoRunIntent, digest, is_automatic};
+use super::automatic::{AutoRunIntent, is_automatic};
+use crate::planner::ledger::digest;
 use crate::removal::selected;
 
 /// Whether a run asks to take clusters back. It passes gates only where the hub's records prove that. An automatic run
@@ -59,6 +60,13 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
         goes_back |= had > Some(index);
     }
     goes_back || has_earlier_overrides
+}
+
+/// Whether a run is a rollback without gates. It adds nothing to what was proven before.
+pub(crate) fn has_skipped_gates(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
+    let mut status = run.status.iter();
+    is_rollback(run, bindings)
+        && status.all(|it| find_custom_condition(it, condition_types::GATES_APPLY).is_none())
 }
 
 /// Why a class can't gate the runs of a strategy.

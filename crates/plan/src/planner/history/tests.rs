@@ -167,14 +167,6 @@ fn history_of_a_deleted_run_is_recovered_from_the_next() {
 }
 
 #[test]
-fn snapshot_that_succeeded_on_no_cluster_is_marked_as_failed() {
-    let fleet = Fleet::after(&["r1 0 a:-", "r2 1 a:-!", "r3 2 a:-"]);
-    let history = fleet.history(&web());
-    let failed = [0, 1, 2, 3].map(|index| history.has_only_failed(index));
-    assert_eq!(failed, [false, true, false, false]);
-}
-
-#[test]
 fn history_ignores_runs_of_other_placements() {
     let fleet = Fleet::after(&["r1 0 a:o-0", "r2 1 a:o-1"]);
     let mut recreated = web();

@@ -3,10 +3,10 @@
 use windlass_status::runs::{clusters, has_started_rollback};
 
 use super::scheduled_copy::{ClusterCopy, active_run_name};
-use super::working::{has_failed, is_from_deleted_run};
 use crate::planner::cluster::VersionOrigin;
 use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
+use crate::planner::evidence::Evidence;
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::inherited_version::{
     has_latest_version, has_version_of_source, inherited_version,
@@ -18,7 +18,7 @@ use crate::planner::inherited_version::{
 /// | the keeper's version is | the copy takes it |
 /// |---|---|
 /// | older, and the copy has run it, as after a rollback | at once, unless a run is still rolling out the copy's version |
-/// | otherwise | when it is available and has not failed its run, no run is under way, and the gates are open |
+/// | otherwise | when it is available and its run has succeeded, no run is under way, and the gates are open |
 pub(super) fn catch_up_with_active_copy(
     context: &PlanContext<'_>,
     keeper: &ClusterCopy<'_, '_>,
@@ -42,10 +42,9 @@ pub(super) fn catch_up_with_active_copy(
     }
     let is_proven = keeper.is_available()
         && active_run_name(context).is_none()
-        && !is_from_deleted_run(context, keeper.stored)
         && !keeper
             .version_before_plan()
-            .is_some_and(|it| has_failed(context, keeper.name, it));
+            .is_some_and(|it| Evidence::new(context).is_unverified(keeper.name, it));
     let has_content = has.is_some_and(|it| it.has_content_of(&version));
     let admission = Admission::new(context);
     let asked = [

@@ -75,14 +75,27 @@ impl Decided {
             .ok()
     }
 
-    /// The version that a paused rolling update goes back to.
-    pub fn rollback_target(&self) -> Option<RollbackTarget> {
+    /// The version that a person has asked a rolling update to go back to, while its pause lasts.
+    pub(crate) fn requested_rollback(&self) -> Option<RollbackTarget> {
         serde_json::from_str(self.get(keys::ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
     }
 
     /// Whether the version with this digest passes a gate.
     pub(crate) fn skips_gate(&self, gate: SkippableGate, digest: &str) -> bool {
         self.get(gate.skip_annotation()) == Some(digest)
+    }
+}
+
+impl ObservedState {
+    /// The version that a rolling update goes back to. That outlasts the pause while the hub has a rejected version.
+    pub(crate) fn rollback_target(&self) -> Option<RollbackTarget> {
+        let lasting = || {
+            self.ledger
+                .rollback
+                .clone()
+                .filter(|_| self.is_latest_rejected)
+        };
+        self.decided.requested_rollback().or_else(lasting)
     }
 }
 

@@ -9,15 +9,15 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_render::hooks::Hook;
-use windlass_rollout::run::{RunInput, is_over};
+use windlass_rollout::run::RunInput;
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::{clusters, has_started_rollback, has_succeeded, index_used};
+use windlass_status::runs::{clusters, has_started_rollback, index_used};
 
 use super::notes::snapshot_images;
 use crate::images::images_in_objects;
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::Evidence;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::automatic::is_catch_up;
 use crate::planner::gates::is_rollback;
 use crate::planner::output::RunStep;
 use crate::planner::rollback::unused_indexes;
@@ -25,7 +25,6 @@ use crate::planner::succeeded::LastSucceededVersion;
 
 /// A run, and what is the same for all its clusters.
 struct RolloutAttempt<'a> {
-    uid: Option<&'a String>,
     snapshot: String,
     apply: &'a ApplyStrategy,
     clusters: HashMap<&'a str, &'a ClusterStatus>,
@@ -34,7 +33,6 @@ struct RolloutAttempt<'a> {
 impl<'a> RolloutAttempt<'a> {
     fn of(run: &'a UpdateRun) -> Option<Self> {
         Some(Self {
-            uid: run.metadata.uid.as_ref(),
             snapshot: master_snapshot(&run.spec.placement_name, index_used(run)?),
             apply: run.status.as_ref()?.applied_strategy.as_ref()?,
             clusters: clusters(run).map(|it| (&*it.cluster_name, it)).collect(),
@@ -44,20 +42,11 @@ impl<'a> RolloutAttempt<'a> {
     fn previous_assignment(&self, cluster: &str) -> Option<Assignment<'a>> {
         Assignment::from_record(self.clusters.get(cluster)?.previous.as_ref()?, self.apply)
     }
-
-    fn has_assigned_version(&self, cluster: &str, version: &Assignment<'_>) -> bool {
-        let entry = self.clusters.get(cluster);
-        entry.is_some_and(|it| {
-            Assignment::new(&self.snapshot, (*it).into(), Some(self.apply)) == *version
-        })
-    }
 }
 
 /// Whether a placement with automatic runs has had no success yet.
 fn is_installing(context: &PlanContext<'_>) -> bool {
-    context.observed.auto_run_settings().is_some()
-        && context.auto_runs.success.is_none()
-        && !context.observed.all_runs.iter().any(|it| has_succeeded(it))
+    context.observed.auto_run_settings().is_some() && context.ledger.last_success().is_none()
 }
 
 /// Whether a snapshot has no image, except in hooks. Only its content shows which those are.
@@ -149,13 +138,6 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
     else {
         return;
     };
-    let failed = context.observed.all_runs.iter().filter(|other| {
-        other.metadata.uid != run.metadata.uid
-            && is_over(other)
-            && !has_succeeded(other)
-            && is_new_version(other)
-    });
-    let failed = Vec::from_iter(failed.filter_map(|it| RolloutAttempt::of(it)));
     let hash = |name: &str| context.observed.groups.hash_of(name);
     let evidence = Evidence::new(context);
     for stored in context.selected_bindings() {
@@ -173,14 +155,13 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
                     .with_labels(cluster, *had, &context.labels_and_values(cluster));
             !version.has_content_of(&good)
                 && (hash(had.snapshot) != hash(&good.snapshot)
-                    || failed
-                        .iter()
-                        .any(|it| it.has_assigned_version(cluster, had)))
+                    || evidence.is_unverified(cluster, &version))
         };
         let is_left_behind = entry.previous.is_none()
-            && failed
-                .iter()
-                .any(|it| it.uid == stored.record.update_run.as_ref())
+            && stored
+                .version
+                .as_ref()
+                .is_some_and(|it| evidence.is_unverified(cluster, it))
             && !succeeded.has_same_content(stored);
         let goes_further = entry.previous.is_some()
             && own

@@ -16,7 +16,7 @@ use windlass_gates::check::Check;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{find, index_used, is, is_changed_by_run};
 
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::automatic::is_catch_up;
 use crate::planner::gates::runs::{has_verdict, metric_check_name};
 use crate::planner::scheduled_copies;
 pub use crate::planner::scheduled_copies::CopyHealth;
@@ -144,7 +144,11 @@ impl<'a> MeasuredStages<'a> {
     /// Whether a check measures the stage at this position.
     #[must_use]
     pub fn is_measured_by(&self, check: &Check, at: usize) -> bool {
-        let Some((stage, effect)) = self.all.get(at) else {
+        // The run passes over a stage that is skipped.
+        let found = self.all.get(at);
+        let Some((stage, effect)) =
+            found.filter(|(it, _)| !is(&it.conditions, RunCondition::Skipped))
+        else {
             return false;
         };
         let counts = |stage: &StageStatus| {

@@ -128,7 +128,7 @@ fn distinct_cluster_baselines<'a>(
         let (labels, mut found) = (context.labels(name), Images::new());
         for key in lists.keys() {
             let version = overrides.version(key.clone()).ok();
-            let Some(version) = version.or_else(|| context.versions.override_snapshot(&key)) else {
+            let Some(version) = version.or_else(|| context.observed.override_snapshot(&key)) else {
                 continue;
             };
             for at in version
@@ -192,7 +192,7 @@ pub(super) fn report_newer_version(
     }
     let (observed, latest) = (context.observed, context.latest);
     let waits = match observed.auto_run_settings() {
-        Some(_) => wanted::is_latest_due_for_run(context) && context.auto_runs.started.is_some(),
+        Some(_) => wanted::is_latest_due_for_run(context) && context.ledger.started.is_some(),
         None => index_used(run).is_some_and(|index| {
             observed
                 .groups

@@ -24,12 +24,12 @@ use super::facts::{
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{fallback, found, input, notes, only_back, replacements};
+use super::{fallback, found, input, notes, only_back, pass_over, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::{default_action, is_catch_up};
+use crate::planner::gates::automatic::{default_action, is_catch_up};
 use crate::planner::gates::is_rollback;
 use crate::planner::output::sooner;
 use crate::planner::protection::is_kept_if_deselected;
@@ -216,6 +216,7 @@ impl<'a> RunPlanner<'a> {
         superseded_by: Option<&str>,
     ) -> RunPlan {
         let run = &*found::with_found_copies(self.context, run, clusters);
+        let run = &*pass_over::with_skipped_gates(self.context, run);
         let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
         let unfit = unfit(self.facts.picture);
         let view = RunView {

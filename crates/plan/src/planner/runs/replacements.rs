@@ -13,7 +13,7 @@ use windlass_status::runs::{clusters, index_used, is_changed_by_run};
 
 use crate::overrides::resolved::Lists;
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::automatic::is_catch_up;
 use crate::planner::inherited_version::{OverrideTranslator, translate_version};
 use crate::planner::scheduled_copies;
 use crate::record::replacement_of;

@@ -4,12 +4,14 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate};
+use windlass_api::registry::keys::RETRY_OF;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::Placement;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, retry, rollback};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::planner::ledger::{Entry, Ledger};
 use windlass_views::naming::run_text;
 use windlass_views::placement::condition;
 use windlass_views::run::state::AutoRun;
@@ -69,6 +71,9 @@ pub(crate) async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
         }
     };
     let placement = rollback::read_placement(&hub, &placement).await?;
+    if !placement.uses_runs() && first.is_none() {
+        return retry_rolling_update(&hub, &placement, &app, &of.at.suggested_flags()).await;
+    }
     let run = retry::plan(&hub, &placement, first.as_deref()).await?;
     rollback::create(&hub, &run).await?;
     let (key, flags) = (ObjectKey::of(&run), of.at.suggested_flags());
@@ -85,6 +90,40 @@ pub(crate) async fn retry(mut of: RunRefArgs) -> Result<(), Failure> {
         ));
     }
     print_line(&format!("To follow it: windlass run watch {app}{flags}"));
+    Ok(())
+}
+
+async fn retry_rolling_update(
+    hub: &Writer,
+    placement: &Placement,
+    app: &str,
+    flags: &str,
+) -> Result<(), Failure> {
+    let key = ObjectKey::of(placement);
+    if !Ledger::of(placement)
+        .versions
+        .iter()
+        .any(Entry::is_rejected)
+    {
+        return Err(format!(
+            "no version of placement {key} was rolled back, and a rolling update never gives up by itself"
+        )
+        .into());
+    }
+    decisions::retry(hub, placement).await?;
+    let is_seen = |it: &Placement| it.annotations().get(RETRY_OF).is_none_or(String::is_empty);
+    let confirmed = decisions::wait_for_placement(hub, &key, is_seen).await;
+    print_line(&format!(
+        "placement {key} tries the version on the hub again"
+    ));
+    if decisions::is_paused(placement) {
+        print_line(&format!(
+            "It waits until you resume the placement: windlass resume {app}{flags}"
+        ));
+    }
+    if confirmed.is_none() {
+        print_line(UNCONFIRMED);
+    }
     Ok(())
 }
 

@@ -93,6 +93,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
         RolloutHold::TimeZone("a zone".to_owned()),
         RolloutHold::Dependency("for db".to_owned()),
         RolloutHold::Upgrade(upgrade),
+        RolloutHold::Rejected,
         RolloutHold::Settling,
         RolloutHold::Overrides,
         RolloutHold::Move,
@@ -112,7 +113,8 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
             | RolloutHold::TimeZone(_)
             | RolloutHold::Dependency(_)
             | RolloutHold::Upgrade(_) => "e",
-            RolloutHold::Settling
+            RolloutHold::Rejected
+            | RolloutHold::Settling
             | RolloutHold::Overrides
             | RolloutHold::Move
             | RolloutHold::Turn

@@ -1,0 +1,305 @@
+//! The versions of an app that clusters have had, and how each has fared (docs/reference/ledger.md).
+//!
+//! The hub writes a verdict before the step that it follows from. So no decision needs a run that has ended.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use kube_core::ResourceExt;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use windlass_api::ObjectKey;
+use windlass_api::decisions::RollbackTarget;
+use windlass_api::placement::ApplyStrategy;
+use windlass_api::registry::keys;
+use windlass_api::run::StageConfig;
+use windlass_api::scoped::Placement;
+use windlass_status::digest::Digest;
+
+/// Maximum number of entries.
+const MOST_ENTRIES: usize = 16;
+/// The size in bytes above which further entries are dropped. All annotations of an object share 256 KiB.
+const LARGEST: usize = 32 * 1024;
+
+/// A version of an app, for all its clusters.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+pub struct Version {
+    /// Digest of the content of resources and overrides, and of the apply strategy. Unlike names and indexes, it is
+    /// the same after a restore.
+    pub digest: String,
+    /// The index of the resource snapshot, which also has the variants.
+    pub index: u64,
+    /// The beginning of the snapshot's hash, because an index can have other content after a restore.
+    pub hash: String,
+    /// Keys of the override snapshots.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
+    /// The apply strategy, unless it is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub apply: Option<ApplyStrategy>,
+}
+
+impl Version {
+    pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
+        self.overrides.iter().map(|text| key_of(text))
+    }
+
+    /// Whether it has the resources of a snapshot with this hash.
+    #[must_use]
+    pub fn has_resources(&self, hash: &str) -> bool {
+        short_hash(hash) == self.hash
+    }
+}
+
+/// Identifies a stage by its selector. A name would not do: another strategy may give it to other clusters.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StageId(String);
+
+impl StageId {
+    pub(crate) fn of(stage: &StageConfig) -> Self {
+        Self(digest(&json!(stage.label_selector)))
+    }
+}
+
+/// What a stage has found about a version.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Passed,
+    Failed,
+}
+
+/// What has become of a version.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Outcome {
+    #[default]
+    Open,
+    /// Its run has succeeded, or it needed none. In a rolling update, it was available on a cluster.
+    Succeeded,
+    /// Only a person's request brings it back.
+    Rejected,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+pub struct Entry {
+    #[serde(flatten)]
+    pub version: Version,
+    #[serde(default)]
+    pub outcome: Outcome,
+    /// UID of the run with which it has succeeded. That run's status follows later, or not at all after an abort.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) run: Option<String>,
+    /// None if it has reached its clusters without stages, as in a rolling update.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) stages: Option<BTreeMap<StageId, Verdict>>,
+}
+
+impl Entry {
+    pub(crate) fn verdict(&self, stage: &StageId) -> Option<Verdict> {
+        self.stages.as_ref()?.get(stage).copied()
+    }
+
+    pub(crate) fn has_succeeded(&self) -> bool {
+        self.outcome == Outcome::Succeeded
+    }
+
+    #[must_use]
+    pub fn is_rejected(&self) -> bool {
+        self.outcome == Outcome::Rejected
+    }
+
+    /// Whether it has succeeded on a cluster. A run also succeeds if all its clusters leave before their turn.
+    #[must_use]
+    pub fn has_served(&self) -> bool {
+        self.has_succeeded() && (self.stages.is_none() || self.has_passed_a_stage())
+    }
+
+    pub(crate) fn has_passed_a_stage(&self) -> bool {
+        let mut all = self.stages.iter().flat_map(BTreeMap::values);
+        all.any(|it| *it == Verdict::Passed)
+    }
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Ledger {
+    /// Oldest first.
+    pub versions: Vec<Entry>,
+    /// Digest of the newest version that a cluster has. A rollback leaves it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) running: Option<String>,
+    /// Digest of the version that the clusters ran before that one. A rollback goes there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) previous: Option<String>,
+    /// The rollback of a rolling update. It outlasts the pause, until a new version replaces it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<RollbackTarget>,
+    /// Digest of the last version on the hub that has had its run, or needed none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) started: Option<String>,
+    /// UID of the last automatic run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) run: Option<String>,
+    /// Digest of what the last catch-up run was for, as long as that is not done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) catch_up: Option<String>,
+}
+
+impl Ledger {
+    /// The ledger in a placement's annotations.
+    #[must_use]
+    pub fn of(placement: &Placement) -> Self {
+        let text = placement.annotations().get(keys::LEDGER);
+        Self::read(text.map(String::as_str), placement)
+    }
+
+    /// `text` is that of the placement, or of its copy.
+    pub(crate) fn read(text: Option<&str>, placement: &Placement) -> Self {
+        let stored = text.and_then(|it| serde_json::from_str(it).ok());
+        let converted = || {
+            let converted = windlass_migrate::ledger::convert(placement.annotations())?;
+            serde_json::from_value(converted).ok()
+        };
+        stored.or_else(converted).unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn running(&self) -> Option<&Entry> {
+        self.entry(self.running.as_ref()?)
+    }
+
+    #[must_use]
+    pub fn previous(&self) -> Option<&Entry> {
+        self.entry(self.previous.as_ref()?)
+    }
+
+    /// The version that `--to` means by these resources: the newest one, if possible one that is not rejected.
+    #[must_use]
+    pub fn with_resources(&self, hash: &str) -> Option<&Entry> {
+        let same = self
+            .versions
+            .iter()
+            .filter(|it| it.version.has_resources(hash));
+        same.max_by_key(|it| !it.is_rejected())
+    }
+
+    pub(crate) fn entry(&self, digest: &str) -> Option<&Entry> {
+        self.versions.get(self.position(digest)?)
+    }
+
+    pub(crate) fn entry_mut(&mut self, digest: &str) -> Option<&mut Entry> {
+        let mut all = self.versions.iter_mut();
+        all.find(|it| it.version.digest == digest)
+    }
+
+    pub(crate) fn position(&self, digest: &str) -> Option<usize> {
+        let mut all = self.versions.iter();
+        all.position(|it| it.version.digest == digest)
+    }
+
+    /// The version that a cluster without the app gets.
+    pub(crate) fn last_success(&self) -> Option<&Entry> {
+        self.versions.iter().rfind(|it| it.has_succeeded())
+    }
+
+    pub(crate) fn is_last_success(&self, digest: &str) -> bool {
+        self.last_success()
+            .is_some_and(|it| it.version.digest == digest)
+    }
+
+    pub(crate) fn is_rejected(&self, digest: &str) -> bool {
+        self.entry(digest).is_some_and(Entry::is_rejected)
+    }
+
+    /// Whether the hub starts no run for a version by itself.
+    pub(crate) fn has_had_run(&self, digest: &str) -> bool {
+        self.started.as_deref() == Some(digest) || self.is_rejected(digest)
+    }
+
+    /// Whether a version has succeeded last, or has served before that one. Bringing it back is a revert.
+    pub(crate) fn is_recent_success(&self, digest: &str) -> bool {
+        self.position(digest).is_some_and(|at| {
+            let later = self.versions.iter().skip(at + 1);
+            self.versions[at].has_succeeded() && later.filter(|it| it.has_served()).count() <= 1
+        })
+    }
+
+    /// The entry of a version. A new one comes last.
+    pub(crate) fn add(&mut self, version: &Version) -> &mut Entry {
+        let at = self.position(&version.digest).unwrap_or_else(|| {
+            self.versions.push(Entry {
+                version: version.clone(),
+                ..Entry::default()
+            });
+            self.versions.len() - 1
+        });
+        &mut self.versions[at]
+    }
+
+    /// Makes a version the newest. A revert forgets the versions that it takes back: they are never the one before,
+    /// and count as new if they return.
+    pub(crate) fn make_newest(&mut self, version: &Version) -> &mut Entry {
+        let is_revert = self.is_recent_success(&version.digest);
+        if let Some(at) = self.position(&version.digest) {
+            let mut later = self.versions.split_off(at + 1);
+            later.retain(|it| !is_revert || it.is_rejected());
+            self.versions.splice(at..at, later);
+        }
+        self.add(version)
+    }
+
+    /// Rejects the versions that a person goes back from, or past. `is_target` finds the one that they have asked for.
+    /// If the ledger lacks it, its `index` says which are later.
+    pub(crate) fn go_back(&mut self, index: u64, is_target: impl Fn(&Version) -> bool) {
+        let at = self.versions.iter().rposition(|it| is_target(&it.version));
+        for (position, entry) in self.versions.iter_mut().enumerate() {
+            let is_left = match at {
+                Some(at) => position > at,
+                None if self.running.as_ref() == Some(&entry.version.digest) => {
+                    entry.version.index >= index
+                }
+                None => entry.version.index > index,
+            };
+            if is_left {
+                entry.outcome = Outcome::Rejected;
+            } else if at == Some(position) && entry.is_rejected() {
+                entry.outcome = Outcome::Open;
+            }
+        }
+    }
+
+    /// Drops entries until the ledger is within its limits: first those that say least, and of those the oldest.
+    pub(crate) fn shorten(&mut self) {
+        while self.versions.len() > MOST_ENTRIES || json!(self.versions).to_string().len() > LARGEST
+        {
+            let is_needed = |digest: &String| {
+                [&self.running, &self.previous, &self.started]
+                    .iter()
+                    .any(|it| it.as_ref() == Some(digest))
+                    || self.is_last_success(digest)
+            };
+            let older = self.versions.iter().enumerate().rev().skip(1);
+            let spare = older.filter(|(_, it)| !is_needed(&it.version.digest));
+            let first = spare.min_by_key(|(at, it)| (it.has_served() || it.is_rejected(), *at));
+            let Some((at, _)) = first else { return };
+            self.versions.remove(at);
+        }
+    }
+}
+
+/// Reads `NAME` or `NAMESPACE/NAME`.
+pub(crate) fn key_of(text: &str) -> ObjectKey {
+    match text.split_once('/') {
+        Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
+        None => ObjectKey::cluster(text),
+    }
+}
+
+pub(crate) fn digest(value: &serde_json::Value) -> String {
+    short_hash(&Digest::of_json(value).to_string()).to_owned()
+}
+
+pub(crate) fn short_hash(hash: &str) -> &str {
+    windlass_api::text::start(hash, 16)
+}

@@ -1,0 +1,107 @@
+//! Notes which version a rollback would leave, and where it would go. Only the hub can compare the content of versions,
+//! because a tenant may not read all overrides.
+
+use crate::planner::cluster::ClusterPlans;
+use crate::planner::context::PlanContext;
+use crate::planner::evidence::LoadedVersion;
+use crate::planner::ledger::{Entry, Ledger};
+use crate::planner::version::ResolvedVersion;
+use crate::removal::is_selected;
+
+/// A cluster, and a version that it has before or after the plan.
+type Copy<'a> = (&'a str, &'a ResolvedVersion);
+
+pub(super) fn note_running_versions<'a>(
+    context: &'a PlanContext<'a>,
+    clusters: &ClusterPlans<'a>,
+    ledger: &mut Ledger,
+) {
+    let selected = clusters
+        .iter()
+        .filter(|it| it.stored.is_none_or(|it| is_selected(it.binding)));
+    let copies = Vec::from_iter(selected.flat_map(|cluster| {
+        let next = cluster.update.as_ref().map(|it| it.permit.version());
+        let both = next.into_iter().chain(cluster.version_before_plan());
+        both.map(|it| (&*cluster.name, it))
+    }));
+    // After a restore, the clusters may not have reported yet.
+    let Some(at) = position_of_running(context, &ledger.versions, &copies) else {
+        return;
+    };
+    let digest = |it: &Entry| it.version.digest.clone();
+    let (earlier, running) = (&ledger.versions[..at], &ledger.versions[at]);
+    let previous = previous(context, earlier, running, &copies).map(digest);
+    (ledger.running, ledger.previous) = (Some(digest(running)), previous);
+}
+
+/// The newest version that a cluster has. One that has not succeeded counts only where it differs from the last success
+/// before it.
+fn position_of_running<'a>(
+    context: &'a PlanContext<'a>,
+    all: &'a [Entry],
+    copies: &[Copy<'_>],
+) -> Option<usize> {
+    let load = |it: &'a Entry| LoadedVersion::new(context, &it.version);
+    let is_running = |at: &usize| {
+        let (entry, own) = (&all[*at], load(&all[*at]));
+        let success = all[..*at].iter().rfind(|it| it.has_succeeded());
+        let success = success.filter(|_| !entry.has_succeeded()).map(load);
+        copies.iter().any(|(cluster, has)| {
+            own.is(cluster, has) && !success.as_ref().is_some_and(|it| it.is(cluster, has))
+        })
+    };
+    // A cluster may have overrides of several versions, as after a rollback with the current ones.
+    let has_resources = |entry: &'a Entry| {
+        let own = load(entry);
+        copies.iter().any(|(_, has)| own.has_resources_of(has))
+    };
+    let exact = (0..all.len()).rev().find(is_running);
+    exact.or_else(|| all.iter().rposition(has_resources))
+}
+
+/// The last earlier version that would change objects on a cluster with the `running` one. It must have served, or else
+/// have passed a stage and have run on all those clusters.
+fn previous<'a>(
+    context: &'a PlanContext<'a>,
+    earlier: &'a [Entry],
+    running: &'a Entry,
+    copies: &[Copy<'_>],
+) -> Option<&'a Entry> {
+    let left = LoadedVersion::new(context, &running.version);
+    let groups = || context.observed.groups.iter();
+    let is_stored = |entry: &Entry| {
+        let earlier = groups().filter(|(index, _)| **index <= running.version.index);
+        let mut hashes = earlier.filter_map(|(_, it)| it.hash());
+        hashes.any(|it| entry.version.has_resources(it))
+    };
+    earlier.iter().rfind(|entry| {
+        if !(entry.has_served() || entry.has_passed_a_stage() && !entry.is_rejected())
+            || !is_stored(entry)
+        {
+            return false;
+        }
+        let own = LoadedVersion::new(context, &entry.version);
+        let leaving = copies.iter().filter(|(_, has)| left.has_resources_of(has));
+        let mut changes = leaving
+            .filter_map(|(name, _)| {
+                let (then, now) = own.on(name).zip(left.on(name))?;
+                let differs =
+                    entry.version.hash != running.version.hash || then.effect != now.effect;
+                differs.then_some((*name, then))
+            })
+            .peekable();
+        changes.peek().is_some()
+            && (entry.has_served() || changes.all(|(name, then)| has_run(context, name, &then)))
+    })
+}
+
+fn has_run(context: &PlanContext<'_>, cluster: &str, version: &ResolvedVersion) -> bool {
+    let mut own = context
+        .selected_bindings()
+        .filter(|it| it.cluster == cluster);
+    own.any(|stored| {
+        let history = stored.earlier_content(&context.versions);
+        stored.version.iter().any(|it| it.has_content_of(version))
+            || version.content.is_some_and(|it| history.contains(it))
+    })
+}
