@@ -68,6 +68,7 @@ pub(super) fn broken_stateful_set(bed: &Bed, mode: Mode) -> Played {
         app.until_one_is_down()?;
         app.unattended_for(10)?;
         roll_back(&app)?;
+        app.command("run retry")?;
         app.command("resume")?;
         app.until_one_is_down()?;
         app.unattended_for(10)?;

@@ -182,8 +182,7 @@ pub async fn resume(hub: &Writer, placement: &Placement, reason: &str) -> Result
 
 /// Lets a rolling update head for the version on the hub again, although it was rolled back.
 pub async fn retry(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
-    let user = user_name_or_default(hub).await;
-    let values = [(keys::RETRY_OF, "latest"), (keys::REQUESTED_BY, &user)];
+    let values = [(keys::RETRY_OF, "latest")];
     annotate(hub, placement, &values, "asking for the retry").await
 }
 

@@ -5,6 +5,7 @@ mod auto_runs;
 mod closed;
 mod decisions;
 mod dependencies;
+mod ledger;
 mod new_clusters;
 mod paused_clusters;
 mod previews;
@@ -27,6 +28,12 @@ pub(crate) fn tests() -> Vec<Group> {
         auto_runs::unusable_class_or_strategy_starts_nothing_and_says_why,
         new_clusters::new_cluster_gets_the_last_version_that_succeeded,
         auto_runs::rollback_passes_over_the_version_of_a_stuck_run,
+        ledger::rolled_back_version_returns_only_with_a_retry,
+        ledger::going_back_past_a_version_rejects_it_until_it_is_named,
+        ledger::new_cluster_gets_the_target_of_a_rollback_after_the_resume,
+        ledger::rollback_restores_overrides_although_all_runs_are_deleted,
+        ledger::failed_version_gets_no_run_if_it_is_applied_again,
+        ledger::run_passes_over_a_stage_only_if_its_content_has_passed_there,
         new_clusters::first_version_that_did_not_succeed_reaches_no_cluster_without_a_run,
         new_clusters::new_cluster_gets_its_overrides_after_a_rollback,
         new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,

@@ -71,7 +71,7 @@ pub(crate) fn resume(placement: &Placement) -> Confirmation {
             "Update runs can continue. With automatic runs, a version that has not had its run gets one.".to_owned()
         }
         Some(target) => format!(
-            "The clusters get the version on the hub. If that is one that was rolled back, they stay on version {}.",
+            "This ends the rollback to version {}, unless the hub has a version that was rolled back.",
             target.index
         ),
         None => "The clusters get the version on the hub.".to_owned(),

@@ -219,7 +219,7 @@ impl Actor {
                 .annotation_error
                 .as_ref()
                 .filter(|_| plan.ledger.is_some())
-                && !step.goes_back(&state.observed)
+                && step.needs_ledger(&state.observed)
             {
                 return Err(FailedWrite::Run(name, error.clone()));
             }

@@ -191,7 +191,7 @@ pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanD
     }
     draft.plan.report.rejection = held.by_rejection.then(|| {
         let message = format!(
-            "Version {} was rolled back, and stays off the clusters; place a fix, or try it again: windlass run retry {}",
+            "Version {} stays off the clusters; place a fix, or try it again: windlass run retry {}",
             context.latest.index,
             context.observed.key()
         );

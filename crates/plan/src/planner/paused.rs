@@ -225,7 +225,14 @@ impl<'a> PausedRollout<'a> {
                 )
             }
             None => {
-                let same = inherited_version(context, self.model?, name, None)?;
+                // If no cluster has the app, only the target of a rollback says what to start with.
+                let same = match self.model {
+                    Some(model) => inherited_version(context, model, name, None)?,
+                    None => self
+                        .target
+                        .as_ref()?
+                        .version_for_cluster(context, name, latest),
+                };
                 (
                     self.rolled_back(name, &same).unwrap_or(same),
                     RolloutChange::CatchUp,

@@ -24,7 +24,8 @@ use super::cluster::ClusterPlan;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::evidence::{Evidence, LoadedVersion};
-use super::ledger::{Ledger, Outcome, Version, key_of};
+use super::ledger::{Entry, Ledger, Outcome, Version, key_of};
+use super::stored::StoredBinding;
 use crate::owner::parent_of_named;
 
 pub(super) fn record_versions<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
@@ -49,6 +50,8 @@ pub(super) fn record_versions<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         }
         _ => {}
     }
+    reject_latest_with_running(context, &mut ledger);
+    add_unknown_target(context, draft, &mut ledger);
     record_retry(context, draft, &mut ledger);
     running::note_running_versions(context, &draft.clusters, &mut ledger);
     draft.ledger = Some(ledger);
@@ -85,7 +88,8 @@ fn record_successes_without_stages<'a>(context: &'a PlanContext<'a>, ledger: &mu
             continue;
         }
         let loaded = LoadedVersion::new(context, &entry.version);
-        let is_it = |cluster, version: &Option<_>| Some(loaded.is(cluster, version.as_ref()?));
+        let is_it =
+            |cluster: &str, version: &Option<_>| Some(loaded.is(cluster, version.as_ref()?));
         let all = context.selected_bindings();
         let has_succeeded = match has_auto_runs {
             true => {
@@ -94,14 +98,68 @@ fn record_successes_without_stages<'a>(context: &'a PlanContext<'a>, ledger: &mu
                     .peekable();
                 versioned.peek().is_some() && versioned.all(|it| it)
             }
-            false => all
-                .filter_map(|it| is_it(it.cluster, &it.last_available))
-                .any(|it| it),
+            false => all.clone().any(|it| {
+                let before = it.record.last_available.as_ref();
+                let before =
+                    before.and_then(|had| context.versions.resolve_record(it.cluster, had));
+                [&it.last_available, &before]
+                    .iter()
+                    .any(|had| is_it(it.cluster, had) == Some(true))
+            }),
         };
         if has_succeeded {
             entry.outcome = Outcome::Succeeded;
         }
     }
+}
+
+/// The version on the hub has no entry if it has changed no cluster. It then shares the rejection of the one that they run.
+fn reject_latest_with_running<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledger) {
+    let (before, latest) = (&context.ledger, context.latest_version());
+    let is_same_as_left = |running: &'a Entry| {
+        let both = [&running.version, latest].map(|it| LoadedVersion::new(context, it));
+        let is_same = |it: &StoredBinding<'_>| {
+            both[0]
+                .on(it.cluster)
+                .is_some_and(|left| both[1].is(it.cluster, &left))
+        };
+        !running.is_rejected()
+            && ledger.is_rejected(&running.version.digest)
+            && context.selected_bindings().all(is_same)
+    };
+    // A rollback may be older than the ledger.
+    let reported = context.observed.placement.rollback();
+    let undone = reported.and_then(|it| it.undoes.as_ref());
+    let was_undone =
+        ledger.rollback.is_some() && undone.is_some_and(|it| it.digest == latest.digest);
+    if ledger.entry(&latest.digest).is_none()
+        && (was_undone || before.running().is_some_and(is_same_as_left))
+    {
+        ledger.add(latest).outcome = Outcome::Rejected;
+    }
+}
+
+/// `--to` can take a rolling update to a version that the ledger lacks.
+fn add_unknown_target(
+    context: &PlanContext<'_>,
+    draft: &PlanDraft<'_>,
+    ledger: &mut Ledger,
+) -> Option<()> {
+    let (observed, target) = (context.observed, ledger.rollback.as_ref()?);
+    if ledger.with_resources(&target.hash).is_some() {
+        return None;
+    }
+    let all = draft.clusters.iter();
+    let all = all.filter_map(|it| Some((&*it.name, it.version_after_plan()?)));
+    let back = all.filter(|(_, it)| observed.groups.hash_of(&it.snapshot) == Some(&target.hash));
+    let (_, first) = back.clone().next()?;
+    let (index, apply) = (
+        observed.groups.index_of(&first.snapshot)?,
+        first.apply.to_strategy(),
+    );
+    let each = back.map(|(name, it)| (name, it.overrides.as_snapshots()));
+    ledger.add(&observed.version_on_clusters(index, Some(&apply), each)?);
+    Some(())
 }
 
 /// Whether the rollback of a rolling update asks for a version.

@@ -18,13 +18,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_api::conditions::RunCondition;
 use windlass_api::labels;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
-use windlass_status::runs::{clusters_in, find_custom_condition};
+use windlass_status::runs::{clusters_in, find, find_custom_condition};
 
 use self::facts::needs_user_action;
 pub(crate) use self::facts::{RunFacts, is_initialized_by, unresolved};
@@ -53,10 +54,13 @@ const STRAY: &str = "the run has the label windlass.dev/auto-run, but is not the
     may come from a backup. To roll out its version, create a run without that label";
 
 impl RunStep {
-    /// Whether it takes clusters back.
+    /// Whether it must wait until the ledger is written. Clusters go back without that.
     #[must_use]
-    pub fn goes_back(&self, observed: &ObservedState) -> bool {
-        self.plan.status.rollback_status.is_some() || is_rollback(&self.run, &observed.bindings)
+    pub fn needs_ledger(&self, observed: &ObservedState) -> bool {
+        let status = &self.plan.status;
+        let goes_back =
+            status.rollback_status.is_some() || is_rollback(&self.run, &observed.bindings);
+        !goes_back || find(&status.conditions, RunCondition::Succeeded).is_some()
     }
 
     /// A step that only changes the status.

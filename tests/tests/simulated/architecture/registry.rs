@@ -65,6 +65,7 @@ const OTHER_STRINGS: &[&str] = &[
     "ValidateConfiguration",
     "runtimes.workloads.windlass.dev/web",
     // Keys that only earlier releases have written.
+    "windlass.dev/auto-run-record",
     "windlass.dev/config-restart",
     "windlass.dev/retained-since",
     "windlass.dev/used-config",

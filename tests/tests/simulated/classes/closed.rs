@@ -279,6 +279,8 @@ pub(super) fn rollback_of_a_rolling_update_outlasts_a_new_class(fleet: &Fleet) {
     assert_eq!(app.condition("RollbackComplete", "reason"), "RolledBack");
     assert_eq!(app.results(), "");
     app.windlass(&["resume", "undone"]);
+    app.wait_for("AutoRun", "VersionNotRolledOut");
+    app.windlass(&["run", "retry", "undone"]);
     app.wait_for("Ready", "RolloutPending");
     app.wait_for_versions("2 1 1");
 }

@@ -110,6 +110,12 @@ pub(super) fn rolling_rollback_is_counted_and_awaited(fleet: &Fleet) {
     expect(
         app,
         "windlass resume $NS >/dev/null && windlass wait $NS",
+        4,
+        "Version 1 stays off the clusters",
+    );
+    expect(
+        app,
+        "windlass run retry $NS >/dev/null && windlass wait $NS",
         0,
         "is ready",
     );

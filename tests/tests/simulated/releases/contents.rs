@@ -113,6 +113,7 @@ fn web_gets_two_versions(fleet: &Fleet) {
 fn web_goes_back_changes_and_is_removed(fleet: &Fleet) {
     let app = App::named(fleet, "web");
     app.command("rollback web").runs_versions("1a 1a 1a");
+    app.command("run retry web");
     app.command("resume web").runs_versions("2a 2a 2a");
     app.push("3").tag("b").runs_versions("3b 3b 3b");
     app.wait_for("Ready", "ResourceAvailable");
@@ -143,6 +144,7 @@ fn addon_goes_back_and_is_removed(fleet: &Fleet) {
     let (app, passwords) = (App::named(fleet, "shop"), Shop(fleet).passwords());
     app.command("rollback addon/shop").runs_versions("1 1 1");
     assert_eq!(Shop(fleet).passwords(), passwords);
+    app.command("run retry addon/shop");
     app.command("resume addon/shop").runs_versions("2 2 2");
     fleet.kubectl("hub", "delete addon shop");
     app.runs_versions("- - -");

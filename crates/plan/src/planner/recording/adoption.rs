@@ -7,8 +7,9 @@ use windlass_status::runs::has_succeeded;
 
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::LoadedVersion;
-use crate::planner::ledger::{Entry, Ledger, Verdict};
+use crate::planner::ledger::{Entry, Ledger, Outcome, Verdict};
 use crate::planner::observed_state::ObservedState;
+use crate::planner::rollback::unused_indexes;
 use crate::planner::stages::StageSelectors;
 use crate::planner::stored::StoredBinding;
 use crate::planner::version::ResolvedVersion;
@@ -24,6 +25,7 @@ pub(in crate::planner) fn read_context<'a>(
     let mut ledger = observed.ledger.clone();
     if observed.decided.get(keys::LEDGER).is_none() {
         add_versions_of_bindings(&context, &mut ledger);
+        add_earlier_snapshot(&context, &mut ledger);
     }
     add_stages_of_last_success(&context, &mut ledger);
     context.ledger = ledger;
@@ -72,6 +74,34 @@ fn add_versions_of_bindings<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledge
             insert_by_index(ledger, entry);
         }
     }
+}
+
+/// Bindings that KubeFleet has written remember no earlier version. The last snapshot that was in use stands for it.
+fn add_earlier_snapshot(context: &PlanContext<'_>, ledger: &mut Ledger) -> Option<()> {
+    let (observed, oldest) = (context.observed, &ledger.versions.first()?.version);
+    let mut all = context.stored.iter();
+    if observed.uses_runs() || all.any(|it| it.record.last_available.is_some()) {
+        return None;
+    }
+    let masters = observed
+        .groups
+        .iter()
+        .filter_map(|(_, it)| it.master.as_deref());
+    let unused = unused_indexes(masters, observed.bindings.iter().map(|it| &**it), []);
+    let earlier = observed.groups.iter().map(|(index, _)| *index);
+    let index = earlier
+        .filter(|it| *it < oldest.index && !unused.contains(it))
+        .max()?;
+    let each = context
+        .selected_bindings()
+        .map(|it| (it.cluster, (&it.binding.spec).into()));
+    let entry = Entry {
+        version: observed.version_on_clusters(index, oldest.apply.as_ref(), each)?,
+        outcome: Outcome::Succeeded,
+        ..Entry::default()
+    };
+    insert_by_index(ledger, entry);
+    Some(())
 }
 
 fn is_known<'a>(

@@ -1,10 +1,14 @@
 //! Notes which version a rollback would leave, and where it would go. Only the hub can compare the content of versions,
 //! because a tenant may not read all overrides.
 
+use std::cell::LazyCell;
+use std::collections::HashMap;
+
 use crate::planner::cluster::ClusterPlans;
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::LoadedVersion;
 use crate::planner::ledger::{Entry, Ledger};
+use crate::planner::stored::StoredBinding;
 use crate::planner::version::ResolvedVersion;
 use crate::removal::is_selected;
 
@@ -74,6 +78,9 @@ fn previous<'a>(
         let mut hashes = earlier.filter_map(|(_, it)| it.hash());
         hashes.any(|it| entry.version.has_resources(it))
     };
+    let bindings = LazyCell::new(|| {
+        HashMap::<_, _>::from_iter(context.selected_bindings().map(|it| (it.cluster, it)))
+    });
     earlier.iter().rfind(|entry| {
         if !(entry.has_served() || entry.has_passed_a_stage() && !entry.is_rejected())
             || !is_stored(entry)
@@ -91,17 +98,21 @@ fn previous<'a>(
             })
             .peekable();
         changes.peek().is_some()
-            && (entry.has_served() || changes.all(|(name, then)| has_run(context, name, &then)))
+            && (entry.has_served()
+                || changes.all(|(name, then)| {
+                    bindings
+                        .get(name)
+                        .is_some_and(|it| has_run(context, it, &then))
+                }))
     })
 }
 
-fn has_run(context: &PlanContext<'_>, cluster: &str, version: &ResolvedVersion) -> bool {
-    let mut own = context
-        .selected_bindings()
-        .filter(|it| it.cluster == cluster);
-    own.any(|stored| {
-        let history = stored.earlier_content(&context.versions);
-        stored.version.iter().any(|it| it.has_content_of(version))
-            || version.content.is_some_and(|it| history.contains(it))
-    })
+fn has_run(
+    context: &PlanContext<'_>,
+    stored: &StoredBinding<'_>,
+    version: &ResolvedVersion,
+) -> bool {
+    let history = stored.earlier_content(&context.versions);
+    stored.version.iter().any(|it| it.has_content_of(version))
+        || version.content.is_some_and(|it| history.contains(it))
 }

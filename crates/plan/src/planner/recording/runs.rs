@@ -24,7 +24,9 @@ use crate::removal::selected;
 
 pub(super) fn record_runs<'a>(context: &'a PlanContext<'a>, plan: &RunsPlan, ledger: &mut Ledger) {
     let observed = context.observed;
-    let all = Vec::from_iter(observed.runs.iter().map(|it| plan.after_step(&it.run)));
+    // What the ledger says about a run whose status can't be written stays, or each attempt would write it twice.
+    let open = observed.runs.iter().filter(|it| !it.is_stuck);
+    let all = Vec::from_iter(open.map(|it| plan.after_step(&it.run)));
     let deciding = deciding_run(&observed.placement, all.iter().map(|it| &**it));
     for run in &all {
         let is_prepared = run.spec.state.unwrap_or_default() == RunState::Initialize;
@@ -79,7 +81,7 @@ fn record_start(
         ledger.started = Some(version.digest.clone());
     }
     // A revert that fails must not have made the ledger forget what the clusters still run.
-    if !ledger.add(version).has_succeeded() {
+    if !ledger.is_recent_success(&version.digest) {
         ledger.make_newest(version).outcome = Outcome::Open;
     }
 }

@@ -157,7 +157,9 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
                 && (hash(had.snapshot) != hash(&good.snapshot)
                     || evidence.is_unverified(cluster, &version))
         };
+        let mut open = context.observed.runs.iter();
         let is_left_behind = entry.previous.is_none()
+            && !open.any(|it| stored.is_updated_by(&it.run))
             && stored
                 .version
                 .as_ref()

@@ -100,13 +100,12 @@ async fn retry_rolling_update(
     flags: &str,
 ) -> Result<(), Failure> {
     let key = ObjectKey::of(placement);
-    if !Ledger::of(placement)
-        .versions
-        .iter()
-        .any(Entry::is_rejected)
-    {
+    let latest = placement.versions().last().map(|it| it.index);
+    let is_on_hub =
+        |it: &Entry| it.is_rejected() && latest.is_none_or(|index| index == it.version.index);
+    if !Ledger::of(placement).versions.iter().any(is_on_hub) {
         return Err(format!(
-            "no version of placement {key} was rolled back, and a rolling update never gives up by itself"
+            "the version of placement {key} was not rolled back, and a rolling update never gives up by itself"
         )
         .into());
     }

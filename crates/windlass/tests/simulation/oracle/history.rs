@@ -161,6 +161,8 @@ pub(crate) struct Run {
     pub misplaced: Vec<Cluster>,
     /// The version with the latest overrides that any cluster gets.
     pub version: Option<Version>,
+    /// The stages that it has finished.
+    pub passed: Vec<usize>,
     pub phase: Phase,
     /// Whether it reports that it is stuck, which a rollback can be, too.
     pub is_stuck: bool,

@@ -317,12 +317,13 @@ impl Recorder {
             || content.has_refused_object
             || content.workload.is_some_and(|it| scene.wish.is_cut_off(it))
             || content.hooks.is_some_and(|it| scene.wish.is_missing(it));
-        let (mut clusters, mut latest) = (BTreeMap::new(), None);
+        let (mut clusters, mut latest, mut passed) = (BTreeMap::new(), None, Vec::new());
         for listed in items(&status["stagesStatus"]) {
             let stage = STAGES
                 .iter()
                 .position(|it| listed["stageName"] == *it)
                 .unwrap();
+            passed.extend((condition(listed, "Succeeded") == "True").then_some(stage));
             for entry in items(&listed["clusters"]) {
                 let cluster = scene.fleet.member(text(entry, "/clusterName")).unwrap();
                 let version =
@@ -342,6 +343,7 @@ impl Recorder {
             origin: view::origin(object, app),
             clusters,
             misplaced: Vec::new(),
+            passed,
             is_flawed,
             is_hurried: is_hurried(scene, name_of(object)),
             is_told_to_abort: annotations["windlass.dev/abort-by"].is_string(),

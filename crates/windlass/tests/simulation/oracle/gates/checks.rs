@@ -48,6 +48,9 @@ impl<'a> Case<'a> {
         // The checks of a stage apply until a later stage changes a cluster.
         let first = changes.iter().map(|(stage, ..)| *stage).max().unwrap_or(0);
         for stage in first..next.unwrap_or(STAGES.len()) {
+            if self.may_pass_over(run, stage) {
+                continue;
+            }
             let mut own = changes.iter().filter(|(of, ..)| *of == stage);
             let kept = own.clone().rfind(|(.., it)| run.clusters.contains_key(it));
             let [kept, changed] = [kept, own.next_back()]

@@ -63,6 +63,28 @@ impl Case<'_> {
         }
     }
 
+    /// An automatic run needs no checks in a stage that it doesn't change, unless the stage has its content from a run
+    /// that has not got through it.
+    pub(super) fn may_pass_over(&self, run: &Run, stage: usize) -> bool {
+        let has_passed = |cluster| {
+            let version = run.clusters[cluster].version;
+            let others = self.past.runs().map(|(_, it)| it);
+            let mut tried = others
+                .filter(|it| {
+                    it.uid != run.uid
+                        && it
+                            .in_stage(stage)
+                            .any(|of| it.clusters[of].version == version)
+                })
+                .peekable();
+            tried.peek().is_none() || tried.any(|it| it.passed.contains(&stage))
+        };
+        let mut changes = self.past.changes_by(run);
+        run.origin == Origin::NewVersion
+            && !changes.any(|(_, it)| run.in_stage(stage).any(|of| of == it.cluster))
+            && run.in_stage(stage).all(has_passed)
+    }
+
     fn is_canary(&self, run: &Run, cluster: Cluster) -> bool {
         run.in_stage(0).any(|it| it == cluster) && !self.is_lost(run, cluster)
     }

@@ -92,6 +92,7 @@ fn run(uid: &str, image: &str, phase: &str) -> Run {
         clusters: turns.take(if uid == "canary" { 1 } else { 3 }).collect(),
         phase,
         misplaced: Vec::new(),
+        passed: Vec::new(),
         is_flawed: false,
         is_hurried: false,
         is_told_to_abort: false,
