@@ -1,14 +1,15 @@
 //! The table of placements, with the revisions that run.
 
+use std::collections::BTreeMap;
 use std::iter::once;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
-use windlass_api::collections::StableSort;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, text};
 
 use crate::app_summary::{AppState, addon_fault};
 use crate::groups::table_with_details;
@@ -17,20 +18,25 @@ use crate::placement::{self, available_cell, list_message, versions_cell};
 use crate::table::{by_key, cells, line, table};
 use crate::tone::Tone;
 
-/// How many revisions a cell names.
-const NAMED: usize = 2;
+/// How many versions a cell names.
+const NAMED: usize = 3;
+/// The position of the column VERSION, also in a wide table.
+const VERSION_COLUMN: usize = 1;
 
-/// The revisions that clusters run; none if no such version has one.
-fn revisions_cell(versions: &[VersionStatus]) -> Option<String> {
-    let runs = |it: &&VersionStatus| it.clusters + it.remaining > 0;
-    let running = || versions.iter().filter(runs);
-    let label = |it: &VersionStatus| {
-        it.name
-            .label()
-            .unwrap_or_else(|| format!("version {}", it.index))
-    };
-    let has_name = running().any(|it| it.name.label().is_some());
-    has_name.then(|| line(&text::some_of(running().map(label), NAMED)))
+/// The cells VERSION and REVISION for the versions that clusters run, which pair by position. None if no such version
+/// has a revision.
+fn paired_cells(versions: &[VersionStatus]) -> Option<[String; 2]> {
+    let running = versions.iter().filter(|it| it.clusters + it.remaining > 0);
+    let running: BTreeMap<_, _> = running.map(|it| (it.index, it.name.label())).collect_map();
+    running.values().find(|it| it.is_some())?;
+    let more = running.len().checked_sub(NAMED).filter(|it| *it > 0);
+    let more = more.map(|it| format!(" and {it} more")).unwrap_or_default();
+    let cell = |all: Vec<String>| line(&(all[..all.len().min(NAMED)].join(", ") + &more));
+    let label = |it: &Option<String>| it.as_deref().unwrap_or("-").to_owned();
+    Some([
+        cell(running.keys().map(u64::to_string).collect()),
+        cell(running.values().map(label).collect()),
+    ])
 }
 
 /// The heading that matches [`row`].
@@ -84,7 +90,6 @@ struct ListedApp {
 impl ListedApp {
     fn of_placement(
         placement: &Placement,
-        revisions: Option<String>,
         addons: &[Addon],
         names: &AppNames,
         now: Timestamp,
@@ -100,8 +105,15 @@ impl ListedApp {
             urgency: Some(state.badge.0),
             key,
             cells: row_in_state(placement, &names.of_placement(placement), &state, now),
-            revisions,
+            revisions: None,
         }
+    }
+
+    fn with_revisions(mut self, placement: &Placement) -> Self {
+        if let Some([versions, revisions]) = paired_cells(placement.versions()) {
+            (self.cells[VERSION_COLUMN], self.revisions) = (versions, Some(revisions));
+        }
+        self
     }
 
     fn of_addon(addon: &Addon, names: &AppNames, now: Timestamp) -> Self {
@@ -134,16 +146,16 @@ fn needs_own_row(addon: &Addon, placements: &[Placement]) -> bool {
 pub fn text(placements: &[Placement], addons: &[Addon], wide: bool, now: Timestamp) -> String {
     let names = AppNames::among(placements);
     let mut all = Vec::from_iter(placements.iter().map(|it| {
-        let revisions = revisions_cell(it.versions());
-        match wide {
+        let listed = match wide {
             true => ListedApp {
                 urgency: None,
                 key: ObjectKey::of(it),
                 cells: row(it, true, now),
-                revisions,
+                revisions: None,
             },
-            false => ListedApp::of_placement(it, revisions, addons, &names, now),
-        }
+            false => ListedApp::of_placement(it, addons, &names, now),
+        };
+        listed.with_revisions(it)
     }));
     let apart = addons
         .iter()
@@ -184,7 +196,7 @@ mod tests {
         let mut waiting = example::placement();
         waiting.status.as_mut().unwrap().versions[1].clusters = 0;
         for (placement, expected) in [
-            (example::placement(), "   3f2a9c1, v1.0"),
+            (example::placement(), "   v1.0, 3f2a9c1"),
             (waiting, "   v1.0"),
         ] {
             let found = text(&[placement], &[], false, now());
@@ -195,6 +207,43 @@ mod tests {
         }
         let unnamed = [Placement::new("web", Default::default())];
         assert!(!text(&unnamed, &[], false, now()).contains("REVISION"));
+    }
+
+    #[test]
+    fn versions_and_revisions_pair_by_position() {
+        // The index, revision and clusters of each version. The status names 11 as the latest.
+        #[rustfmt::skip]
+        let rows = [
+            (json!([[0, "fff", 1], [1, "aaa", 1]]), "0, 1", "fff, aaa"),
+            (json!([[10, "aaa", 1], [9, "fff", 1]]), "9, 10", "fff, aaa"),
+            (json!([[0, null, 1], [1, "aaa", 1]]), "0, 1", "-, aaa"),
+            (json!([[0, "aaa", 1], [1, "aaa", 1]]), "0, 1", "aaa, aaa"),
+            (json!([[10, "fff", 2], [11, "aaa", 0]]), "10", "fff"),
+            (json!([[0, "d", 1], [1, "c", 1], [2, "b", 1], [3, "a", 1]]), "0, 1, 2 and 1 more", "d, c, b and 1 more"),
+        ];
+        for (versions, numbers, revisions) in rows {
+            let versions = versions.as_array().unwrap().iter().map(
+                |it| json!({"index": it[0], "revision": it[1], "clusters": it[2], "started": it[2]}),
+            );
+            let status =
+                json!({"observedResourceIndex": "11", "versions": Vec::from_iter(versions)});
+            for wide in [false, true] {
+                let found = text(&[placement("lamp", &status)], &[], wide, now());
+                let (heading, row) = found.split_once('\n').unwrap();
+                let cell = |name| {
+                    row[heading.find(name).unwrap()..]
+                        .split("  ")
+                        .next()
+                        .unwrap()
+                        .trim()
+                };
+                assert_eq!(
+                    [cell("VERSION"), cell("REVISION")],
+                    [numbers, revisions],
+                    "{found}"
+                );
+            }
+        }
     }
 
     #[test]
