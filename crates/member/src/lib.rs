@@ -49,6 +49,7 @@
 //! - **Which values a takeover must keep:** the table in `rules/overwritten.rs`.
 //! - **Which fields of others an apply removes; which fields a cluster fills in:** the tables in `rules/additions.rs`
 //!   and `filled.rs`; the dry runs for rejected applies: `sync/overwrite.rs`.
+//! - **What can only go forward:** the table in `rules/forward.rs`; refusals in a rollback: `sync/forward.rs`.
 //! - **What an app's controller may complete; what switches a webhook off:** the tables in `rules/completed.rs` and
 //!   `admission.rs`.
 //! - **When repeated changes are a fight; its message:** the table in `watch/reverts.rs`; `rules/disputes.rs`.

@@ -1,11 +1,12 @@
-//! The warning that a cluster keeps a CRD although the chart's has more ([`windlass_render::chart_crds`]).
+//! The warnings that a cluster keeps a CRD although the chart's has more ([`windlass_render::chart_crds`]), or what can
+//! only go forward ([`windlass_render::forward`]).
 
 use std::sync::Arc;
 
-use windlass_api::registry::condition_types::CRDS_KEPT;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_render::chart_crds::KeptCrd;
+use windlass_render::forward::KeptValue;
 
 use crate::conditions::clusters_by_message;
 
@@ -25,9 +26,21 @@ pub(crate) fn binding_message(kept: &[KeptCrd]) -> Option<String> {
     })
 }
 
+/// As [`binding_message`], for what can only go forward.
+pub(crate) fn values_message(kept: &[KeptValue]) -> Option<String> {
+    let (first, others) = kept.split_first()?;
+    Some(match others.is_empty() {
+        true => first.to_string(),
+        false => format!(
+            "{first}. The cluster also keeps values of {}",
+            text::some_of(others.iter().map(|it| &it.id), NAMED)
+        ),
+    })
+}
+
 /// The message of a placement's condition, from those of its bindings.
-pub(crate) fn placement_message(bindings: &[&Arc<Binding>]) -> Option<String> {
-    let mut clusters = clusters_by_message(bindings, CRDS_KEPT);
+pub(crate) fn placement_message(bindings: &[&Arc<Binding>], type_: &str) -> Option<String> {
+    let mut clusters = clusters_by_message(bindings, type_);
     let (first, mut names) = clusters.pop_first()?;
     names.sort_unstable();
     let mut message = format!("On {}: {first}", text::some_of(names, NAMED));

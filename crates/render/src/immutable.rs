@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::ALLOW_RECREATE;
 
-use crate::deletion::{holds_data, is_job};
+use crate::deletion::{holds_data, is_crd, is_job};
 use crate::manifest::ManifestId;
 
 /// Phrases with which API servers report that a field is immutable.
@@ -46,6 +46,10 @@ pub fn add_immutable_field_advice(
     }
     let has_data = holds_data(id, &Value::Null);
     let by_hand = match (id.group.as_str(), id.kind.as_str()) {
+        // Its deletion would take the resources of all namespaces with it.
+        _ if is_crd(id) => {
+            return format!("{message}; undo the change, or define a kind with another name");
+        }
         (_, kind) if has_data => {
             return format!(
                 "{message}; {applier} never deletes a {kind} to change it; undo the change, or use another name. If you \
@@ -95,6 +99,11 @@ mod tests {
                 "",
                 "PersistentVolumeClaim",
                 "the agent never deletes a PersistentVolumeClaim",
+            ),
+            (
+                "apiextensions.k8s.io",
+                "CustomResourceDefinition",
+                "undo the change, or define a kind with another name",
             ),
         ] {
             let id = ManifestId {

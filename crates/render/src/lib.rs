@@ -46,6 +46,7 @@ pub mod differences;
 mod envelope;
 mod error;
 pub mod fields;
+pub mod forward;
 pub mod found;
 pub mod generated;
 pub mod hooks;

@@ -10,6 +10,7 @@ use crate::cause::Diagnoses;
 use crate::chart_crds::KeptCrd;
 use crate::data::DataReport;
 use crate::differences::ObjectDiff;
+use crate::forward::KeptValue;
 use crate::found::{FoundCopy, MayReplace};
 use crate::hooks::HookReport;
 use crate::hooks::record::RolloutDirection;
@@ -33,7 +34,7 @@ pub struct ApplyTerms {
     /// The counts of divided replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counts: Option<ReplicaCountsRevision>,
-    /// Decides which hooks run. None counts as forward.
+    /// Decides which hooks run, and whether an object that the cluster refuses stays with a note. None counts as forward.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direction: Option<RolloutDirection>,
     /// Objects may be recreated when an immutable field changes.
@@ -168,6 +169,9 @@ pub struct Findings {
     /// The CRDs that stay although the chart's have more.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub kept_crds: Vec<KeptCrd>,
+    /// What stays because it can only go forward.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kept_values: Vec<KeptValue>,
     /// The first custom resource that has no status although its kind has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_status: Option<ManifestId>,
@@ -195,6 +199,7 @@ impl Findings {
             outdated_pods,
             tracked,
             kept_crds,
+            kept_values,
             without_status,
             found: _,
             error: _,
@@ -202,6 +207,7 @@ impl Findings {
         outdated_pods.retain(|it| is_placed(&it.id));
         tracked.retain(&is_placed);
         kept_crds.retain(|it| is_placed(&it.id));
+        kept_values.retain(|it| is_placed(&it.id));
         without_status.take_if(|id| !is_placed(id));
     }
 }

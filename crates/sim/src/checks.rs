@@ -1,6 +1,7 @@
 //! Validates the metadata of all objects. For built-in kinds, also validates the spec and immutable fields.
 
 use serde_json::{Value, json};
+use windlass_api::quantity;
 
 use crate::delete::{FOREGROUND, ORPHAN};
 use crate::kinds::{JsonObjectExt, Kind, text};
@@ -295,6 +296,7 @@ fn validate_immutable_fields(
     match kind {
         "StatefulSet" => validate_stateful_set_update(object, old, causes),
         "PersistentVolumeClaim" => validate_pvc_update(object, old, causes),
+        "CustomResourceDefinition" => validate_stored_versions(object, causes),
         "ConfigMap" | "Secret" if old["immutable"] == true => {
             for field in ["immutable", "data", "binaryData"] {
                 if object.get(field) != old.get(field) {
@@ -331,6 +333,22 @@ fn validate_immutable_fields(
     }
 }
 
+/// A definition can't drop a version in which it may have stored resources.
+fn validate_stored_versions(object: &Value, causes: &mut Vec<FieldError>) {
+    for (place, stored) in object["status"]["storedVersions"].items().enumerate() {
+        let mut versions = object["spec"]["versions"].items();
+        if let Some(name) = stored
+            .as_str()
+            .filter(|_| !versions.any(|it| it["name"] == *stored))
+        {
+            let why =
+                format!("missing from spec.versions; {name} was previously a storage version");
+            let field = format!("status.storedVersions[{place}]");
+            causes.push(FieldError::invalid(field, stored, &why));
+        }
+    }
+}
+
 fn validate_pvc_update(object: &Value, old: &Value, causes: &mut Vec<FieldError>) {
     let is_bound = old["status"]["phase"] == "Bound";
     let fixed = |object: &Value| {
@@ -351,6 +369,17 @@ fn validate_pvc_update(object: &Value, old: &Value, causes: &mut Vec<FieldError>
         let why = "spec is immutable after creation except resources.requests and volumeAttributesClassName for \
             bound claims";
         causes.push(FieldError::forbidden("spec", why));
+    }
+    let size = |object: &Value, pointer| quantity::nanos(text(object, pointer));
+    let asked = size(object, "/spec/resources/requests/storage");
+    if asked < size(old, "/spec/resources/requests/storage")
+        && asked <= size(old, "/status/capacity/storage")
+    {
+        let why = "field can not be less than status.capacity";
+        causes.push(FieldError::forbidden(
+            "spec.resources.requests.storage",
+            why,
+        ));
     }
 }
 

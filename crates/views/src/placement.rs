@@ -232,7 +232,8 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
             }
             condition_types::RESOURCES_MISSING
             | condition_types::PODS_OUTDATED
-            | condition_types::CRDS_KEPT => Some(&*condition.message),
+            | condition_types::CRDS_KEPT
+            | condition_types::VALUES_KEPT => Some(&*condition.message),
             _ => None,
         })
         .collect()
@@ -461,6 +462,15 @@ pub(crate) fn versions_cell(placement: &Placement) -> String {
     let all = all.filter_map(|it| it.observed_resource_index.as_deref());
     let all = BTreeSet::from_iter(all.filter(|it| !it.is_empty()));
     index_cell(Some(&text::some_of(all, 3))).to_owned()
+}
+
+/// What a cluster waits for that has the latest version, and is still to change.
+#[must_use]
+pub fn pending_change(placement: &Placement) -> &'static str {
+    match rollback::condition(placement) {
+        Some(back) if back.status != "True" => "the rollback",
+        _ => "changed overrides or a changed apply strategy",
+    }
 }
 
 fn index_cell(observed: Option<&str>) -> &str {

@@ -262,7 +262,12 @@ async fn wait_until_ready_or_stalled(
                 continue;
             }
             cache.stop();
-            warn_about_what_clusters_lack(&placement);
+            // The end of a rollback is read from the hub, so the cache may lack the warnings that come with it.
+            let live = match criteria.goal {
+                WaitGoal::Rollback => objects::placement(hub, key).await.ok().flatten(),
+                _ => None,
+            };
+            warn_about_what_clusters_lack(live.as_ref().unwrap_or(&placement));
             return Ok(());
         }
         let changed = tokio::time::timeout(pause, changes.changed()).await;
@@ -332,6 +337,7 @@ fn warn_about_what_clusters_lack(placement: &Placement) {
         condition_types::PODS_OUTDATED,
         condition_types::TRACKED_ON_CLUSTER,
         condition_types::CRDS_KEPT,
+        condition_types::VALUES_KEPT,
         condition_types::LABELS_MISMATCHED,
     ];
     for found in types.into_iter().filter_map(|it| condition(placement, it)) {

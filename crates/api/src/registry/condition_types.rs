@@ -90,6 +90,9 @@ entries! {
             /// True while a cluster [keeps a CRD](chart-crds.md) although the chart's has more. It doesn't affect
             /// `Ready`. Absent otherwise.
             CRDS_KEPT = "CRDsKept", Condition;
+            /// True while a cluster keeps [what can only go forward](drift.md#what-can-only-go-forward). It doesn't
+            /// affect `Ready`. Absent otherwise.
+            VALUES_KEPT = "ValuesKept", Condition;
             /// Whether the class's [health rules](health-rules.md) decide availability. Absent if no rule is for a
             /// placed kind. A placement has it only while it is False.
             HEALTH_RULES_APPLIED = "HealthRulesApplied", Condition;

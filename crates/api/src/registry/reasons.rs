@@ -86,6 +86,10 @@ entries! {
             /// The message says what the cluster's CRD lacks, and why it stays.
             CHART_CRD_NOT_APPLIED = "ChartCRDNotApplied", Reason;
         }
+        on "`ValuesKept`" by "the hub" {
+            /// The message names the object, what it keeps, and why.
+            ONLY_FORWARD = "OnlyForward", Reason;
+        }
         on "`HealthRulesApplied`" by "the hub" {
             /// True: the rules decide availability.
             RULES_EVALUATED = "RulesEvaluated", Reason;

@@ -8,6 +8,7 @@ use windlass_plan::identifier::id_of;
 use windlass_status::decisions::rollback_condition;
 use windlass_views::left_data;
 use windlass_views::overview::{ClusterCopyView, CopyState, Overview};
+use windlass_views::placement::pending_change;
 use windlass_views::placement::{cluster_summary_condition, notes, policy_and_strategy};
 use windlass_views::run::view::View;
 use windlass_views::tone::{Badge, Tone};
@@ -108,7 +109,7 @@ fn summary(overview: &Overview<'_>, runs: &[View]) -> Markup {
                 div #blocker {
                     (status_badge(on.state.badge())) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
                         (on.name)
-                    } (wait_details(on))
+                    } (wait_details(overview, on))
                 }
             }
             (gate_lines(overview))
@@ -198,13 +199,13 @@ fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
             @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
             td.images { (names::images_on_cluster(running, IMAGES_PER_ROW)) }
             td { (names::started(running)) }
-            td { (wait_details(on)) }
+            td { (wait_details(overview, on)) }
         }
     }
 }
 
 /// What a cluster waits for, since when, and until when.
-fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
+fn wait_details(overview: &Overview<'_>, on: &ClusterCopyView<'_>) -> Markup {
     let (entry, summary) = (on.entry, cluster_summary_condition(on.entry));
     let open = summary
         .filter(|summary| summary.status != "True")
@@ -223,7 +224,7 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
     ];
     html! {
         @if let Some(message) = on.unreachable.or(open) { div { (truncate_brief(message)) } }
-        @if is_change_pending(entry) { div { "Waits for a rollback, changed overrides or a changed apply strategy" } }
+        @if is_change_pending(entry) { div { "Waits for " (pending_change(overview.placement)) } }
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {

@@ -151,6 +151,7 @@ fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
             status(condition) == Status::True
         }
         condition_types::CRDS_KEPT
+        | condition_types::VALUES_KEPT
         | condition_types::PODS_OUTDATED
         | condition_types::LABELS_MISMATCHED => true,
         other => {
@@ -162,7 +163,7 @@ fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
 }
 
 /// Adds to the message why the placement can't move, divide replicas or use its class, what users have decided, and
-/// which CRDs and outdated Pods the clusters keep.
+/// which CRDs, values and outdated Pods the clusters keep.
 pub(super) fn append_obstacle_messages(placement: &Placement, mut placed: Placed) -> Placed {
     let message = match &mut placed {
         Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message) => {

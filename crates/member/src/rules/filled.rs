@@ -5,7 +5,7 @@
 //! | a placeholder in one of the fields in [`FILLED`] | nothing, so that the hub doesn't own the field |
 //! | the rules of an aggregated ClusterRole | nothing |
 //! | an empty certificate or key in a Secret or ConfigMap | the cluster's value, because some types need the key; but not the value of an earlier manifest |
-//! | the size of a claim that has grown on the cluster | the cluster's size, because a claim can't shrink; but not a size that its volume can't get |
+//! | what can only go [`forward`] | the cluster's value |
 //! | the `namespaceSelector` of a webhook | the selector with the expressions that AKS or Knative has added |
 //! | what [`completed`] leaves to an app's controller | nothing |
 //!
@@ -15,17 +15,15 @@ use std::borrow::Cow;
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::quantity;
 use windlass_render::manifest::Manifest;
-use windlass_render::replicas::copy;
 use windlass_status::managed_fields::lookup;
 
 use crate::rules::admission::{SELECTORS, has_webhooks};
-use crate::rules::completed;
 use crate::rules::field_path::{self, FieldSelection};
 use crate::rules::marks::{FIELD_MANAGER, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, is_empty};
+use crate::rules::{completed, forward};
 
 /// By group and kind, the fields that an API server or a controller fills in if they are empty.
 const FILLED: [(&str, &str, &[&str]); 7] = [
@@ -83,7 +81,7 @@ pub(crate) fn omit_cluster_filled_fields<'a>(
     completed::leave_to_controller(&mut result, live, extent);
     if let Some(live) = live {
         keep_certificates(&mut result, live);
-        keep_volume_size(&mut result, live);
+        forward::keep(&mut result, live);
         if has_webhooks(&manifest.id) {
             for selector in SELECTORS {
                 keep_added_expressions(&mut result, live, selector);
@@ -141,25 +139,6 @@ fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
         if let (Some(sent), Some(found)) = (sent, live.data["data"].get(&key)) {
             sent.clone_from(found);
         }
-    }
-}
-
-fn keep_volume_size(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
-    const SIZE: &str = "/spec/resources/requests/storage";
-    if !manifest.id.group.is_empty() || manifest.id.kind != "PersistentVolumeClaim" {
-        return;
-    }
-    let amount = |object: &Value, pointer: &str| match object.pointer(pointer)? {
-        Value::String(text) => quantity::nanos(text),
-        number => quantity::nanos(&number.to_string()),
-    };
-    let (wanted, found) = (amount(&manifest.object, SIZE), amount(&live.data, SIZE));
-    // A smaller request is the way out of an expansion that has failed.
-    let resize = live.data["status"]["allocatedResourceStatuses"]["storage"].as_str();
-    let recovers = resize.is_some_and(|it| it.ends_with("Infeasible") || it.ends_with("Failed"))
-        && wanted > amount(&live.data, "/status/capacity/storage");
-    if wanted.is_some() && wanted < found && !recovers {
-        copy(SIZE, &live.data, &mut manifest.to_mut().object);
     }
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod dropped;
 pub mod extract;
 pub(crate) mod field_path;
 pub(crate) mod filled;
+pub(crate) mod forward;
 pub mod ignored;
 pub mod inventory;
 pub(crate) mod jobs;

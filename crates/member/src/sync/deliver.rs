@@ -33,6 +33,7 @@ use crate::sync::follow::{
     evaluate_health_rules, first_without_status, outdated_pods, track_availability, watch_kinds,
     watch_unlabelled_objects,
 };
+use crate::sync::forward::{kept_values, pass_refused_objects};
 use crate::sync::found::{CopyVerdict, judge_found_copy};
 use crate::sync::generated::fill_generated_values;
 use crate::sync::hook_objects::HookObjects;
@@ -384,6 +385,7 @@ impl WorkSync<'_> {
         }
         findings.replicas = replicas;
         findings.outdated_pods = outdated_pods(&items);
+        findings.kept_values = kept_values(&items);
         findings.tracked = self.untracker(facts).tracked_objects(&items).await;
         if let Some(hooks) = hooks {
             findings.hooks = hooks.report(facts, &watchers.causes.diagnoses(name));
@@ -442,6 +444,7 @@ impl WorkSync<'_> {
             facts,
         };
         waves.run(items).await?;
+        pass_refused_objects(items, facts);
         waves.unmark_daemon_sets(items).await;
         Box::pin(self.untracker(facts).remove_marks(items)).await?;
         let shared = SharedNamespaceUpdater {

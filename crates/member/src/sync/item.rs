@@ -127,6 +127,8 @@ pub(crate) struct SyncItem<'a> {
     /// Other managers lost the manifest's fields.
     pub took_fields: bool,
     pub problem: Option<Problem>,
+    /// Why the cluster refuses the manifest of a rollback. The object stays as it is, and that is no problem.
+    pub refusal: Option<String>,
     /// Somebody keeps undoing the applies. That is reported also while the object is as desired.
     pub fight: Option<OngoingFight>,
     /// When to retry even if nothing changes.
@@ -167,6 +169,7 @@ pub(crate) fn build_sync_items<'a>(
             met: false,
             took_fields: false,
             problem: manifest.problem.clone(),
+            refusal: None,
             fight: None,
             retry: None,
             outage: false,

@@ -11,6 +11,7 @@ mod dry_run;
 mod facts;
 mod fights;
 mod follow;
+mod forward;
 mod found;
 mod generated;
 mod hook_objects;

@@ -1,5 +1,6 @@
 //! Decides the action for each manifest from the known state of its object. This sends no request.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
 use crate::rules::released::ReleaseRecord;
 use crate::rules::schema::has_reliable_generation;
 use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
-use crate::rules::{kept_keys, takeover};
+use crate::rules::{forward, kept_keys, takeover};
 use crate::sync::facts::SyncContext;
 use crate::sync::fights::{recall_fight, schedule_apply};
 use crate::sync::item::{ItemAction, PreApplyState, SyncItem};
@@ -124,7 +125,11 @@ impl SyncPlanner<'_> {
     fn crd_covers_manifest(&self, manifest: &Manifest, live: &DynamicObject) -> bool {
         let (id, work, metadata) = (&manifest.id, self.facts.work_name(), &live.metadata);
         let inputs = Digest::of_json(&json!([metadata.uid, metadata.generation, manifest.digest]));
-        let covers = self.memory.has_crd_coverage(id, work, inputs) || covers_spec(manifest, live);
+        let covers = self.memory.has_crd_coverage(id, work, inputs) || {
+            let mut possible = Cow::Borrowed(manifest);
+            forward::keep(&mut possible, live);
+            covers_spec(&possible, live)
+        };
         if covers {
             self.memory.record_crd_coverage(id, work, inputs);
         }
@@ -243,7 +248,11 @@ impl SyncPlanner<'_> {
             .divided_replicas_pointer()
             .is_some_and(|it| live.data.pointer(it) != manifest.object.pointer(it));
         let lacks_marks = !has_watch_label(live) || kept_keys::is_record_outdated(manifest, live);
-        if !has_hash_of(live, manifest) || lacks_marks || lacks_share {
+        if !has_hash_of(live, manifest)
+            || lacks_marks
+            || lacks_share
+            || forward::has_spare_version(manifest, live)
+        {
             return false;
         }
         if self.has_generation_of_last_apply(manifest, item, live)

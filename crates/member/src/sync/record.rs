@@ -162,7 +162,7 @@ pub(crate) async fn record_result(
 ) -> Result<(), ApiError> {
     for item in items
         .iter()
-        .filter(|item| item.problem.is_none() && !item.is_shared)
+        .filter(|item| item.problem.is_none() && item.refusal.is_none() && !item.is_shared)
     {
         if let Some(entry) = facts.inventory.get_mut(item.id()) {
             update_entry(entry, item, facts.apply);

@@ -39,7 +39,9 @@ pub(super) fn classify_change(
         (Some(was), Some(is)) if was > 0 && has_reliable_generation(&template.kind) => was == is,
         _ => non_status_fields(old) == non_status_fields(new),
     };
-    if !same_metadata || !same_content {
+    // A definition keeps an API version for as long as its status lists it.
+    let [stored, stores] = [old, new].map(|it| &it.data["status"]["storedVersions"]);
+    if !same_metadata || !same_content || stored != stores {
         ChangeImpact::State
     } else if !stands_otherwise(template, old, new) {
         ChangeImpact::Nothing

@@ -10,7 +10,7 @@ use windlass_api::collections::CollectMap;
 use super::{AppSummary, ClusterEvidence};
 use crate::groups::{self, Group, SharedText};
 use crate::overview::{ClusterCopyView, CopyState, Overview, UnlistedClusters};
-use crate::placement::{cluster_details, cluster_summary_condition};
+use crate::placement::{cluster_details, cluster_summary_condition, pending_change};
 use crate::table::{age, cells, line};
 
 /// How many rows one state may have.
@@ -34,6 +34,7 @@ struct SharedReport {
 struct GroupTable<'a> {
     by_name: BTreeMap<&'a str, &'a ClusterCopyView<'a>>,
     evidence: &'a ClusterEvidence,
+    pending_change: &'static str,
     now: Timestamp,
 }
 
@@ -49,6 +50,7 @@ pub(super) fn table(
             .map(|it| (it.name, it))
             .collect_map(),
         evidence,
+        pending_change: pending_change(overview.placement),
         now,
     };
     let news = overview.clusters.iter().map(|it| (it.name, table.news(it)));
@@ -75,9 +77,7 @@ impl GroupTable<'_> {
         let entry = on.entry;
         let mut details = Vec::from_iter(cluster_details(entry));
         if is_change_pending(entry) {
-            details.push(
-                "waits for a rollback, changed overrides or a changed apply strategy".to_owned(),
-            );
+            details.push(format!("waits for {}", self.pending_change));
         }
         details.retain(|it| !it.is_empty());
         let mut details = line(&details.join("; "));

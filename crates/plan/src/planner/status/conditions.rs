@@ -6,7 +6,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::condition_types::{
-    CRDS_KEPT, LABELS_MISMATCHED, PODS_OUTDATED, RESOURCES_MISSING, TRACKED_ON_CLUSTER,
+    CRDS_KEPT, LABELS_MISMATCHED, PODS_OUTDATED, RESOURCES_MISSING, TRACKED_ON_CLUSTER, VALUES_KEPT,
 };
 use windlass_api::registry::reasons;
 use windlass_api::registry::reasons::{DATA_LEFT, DELETION_NOT_REQUESTED, DELETION_PROTECTED};
@@ -76,8 +76,10 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
     list.notice(LABELS_MISMATCHED, reasons::CLUSTER_RELABELLED, mismatched);
     let tracked = tracked::placement_message(bindings);
     list.notice(TRACKED_ON_CLUSTER, reasons::TRACKING_MARKS_FOUND, tracked);
-    let kept = kept_crds::placement_message(bindings);
+    let kept = kept_crds::placement_message(bindings, CRDS_KEPT);
     list.notice(CRDS_KEPT, reasons::CHART_CRD_NOT_APPLIED, kept);
+    let values = kept_crds::placement_message(bindings, VALUES_KEPT);
+    list.notice(VALUES_KEPT, reasons::ONLY_FORWARD, values);
     let outdated = outdated_pods::placement_message(bindings);
     list.notice(PODS_OUTDATED, reasons::UPDATE_STRATEGY_KEEPS_PODS, outdated);
 }
