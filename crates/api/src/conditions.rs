@@ -416,6 +416,10 @@ words! {
         BindingUnwritten = "BindingUnwritten",
         /// Extension: the cluster's binding has the run's version, and the cluster reports.
         ClusterInReach = "ClusterInReach",
+        /// Extension: another owner still has objects of the run's version on the cluster.
+        AwaitingHandOver = "AwaitingHandOver",
+        /// Extension: the cluster has waited for a hand-over, and no longer does.
+        HandedOver = "HandedOver",
         /// Extension: somebody else has changed the cluster's binding since the run did.
         ClusterChangedByOthers = "ClusterChangedByOthers",
         /// Extension: the cluster has no previous version to roll back to.

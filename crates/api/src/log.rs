@@ -158,6 +158,7 @@ words! {
         CheckFailed = "CheckFailed",
         Moved = "Moved",
         DataLeft = "DataLeft",
+        TookOver = "TookOver",
         Deleted = "Deleted",
     }
 }

@@ -1,7 +1,7 @@
 //! Collects facts for the logs of placements as the watches report them. The caches only have the last state, so a
 //! pause that is resumed at once, or a run that is deleted, would otherwise leave no entry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -9,8 +9,9 @@ use std::time::Duration;
 use dashmap::DashMap;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
 use windlass_cluster::{Change, Queue, clock};
-use windlass_plan::log::{Fact, MOST_ENTRIES, Sighting, placement};
+use windlass_plan::log::{Fact, MOST_ENTRIES, Sighting, placement, renamed};
 use windlass_plan::move_plan::Step;
 use windlass_plan::planner::left_data::{self, LeftOnCluster};
 
@@ -43,6 +44,8 @@ pub(crate) struct LogInbox {
     /// The placements whose logs may lack an entry.
     pub queue: Queue<ObjectKey>,
     unwritten: Arc<DashMap<ObjectKey, UnwrittenFacts>>,
+    /// The placements whose logs each log must continue.
+    predecessors: Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>,
     is_open: Arc<AtomicBool>,
 }
 
@@ -105,6 +108,29 @@ impl LogInbox {
                 it.left.insert(left.cluster.clone(), left);
             });
         }
+    }
+
+    /// Records that a placement is another one's new name.
+    pub(crate) fn add_rename(&self, old: &Placement, new: &ObjectKey) {
+        if self.is_open.load(Ordering::Relaxed) {
+            self.add_predecessors(new, [ObjectKey::of(old)].into());
+            let fact = renamed::of_hand_over(&old.metadata, clock::now());
+            self.add_new(new, &[], vec![fact]);
+        }
+    }
+
+    pub(crate) fn add_predecessors(&self, placement: &ObjectKey, all: BTreeSet<ObjectKey>) {
+        if !all.is_empty() {
+            self.predecessors
+                .entry(placement.clone())
+                .or_default()
+                .extend(all);
+        }
+    }
+
+    pub(crate) fn take_predecessors(&self, placement: &ObjectKey) -> BTreeSet<ObjectKey> {
+        let taken = self.predecessors.remove(placement);
+        taken.map(|(_, all)| all).unwrap_or_default()
     }
 
     fn add_to_batch(&self, placement: &ObjectKey, add: impl FnOnce(&mut UnwrittenFacts)) {

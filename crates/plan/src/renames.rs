@@ -1,21 +1,28 @@
-//! Recognizes a placement that Argo CD is renaming (docs/reference/readiness.md#renames-with-prunelast).
+//! Recognizes a placement that is another one's new name (docs/reference/deletion.md#renames).
 //!
-//! With `PruneLast`, Argo CD deletes the old placement only after the new one is healthy. So the new one can't wait for
-//! a hand-over, and takes the objects itself. Nothing on the hub says what Argo CD will prune, so this needs all of its
-//! functions to agree. A wrong guess deletes nothing, and the older placement reports the conflict.
+//! With `PruneLast`, Argo CD deletes the old placement only after the new one is healthy
+//! (docs/reference/readiness.md#renames-with-prunelast). So the new one can't wait for a hand-over, and takes the
+//! objects itself. Nothing on the hub says what Argo CD will prune, so several signs must agree. A wrong guess deletes
+//! nothing, and the older placement reports the conflict.
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::{ObjectMeta, ResourceExt};
-use windlass_api::conditions::{Stage, Status};
+use serde_json::Value;
+use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::gitops::SyncUnit;
+use windlass_api::placement::FailedResourcePlacement;
+use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::deletion::is_container;
+use windlass_render::deletion::facts::HubFacts;
+use windlass_render::deletion::{Protection, holds_data, is_container, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::{find, is_true, status};
+use windlass_status::defaults::EffectiveApply;
 
 use crate::binding_status::proven::last_available_snapshot;
 use crate::catalog::Catalog;
+use crate::demand::{Reach, reach};
 
 /// An older conflict is not part of a sync. It keeps its winner, also when the hub is upgraded.
 const LONGEST_CONFLICT: SignedDuration = SignedDuration::from_mins(10);
@@ -77,13 +84,60 @@ pub fn is_same_app(new: &Catalog, old: &Catalog) -> bool {
     }
 }
 
+/// Whether the spec of a placement lets it continue an app that leaves a cluster; [`is_same_app`] then decides. Two
+/// apps with only Namespaces and CRDs may just share them.
+#[must_use]
+pub fn may_continue(new: &Placement, old: &Catalog) -> bool {
+    let strategy = new.spec.strategy.as_ref();
+    let apply = EffectiveApply::of(strategy.and_then(|it| it.apply_strategy.as_ref()));
+    new.metadata.deletion_timestamp.is_none()
+        && !apply.reports_diff()
+        && old
+            .ids()
+            .any(|id| !is_container(id) && reach(new, id) != Reach::No)
+}
+
+/// Whether a cluster lacks objects only because another owner still has them, and nothing else fails there.
+pub(crate) fn awaits_hand_over(binding: &Binding) -> bool {
+    let Some(report) = &binding.status else {
+        return false;
+    };
+    // An object without an owner is refused for its values, which the status lists.
+    let differs = |object: &FailedResourcePlacement| {
+        let mut diffed = report.diffed_placements.iter().flatten();
+        diffed.any(|it| it.identifier == object.identifier)
+    };
+    let mut waits = false;
+    for object in report.failed_placements.iter().flatten() {
+        match ManifestReason::parse(&object.condition.reason) {
+            Some(ManifestReason::FailedToTakeOver) if !differs(object) => waits = true,
+            Some(ManifestReason::PreparingToProcess | ManifestReason::ManifestNotAvailableYet) => {}
+            _ => return false,
+        }
+    }
+    waits && !is_true(binding.conditions(), WORKLOAD_FAILING)
+}
+
+/// Whether an app that leaves a cluster gives an object to its successor, which lacks it. The successor then drops it
+/// like an object of an earlier version, so the workloads keep what they need until their update has arrived. That must
+/// not undo a user's wish to keep the object, or to delete its data.
+#[must_use]
+pub fn goes_to_successor(id: &ManifestId, facts: &HubFacts, protection: Protection) -> bool {
+    let may_have_data = holds_data(id, &Value::Null) || is_workload(id);
+    let is_decided = facts.is_kept
+        || protection.prevents_deletion(facts.cause)
+        || facts.deletes_data && may_have_data;
+    facts.wants.is_empty() && !facts.cause.is_pruning() && !is_decided
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use serde_json::{Value, json};
+    use serde_json::json;
     use windlass_api::ObjectKey;
     use windlass_api::gitops::ARGO_CD_TRACKING_ID;
+    use windlass_render::deletion::{Cause, Want};
     use windlass_render::manifest::Manifest;
 
     use super::*;
@@ -177,6 +231,81 @@ mod tests {
                 NOON.parse().unwrap(),
             );
             assert_eq!(found, expected, "{applied} since {since}");
+        }
+    }
+
+    #[test]
+    fn cluster_awaits_a_hand_over_only_if_nothing_else_fails() {
+        // the reasons of the failed objects; the first one differs; a workload fails; the cluster waits
+        #[rustfmt::skip]
+        let rows = [
+            ("FailedToTakeOver", false, false, true),
+            ("FailedToTakeOver PreparingToProcess ManifestNotAvailableYet", false, false, true),
+            ("FailedToTakeOver", true, false, false),
+            ("FailedToTakeOver ManifestNotAvailableYet", false, true, false),
+            ("FailedToTakeOver ManifestApplyFailed", false, false, false),
+            ("FailedToTakeOver Failed", false, false, false),
+            ("NotTakenOver", false, false, false),
+            ("PreparingToProcess", false, false, false),
+            ("", false, false, false),
+        ];
+        let condition = |type_, reason| json!({"type": type_, "status": "True", "lastTransitionTime": NOON, "reason": reason, "message": ""});
+        for (reasons, differs, fails, expected) in rows {
+            let failed = reasons.split_whitespace().map(|reason| {
+                json!({"version": "v1", "kind": "Secret", "name": reason, "condition": condition("Applied", reason)})
+            });
+            let diffed = json!({"version": "v1", "kind": "Secret", "name": "FailedToTakeOver",
+                "observationTime": NOON, "firstDiffedObservedTime": NOON});
+            let status = json!({"failedPlacements": Value::from_iter(failed),
+                "diffedPlacements": Value::from_iter(differs.then_some(diffed)),
+                "conditions": Value::from_iter(fails.then(|| condition(WORKLOAD_FAILING, "CrashLoop")))});
+            let binding = Binding {
+                status: serde_json::from_value(status).unwrap(),
+                ..Binding::default()
+            };
+            assert_eq!(awaits_hand_over(&binding), expected, "{reasons}");
+        }
+    }
+
+    #[test]
+    fn successor_gets_what_nobody_wants_keeps_or_has_named_for_deletion() {
+        use Cause::{Deselected, PlacementDeleted, Removed};
+        use Protection::{Off, On};
+        // kind, cause, protection, what else the hub knows; the successor gets it
+        for (kind, cause, protection, fact, expected) in [
+            ("ConfigMap", PlacementDeleted, Off, "", true),
+            ("Pod", PlacementDeleted, Off, "", true),
+            ("ConfigMap", Deselected, On, "", true),
+            ("ConfigMap", PlacementDeleted, Off, "deletes data", true),
+            (
+                "PersistentVolumeClaim",
+                PlacementDeleted,
+                Off,
+                "deletes data",
+                false,
+            ),
+            ("ConfigMap", PlacementDeleted, On, "", false),
+            ("ConfigMap", PlacementDeleted, Off, "kept", false),
+            ("ConfigMap", PlacementDeleted, Off, "undecided", false),
+            ("ConfigMap", Removed, Off, "", false),
+        ] {
+            let id = ManifestId {
+                kind: kind.into(),
+                ..ManifestId::default()
+            };
+            let other = Want::Undecided(ObjectKey::cluster("other"));
+            let facts = HubFacts {
+                cause,
+                wants: Vec::from_iter((fact == "undecided").then_some(other)),
+                is_kept: fact == "kept",
+                keeps_inherited: false,
+                deletes_data: fact == "deletes data",
+            };
+            assert_eq!(
+                goes_to_successor(&id, &facts, protection),
+                expected,
+                "{kind} {cause:?} {fact}"
+            );
         }
     }
 

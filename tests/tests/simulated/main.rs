@@ -32,6 +32,7 @@ mod evictions;
 mod failover;
 mod first_status;
 mod fleet;
+mod forward_only;
 mod gates_cli;
 mod going_back;
 mod health;
@@ -65,6 +66,7 @@ mod relabelled;
 mod releases;
 mod removal_order;
 mod remove;
+mod renamed;
 mod replicas;
 mod restore;
 mod retention;
@@ -117,6 +119,7 @@ fn main() -> std::process::ExitCode {
         failover::tests(),
         first_status::tests(),
         fleet::tests(),
+        forward_only::tests(),
         gates_cli::tests(),
         going_back::tests(),
         health::tests(),
@@ -146,6 +149,7 @@ fn main() -> std::process::ExitCode {
         rebalance::tests(),
         recover::tests(),
         releases::tests(),
+        renamed::tests(),
         replicas::tests(),
         removal_order::tests(),
         relabelled::tests(),

@@ -18,7 +18,7 @@ use windlass_api::log::{LogEntry, PlacementLogSpec};
 use windlass_api::scoped::{Placement, PlacementLog, Scope};
 use windlass_cluster::worker::{Next, work};
 use windlass_cluster::{ApiError, Cache, CacheSet, Writer, clock};
-use windlass_plan::log::{self, Fact, Sighting, placement, run};
+use windlass_plan::log::{self, Fact, Sighting, placement, renamed, run};
 use windlass_plan::planner::history::is_run_of;
 use windlass_status::conditions;
 
@@ -95,8 +95,10 @@ impl LogActor {
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let inbox = &self.world.queues.log;
         let (facts, wait) = inbox.take(key);
-        let result = self.update(key, &facts).await;
+        let predecessors = inbox.take_predecessors(key);
+        let result = self.update(key, &facts, &predecessors).await;
         if let Err(error) = &result {
+            inbox.add_predecessors(key, predecessors);
             inbox.put_back(key, facts);
             if let ApiError::Rejected(why) = error {
                 tracing::warn!(error = why, "can't write the placement's log");
@@ -107,7 +109,12 @@ impl LogActor {
         Ok(next.sooner(wait))
     }
 
-    async fn update(&self, key: &ObjectKey, seen: &[Fact]) -> Result<Next, ApiError> {
+    async fn update(
+        &self,
+        key: &ObjectKey,
+        seen: &[Fact],
+        predecessors: &BTreeSet<ObjectKey>,
+    ) -> Result<Next, ApiError> {
         let (stored, now) = (self.cache(key).get(key), clock::now());
         let placement = self.world.placements.get(key);
         let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
@@ -133,6 +140,11 @@ impl LogActor {
         }
         let current = self.current_facts(key, &new.spec);
         let added = self.record(&mut new.spec, seen, &current).await?;
+        for old in predecessors {
+            if let Some(earlier) = self.cache(old).get(old) {
+                renamed::inherit(&mut new.spec, &old.name, &earlier.spec);
+            }
+        }
         let open = run::open(&new.spec, self.world.runs.of(key));
         log::forget_marks(&mut new.spec, &open);
         self.print_once(key, &added);

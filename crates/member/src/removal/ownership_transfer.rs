@@ -15,6 +15,8 @@ use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::is_container;
+use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::version_of;
@@ -78,7 +80,7 @@ impl OwnershipTransferrer<'_> {
                 .works
                 .label_or_create(known, &parent, &name, namespace)
                 .await?;
-            self.add_to_new_owner_inventory(work, new_owner, namespace, objects)
+            self.add_to_new_owner_inventory(from, work, new_owner, objects)
                 .await
         };
         let to = match listed.await {
@@ -134,7 +136,7 @@ impl OwnershipTransferrer<'_> {
         if objects.is_empty() {
             return Ok(work);
         }
-        let listed = self.add_to_new_owner_inventory(work, new_owner, &namespace, &objects);
+        let listed = self.add_to_new_owner_inventory(&from, work, new_owner, &objects);
         let to = listed.await?.ok_or_else(busy)?;
         let moves = objects
             .iter()
@@ -172,18 +174,25 @@ impl OwnershipTransferrer<'_> {
     /// Adds the objects to the receiving placement's inventory; none if its AppliedWork can't take them.
     async fn add_to_new_owner_inventory(
         &self,
-        work: AppliedWork,
+        from: &AppliedWork,
+        mut work: AppliedWork,
         new_owner: &ObjectKey,
-        namespace: &str,
         objects: &[InventoryObject<'_>],
     ) -> Result<Option<AppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()
-            || other_cluster_conflict(&work, namespace).is_some()
+            || other_cluster_conflict(&work, &from.spec.work_namespace).is_some()
             || whose(&work).is_some_and(|placement| placement != *new_owner)
         {
             return Ok(None);
         }
         let ids: Vec<_> = objects.iter().map(|object| id_of(object.entry)).collect();
+        // The record comes first, because the heir starts its hooks as soon as it has the objects. Different apps share
+        // Namespaces and CRDs.
+        if !ids.iter().all(is_container)
+            && let Some(record) = HookRecord::of(from).and_then(|it| it.inherited_by(&work))
+        {
+            self.works.put_hooks(&mut work, &record).await?;
+        }
         let inventory = inventory_of(&work);
         let inherit = |object: &InventoryObject<'_>| {
             inventory.transferred_entry(object.entry, object.live.uid())

@@ -10,6 +10,7 @@
 
 mod fact;
 pub mod placement;
+pub mod renamed;
 pub mod run;
 #[cfg(test)]
 mod tests;

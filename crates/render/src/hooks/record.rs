@@ -7,6 +7,8 @@
 //! | it has another version, and the hub rolls back | rollback |
 //! | it has another version, or one of the version's workloads exists | upgrade |
 //! | otherwise | install |
+//!
+//! The record goes with objects that are handed over ([`HookRecord::inherited_by`]), so a rename is no event.
 
 use std::sync::Arc;
 
@@ -23,7 +25,7 @@ use crate::config::{checksum_in, set_checksum};
 use crate::fields::unannotate;
 use crate::manifest::{Manifest, ManifestId};
 use crate::replicas::divided_field;
-use crate::revision::Revision;
+use crate::revision::{Revision, version_of};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -118,6 +120,24 @@ impl HookRecord {
         json!(self).to_string()
     }
 
+    /// The record for an AppliedWork that gets objects from this record's; none if it keeps what it has. A placement
+    /// that has begun with other manifests, or has started a hook, has its own event.
+    #[must_use]
+    pub fn inherited_by(self, heir: &AppliedWork) -> Option<Self> {
+        let fits = match Self::of(heir) {
+            None => version_of(heir).is_none(),
+            Some(own) => {
+                own.content == self.content && own.phase.is_some() && own.started.is_none()
+            }
+        };
+        // The heir stores its own `pre-delete` hooks once it has the workloads.
+        (fits && self.event != HookEvent::Delete).then(|| Self {
+            on_delete: Vec::new(),
+            is_settled: false,
+            ..self
+        })
+    }
+
     /// The event for new content, by the module's table.
     #[must_use]
     pub fn next_event(
@@ -179,5 +199,54 @@ impl HookRecord {
             .map(|it| it.to_string())
             .unwrap_or_default();
         format!("{trigger}/{}/{}", self.serial, self.content)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::work::AppliedVersion;
+
+    use super::*;
+    use crate::revision::set_version;
+
+    #[test]
+    fn heir_takes_the_record_unless_it_has_an_event_of_its_own() {
+        let begun = |content: &str, event| HookRecord::start_event(None, content.to_owned(), event);
+        let upgrade = |content| begun(content, HookEvent::Upgrade);
+        let finished = |record| HookRecord {
+            phase: None,
+            ..record
+        };
+        let running = |record| HookRecord {
+            started: Some(ManifestId::default()),
+            ..record
+        };
+        let given = finished(upgrade("a"));
+        // the record that is given; the heir's, and whether it has a version; whether it takes the record
+        #[rustfmt::skip]
+        let rows = [
+            (&given, None, false, true),
+            (&running(upgrade("a")), None, false, true),
+            (&given, Some(upgrade("a")), true, true),
+            (&given, None, true, false),
+            (&given, Some(upgrade("b")), true, false),
+            (&given, Some(running(upgrade("a"))), true, false),
+            (&upgrade("a"), Some(finished(upgrade("a"))), true, false),
+            (&begun("", HookEvent::Delete), None, false, false),
+        ];
+        for (given, own, has_version, expected) in rows {
+            let mut heir = AppliedWork::default();
+            let annotation = own
+                .as_ref()
+                .map(|it| (keys::HOOKS.to_owned(), it.to_annotation()));
+            heir.annotations_mut().extend(annotation);
+            set_version(&mut heir, has_version.then(AppliedVersion::default));
+            let found = given.clone().inherited_by(&heir);
+            assert_eq!(
+                found.as_ref(),
+                expected.then_some(given),
+                "{given:?} {own:?}"
+            );
+        }
     }
 }

@@ -98,6 +98,8 @@ pub struct RunCluster {
     pub is_failing: bool,
     /// The failures that count if no threshold applies to it.
     pub failures: Vec<ReportedFailure>,
+    /// Another owner still has some of its objects, and nothing else fails there.
+    pub awaits_hand_over: bool,
     /// Since when it names an object that is not applied. `Applied` is also False while an agent has not answered.
     pub unapplied_since: Option<Timestamp>,
     /// Set if it is not available. If the run has finished it, it holds the run.

@@ -9,6 +9,7 @@ use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 use windlass_status::duration::saturating_add;
+use windlass_status::processing::is_timeout;
 use windlass_status::ready::Readiness;
 use windlass_status::runs;
 
@@ -73,6 +74,11 @@ impl<'a> StageReconcile<'a> {
             paused::skip(self.stamp, cluster);
         }
         is_paused
+    }
+
+    /// A rollback doesn't wait for a hand-over, because that would keep other clusters on a version that has failed.
+    const fn awaits_hand_over(&self, cluster: &RunCluster) -> bool {
+        cluster.awaits_hand_over && self.is_forward && !self.clusters.input.is_rollback
     }
 
     const fn time_until_stuck(&self, cluster: &RunCluster) -> SignedDuration {
@@ -269,8 +275,11 @@ fn check_cluster_progress(
         let why = "it has not reported since the hub started";
         return report_stuck_or_requeue(walk.stamp, cluster, why, plan, found);
     }
-    let since = set_in_reach_condition(walk, cluster, unreachable_reason(binding));
     let own = walk.clusters.get(&cluster.cluster_name);
+    let hand_over = walk
+        .awaits_hand_over(own)
+        .then_some(RunReason::AwaitingHandOver);
+    let since = set_in_reach_condition(walk, cluster, unreachable_reason(binding).or(hand_over));
     match judge_cluster(walk, cluster, binding, since) {
         ClusterUpdateState::Done => mark_succeeded(walk, cluster),
         // This says nothing about the earlier version, so the other clusters must still get that.
@@ -308,6 +317,20 @@ fn judge_cluster(
     since: Timestamp,
 ) -> ClusterUpdateState {
     let (own, now) = (walk.clusters.get(&cluster.cluster_name), walk.stamp.now);
+    if walk.awaits_hand_over(own) {
+        return ClusterUpdateState::Going(None);
+    }
+    // The binding's own clock has kept running during the wait.
+    let binding = &match binding.why {
+        Some(why) if is_timeout(why) && has_waited_for_hand_over(cluster) => RunBinding {
+            readiness: match binding.readiness {
+                Readiness::Failed(_) => Readiness::InProgress,
+                other => other,
+            },
+            ..*binding
+        },
+        _ => *binding,
+    };
     let failure = default_failure(own, cluster, since)
         .filter(|_| walk.is_forward && walk.threshold.is_none());
     let mut judged = match failure {
@@ -345,15 +368,25 @@ fn set_in_reach_condition(
     cluster: &mut ClusterStatus,
     out: Option<RunReason>,
 ) -> Timestamp {
+    let has_waited = has_waited_for_hand_over(cluster);
     let list = &mut cluster.conditions;
     let begun = stamp::transition_time(list, RunCondition::Started).unwrap_or(walk.stamp.now);
     let (how, reason) = match out {
         Some(reason) => (Status::False, reason),
         None if runs::find(list, RunCondition::InReach).is_none() => return begun,
+        None if has_waited => (Status::True, RunReason::HandedOver),
         None => (Status::True, RunReason::ClusterInReach),
     };
     walk.stamp.set(list, RunCondition::InReach, how, reason, "");
     stamp::transition_time(list, RunCondition::InReach).map_or(begun, |since| since.max(begun))
+}
+
+fn has_waited_for_hand_over(cluster: &ClusterStatus) -> bool {
+    let in_reach = runs::find(&cluster.conditions, RunCondition::InReach);
+    matches!(
+        in_reach.and_then(|it| RunReason::parse(&it.reason)),
+        Some(RunReason::AwaitingHandOver | RunReason::HandedOver)
+    )
 }
 
 fn unreachable_reason(binding: &RunBinding<'_>) -> Option<RunReason> {

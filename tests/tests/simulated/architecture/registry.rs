@@ -57,6 +57,7 @@ const OTHER_STRINGS: &[&str] = &[
     "Secret",
     "SecretKey",
     "Steady",
+    "TookOver",
     "True",
     "Unknown",
     "Unreachable",

@@ -354,3 +354,34 @@ fn long_failure_message_is_shortened_in_the_middle() {
     let text = message(fleet.cluster("a1").conditions.as_ref(), Succeeded);
     assert_eq!(text, format!("{0}…{0}", "ä".repeat(63)));
 }
+
+#[test]
+fn wait_for_a_hand_over_is_no_failure_and_uses_none_of_the_clusters_time() {
+    let threshold = with(&json!({"maxFailures": 0, "unavailableAfter": "1m"}));
+    let mut fleet = Fleet::new(&[("a", 1, threshold)]).begun();
+    fleet.pass();
+    let state = |fleet: &mut Fleet, seconds| {
+        fleet.later(seconds);
+        fleet.pass();
+        let list = fleet.cluster("a1").conditions.as_ref();
+        (
+            says(list, InReach),
+            fleet.says(Succeeded).starts_with("False"),
+        )
+    };
+    fleet.input.cluster_mut("a1").awaits_hand_over = true;
+    fleet.fails("a1", "another placement also places it");
+    assert_eq!(
+        state(&mut fleet, 60),
+        ("False AwaitingHandOver".into(), false)
+    );
+    fleet.times_out("a1");
+    assert_eq!(
+        state(&mut fleet, 3600),
+        ("False AwaitingHandOver".into(), false)
+    );
+    fleet.input.cluster_mut("a1").awaits_hand_over = false;
+    assert_eq!(state(&mut fleet, 1), ("True HandedOver".into(), false));
+    assert_eq!(state(&mut fleet, 59), ("True HandedOver".into(), false));
+    assert!(state(&mut fleet, 1).1);
+}

@@ -43,7 +43,7 @@ pub(super) async fn refuse_twin(
     };
     Err(format!(
         "there is no app {}, and {} already has {workload}. Nothing was changed; check the name and -n. For a second \
-         app, choose its clusters with --clusters or --cluster-names, or all with --set \
+         app or a new name, choose its clusters with --clusters or --cluster-names, or all with --set \
          spec.policy.placementType=PickAll",
         version.key,
         placement_text(&other)
