@@ -27,6 +27,7 @@ use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
 use windlass_render::deletion::{Protection, Want};
 use windlass_render::hooks::has_hooks;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_render::sync::State;
@@ -160,11 +161,11 @@ impl Delivery {
         version.works = plan.items.iter().map(part).collect();
         version.terms = self.apply_terms(sending);
 
-        // Only hooks need it, and its change would rewrite the Work.
+        // Only hooks need to know that a version goes forward, and the field would rewrite the Work.
         version
             .terms
             .direction
-            .take_if(|_| !has_hooks(&sending.manifests));
+            .take_if(|it| *it == RolloutDirection::Forward && !has_hooks(&sending.manifests));
         version.health_rules = sending.rules.agent_rules();
         let parent = self.parent_named_after_work(sending.binding, plan);
         AgentOrder::new(

@@ -9,6 +9,7 @@
 //! Whatever fails on the way counts as "undecided", and the object stays for now.
 
 mod placements;
+mod successors;
 mod watched;
 
 use std::sync::Arc;
@@ -171,6 +172,7 @@ impl HubWants {
             .ensure_placements_cached(&self.placement)
             .await?;
         self.add_all_references(ids, all).await?;
+        self.add_successor(ids, all).await?;
         for (id, assessment) in ids.iter().zip(all).filter(|(_, it)| it.wants.is_empty()) {
             assessment.keeps_inherited |= self.is_dropped_by_later_version(id).await?;
         }

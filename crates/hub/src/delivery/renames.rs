@@ -56,6 +56,9 @@ impl Delivery {
                 found.clear();
             }
         }
+        for old in found.iter().filter_map(|it| self.world.placements.get(it)) {
+            self.world.queues.log.add_rename(&old, &own);
+        }
         Ok(found
             .into_iter()
             .map(|it| self.parent_of(cluster, it))

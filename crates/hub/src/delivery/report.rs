@@ -148,6 +148,7 @@ impl Delivery {
             outdated_pods,
             tracked,
             kept_crds,
+            kept_values,
             without_status,
             found: _,
             error: _,
@@ -168,6 +169,7 @@ impl Delivery {
         status.set_sent(self.record_images(sending));
         status.set_tracked(tracked);
         status.set_kept_crds(kept_crds);
+        status.set_kept_values(kept_values);
         let awaited = without_status.as_ref().map(AwaitedStatus::Missing);
         let pending = status.await_status(awaited, sending.placement);
         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {

@@ -5,6 +5,7 @@ use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_render::chart_crds::KeptCrd;
+use windlass_render::forward::KeptValue;
 use windlass_render::manifest::ManifestId;
 use windlass_render::outdated_pods::OutdatedPods;
 
@@ -30,6 +31,17 @@ impl Report<'_> {
                 condition_types::CRDS_KEPT,
                 Status::True,
                 reasons::CHART_CRD_NOT_APPLIED,
+                message,
+            );
+        }
+    }
+
+    pub fn set_kept_values(&mut self, kept: &[KeptValue]) {
+        if let Some(message) = kept_crds::values_message(kept) {
+            self.add_condition(
+                condition_types::VALUES_KEPT,
+                Status::True,
+                reasons::ONLY_FORWARD,
                 message,
             );
         }

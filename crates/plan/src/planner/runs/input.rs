@@ -33,6 +33,7 @@ use crate::planner::stored::StoredBinding;
 use crate::planner::wanted::{self, RunDisposition};
 use crate::planner::{division, summary};
 use crate::record::Labels;
+use crate::renames::awaits_hand_over;
 
 /// The bindings of `view` are those of the context, in the same order. `gated` is none for a proven rollback.
 pub(super) fn build_run_input<'a>(
@@ -147,6 +148,8 @@ impl RunClusterReader<'_> {
         self.add_versions(stored, cluster);
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.is_failing |= is_failing(stored, binding);
+        cluster.awaits_hand_over |=
+            !stored.is_deleting() && stored.is_status_current() && awaits_hand_over(stored.binding);
         if self.counts_failures && !stored.is_deleting() {
             cluster.failures = failures::reported_failures(stored, binding);
         }
