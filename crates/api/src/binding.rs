@@ -2,6 +2,7 @@
 
 mod failures;
 mod running;
+mod state;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::CustomResource;
@@ -17,6 +18,7 @@ use crate::snapshot::ClusterDecision;
 
 pub use self::failures::*;
 pub use self::running::*;
+pub use self::state::*;
 
 /// ClusterResourceBinding records which version of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -148,6 +150,9 @@ pub struct BindingStatus {
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
+    /// Extension: the state of the cluster. The hub decides by this field, and the conditions show it.
+    #[serde(default, skip_serializing_if = "state::is_default")]
+    pub state: ClusterState,
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_digest: Option<String>,
@@ -162,8 +167,8 @@ pub struct BindingStatus {
     /// Extension: digest (hex SHA-256) of the desired state that processingSince refers to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
-    /// Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-    /// VersionKept or CopyFound is True.
+    /// Extension: the unknown version that the cluster keeps, as the cluster records it. Present while state.foreign
+    /// is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept_version: Option<String>,
     /// Extension: which objects have failed with this version, and which before it. Unset if all are available.

@@ -1,5 +1,6 @@
 //! Condition types and reasons: enums, with one place that turns them into strings.
 
+use crate::binding::Progress;
 use crate::registry::condition_types;
 use crate::scoped::Scope;
 use crate::words::words;
@@ -428,5 +429,43 @@ words! {
         AfterStageTaskWaitTimeElapsed = "AfterStageTaskWaitTimeElapsed",
         /// The hub has accepted the approval.
         ApprovalRequestApprovalAccepted = "ApprovalRequestApprovalAccepted",
+    }
+}
+
+impl Progress {
+    /// The stage that the cluster is at. If it is done, the last one.
+    #[must_use]
+    pub const fn stage(self) -> Stage {
+        match self {
+            Self::Unknown | Self::Waiting => Stage::RolloutStarted,
+            Self::OverrideFailed => Stage::Overridden,
+            Self::SyncFailed | Self::Removing => Stage::WorkSynchronized,
+            Self::Applying | Self::ApplyFailed => Stage::Applied,
+            Self::Applied | Self::Available | Self::Untracked => Stage::Available,
+            Self::Comparing | Self::CompareFailed | Self::Compared => Stage::DiffReported,
+        }
+    }
+
+    /// Whether the cluster has finished a stage.
+    #[must_use]
+    pub fn has_passed(self, stage: Stage) -> bool {
+        match stage {
+            Stage::Applied => self.stage() == Stage::Available,
+            Stage::Available => self.is_available(),
+            Stage::DiffReported => self == Self::Compared,
+            earlier => earlier < self.stage(),
+        }
+    }
+
+    /// Whether all objects are available, as far as they can be tracked.
+    #[must_use]
+    pub const fn is_available(self) -> bool {
+        matches!(self, Self::Available | Self::Untracked)
+    }
+
+    /// Whether the cluster has finished all stages.
+    #[must_use]
+    pub fn is_done(self) -> bool {
+        self.has_passed(self.stage())
     }
 }

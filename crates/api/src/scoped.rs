@@ -10,7 +10,7 @@ use kube_core::{DynamicResourceScope, PartialObjectMeta, Resource};
 use serde::{Deserialize, Serialize};
 
 use crate::Condition;
-use crate::binding::{BindingSpec, BindingStatus};
+use crate::binding::{BindingSpec, BindingStatus, ClusterState};
 use crate::class::{self, MetricCheckSpec, MetricCheckStatus};
 use crate::log::PlacementLogSpec;
 use crate::placement::{
@@ -237,6 +237,12 @@ pub struct NoStatus {}
 pub type SnapshotMeta = PartialObjectMeta<Snapshot>;
 
 impl Binding {
+    /// The state of its cluster at the last report. That may be about an earlier spec.
+    #[must_use]
+    pub fn state(&self) -> ClusterState {
+        self.status.as_ref().map(|it| it.state).unwrap_or_default()
+    }
+
     /// The conditions in the status.
     #[must_use]
     pub fn conditions(&self) -> &[Condition] {

@@ -19,6 +19,7 @@ pub(crate) fn upgrade(binding: &mut Binding) {
     fill_kept_version(status);
     fill_scaled_to_zero(status);
     add_diff_incomplete(status);
+    crate::cluster_state::fill(status);
 }
 
 /// The reason of `ReplicasAvailable` was a list such as `Reported,Others:1,W5feceb66:6:4:Unschedulable`.

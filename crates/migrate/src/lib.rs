@@ -17,6 +17,7 @@ pub mod snapshot;
 mod addon_status;
 mod applied_work;
 mod binding;
+mod cluster_state;
 mod member_cluster;
 mod pause;
 mod placement_status;

@@ -47,7 +47,7 @@ fn status(objects: Vec<ManifestCondition>, report_diff: bool) -> (BindingStatus,
         is_current: true,
     }];
     let reading = read(&seen, report_diff);
-    let message = reading.conditions.last().unwrap().3.clone();
+    let message = reading.reached.message;
     let status = BindingStatus {
         failed_placements: Some(reading.failed),
         drifted_placements: Some(reading.drifted),

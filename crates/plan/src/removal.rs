@@ -11,7 +11,7 @@ pub mod deleted_placement;
 use std::sync::Arc;
 
 use kube_core::{ObjectMeta, ResourceExt};
-use windlass_api::binding::BindingState;
+use windlass_api::binding::{BindingState, Runs};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{DeletePropagationPolicy, PlacementType, RolloutStrategy};
 use windlass_api::registry::keys;
@@ -22,7 +22,7 @@ use windlass_render::data::DataRecord;
 use windlass_render::deletion::{Cause, Protection};
 use windlass_rollout::resolve;
 use windlass_status::defaults::placement_type;
-use windlass_status::ready::{Left, left};
+use windlass_status::ready::delivered;
 
 pub use self::causes::cause;
 use crate::cluster::{has_untolerated_taint, is_cordoned};
@@ -160,7 +160,7 @@ pub fn awaits_replacement(binding: &Binding, all: &[Arc<Binding>]) -> bool {
     binding.metadata.deletion_timestamp.is_none()
         && binding.spec.state == BindingState::Unscheduled
         && selected(all).next().is_some()
-        && selected(all).all(|it| left(it) != Left::Available)
+        && selected(all).all(|it| delivered(it) != Runs::Available)
 }
 
 /// Whether a new copy may start while the one that it replaces runs.

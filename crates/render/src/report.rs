@@ -1,11 +1,12 @@
-//! Turns the result of a delivery into the binding's conditions and its list of failed objects.
+//! Turns the result of a delivery into the binding's progress and its list of failed objects.
 
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::DynamicObject;
+use windlass_api::binding::Progress;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
+use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::{EnvelopeIdentifier, FailedResourcePlacement, ResourceIdentifier};
 use windlass_api::registry::reasons::SCALED_TO_ZERO;
 use windlass_api::text;
@@ -41,10 +42,30 @@ impl ManifestOutcome {
     }
 }
 
-/// The conditions and failed objects to report for a binding.
+/// How far a delivery has come.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reached {
+    pub progress: Progress,
+    /// The message about the last stage.
+    pub message: String,
+    /// The message about the objects, if all are applied.
+    pub applied: String,
+}
+
+impl Reached {
+    #[must_use]
+    pub const fn new(progress: Progress, message: String) -> Self {
+        Self {
+            progress,
+            message,
+            applied: String::new(),
+        }
+    }
+}
+
+/// The progress and the failed objects to report for a binding.
 pub struct Summary<'a> {
-    /// Applied, and also Available if everything is applied.
-    pub conditions: Vec<(Stage, Status, BindingReason, String)>,
+    pub reached: Reached,
     /// Objects with problems, sorted.
     pub failed: Vec<Failure<'a>>,
 }
@@ -59,9 +80,9 @@ pub struct Failure<'a> {
     generation: i64,
 }
 
-/// Builds the Applied and Available conditions. A message names the first object in sort order, so that it is stable.
+/// Sums up the objects' results. A message names the first object in sort order, so that it is stable.
 #[must_use]
-pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
+pub fn summary<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
     let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(manifest_failure).collect();
     failed.stable_sort_by(|a, b| a.id.cmp(b.id));
     let not_applied: Vec<&Failure<'_>> = failed
@@ -69,15 +90,14 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
         .filter(|failure| failure.stage == Stage::Applied)
         .collect();
     let total = manifests.len();
-    let mut conditions = Vec::new();
-    if let Some(first) = not_applied.first() {
+    let reached = if let Some(first) = not_applied.first() {
         let waits = not_applied
             .iter()
             .all(|failure| failure.reason == ManifestReason::PreparingToProcess);
-        let reason = if waits {
-            BindingReason::ApplyInProgress
+        let progress = if waits {
+            Progress::Applying
         } else {
-            BindingReason::NotAllWorkHaveBeenApplied
+            Progress::ApplyFailed
         };
         let message = format!(
             "{} not applied; the first is {}: {}",
@@ -85,23 +105,20 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
             first.id,
             first.message
         );
-        conditions.push((Stage::Applied, Status::False, reason, message));
+        Reached::new(progress, message)
     } else {
-        let message = format!(
+        let applied = format!(
             "{}{} applied{}",
             text::agree(total, "", "All "),
             text::count_are(total, "object"),
             leftovers_suffix(leftovers)
         );
-        conditions.push((
-            Stage::Applied,
-            Status::True,
-            BindingReason::AllWorkHaveBeenApplied,
-            message,
-        ));
-        conditions.push(available_condition(manifests, &failed));
-    }
-    Summary { conditions, failed }
+        Reached {
+            applied,
+            ..availability(manifests, &failed)
+        }
+    };
+    Summary { reached, failed }
 }
 
 /// Returns the message suffix for objects that are no longer placed but still exist.
@@ -121,10 +138,7 @@ fn and_more_suffix(total: usize) -> String {
     }
 }
 
-fn available_condition(
-    manifests: &[ManifestOutcome],
-    failed: &[Failure<'_>],
-) -> (Stage, Status, BindingReason, String) {
+fn availability(manifests: &[ManifestOutcome], failed: &[Failure<'_>]) -> Reached {
     if let Some(first) = failed.first() {
         let message = format!(
             "{} not available; the first is {}: {}",
@@ -132,12 +146,7 @@ fn available_condition(
             first.id,
             first.message
         );
-        return (
-            Stage::Available,
-            Status::False,
-            BindingReason::NotAllWorkAreAvailable,
-            message,
-        );
+        return Reached::new(Progress::Applied, message);
     }
     let untracked = manifests
         .iter()
@@ -145,19 +154,18 @@ fn available_condition(
         .map(|m| &m.id)
         .min();
     let zero = scaled_to_zero_suffix(manifests);
-    let (reason, message) = match untracked {
-        Some(id) => (
-            BindingReason::NotAllWorkAreAvailabilityTrackable,
+    match untracked {
+        Some(id) => Reached::new(
+            Progress::Untracked,
             format!(
                 "All objects are applied; the availability of some can't be tracked; the first is {id}{zero}"
             ),
         ),
-        None => (
-            BindingReason::AllWorkAreAvailable,
+        None => Reached::new(
+            Progress::Available,
             format!("All objects are available{zero}"),
         ),
-    };
-    (Stage::Available, Status::True, reason, message)
+    }
 }
 
 /// Returns the message suffix for objects that are scaled to zero.
@@ -273,76 +281,32 @@ mod tests {
         }
     }
 
-    fn summary(manifests: &[ManifestOutcome]) -> Vec<(Stage, Status, BindingReason)> {
-        super::conditions(manifests, &[])
-            .conditions
-            .into_iter()
-            .map(|(stage, status, reason, _)| (stage, status, reason))
-            .collect()
-    }
-
     #[test]
-    fn binding_conditions_reflect_the_worst_manifest_outcome() {
+    fn progress_reflects_the_worst_manifest_outcome() {
         use Availability::{Available, NotTrackable, NotYet};
-        use BindingReason as R;
         use ManifestReason::{ManifestApplyFailed, PreparingToProcess};
-        let applied = (Stage::Applied, Status::True, R::AllWorkHaveBeenApplied);
-        let rows = [
+        let applied = |available| manifest("a", None, Some(available));
+        let unapplied = |reason| manifest("b", Some(reason), None);
+        let (untracked, waits) = (applied(NotTrackable), unapplied(PreparingToProcess));
+        for (manifests, expected) in [
+            (vec![], Progress::Available),
+            (vec![applied(Available)], Progress::Available),
             (
-                vec![],
-                vec![
-                    applied,
-                    (Stage::Available, Status::True, R::AllWorkAreAvailable),
-                ],
+                vec![applied(Available), untracked.clone()],
+                Progress::Untracked,
             ),
             (
-                vec![manifest("a", None, Some(Available))],
-                vec![
-                    applied,
-                    (Stage::Available, Status::True, R::AllWorkAreAvailable),
-                ],
+                vec![applied(NotYet(String::new())), untracked],
+                Progress::Applied,
             ),
+            (vec![waits.clone(), applied(Available)], Progress::Applying),
             (
-                vec![
-                    manifest("a", None, Some(Available)),
-                    manifest("b", None, Some(NotTrackable)),
-                ],
-                vec![
-                    applied,
-                    (
-                        Stage::Available,
-                        Status::True,
-                        R::NotAllWorkAreAvailabilityTrackable,
-                    ),
-                ],
+                vec![waits, unapplied(ManifestApplyFailed)],
+                Progress::ApplyFailed,
             ),
-            (
-                vec![
-                    manifest("a", None, Some(NotYet(String::new()))),
-                    manifest("b", None, Some(NotTrackable)),
-                ],
-                vec![
-                    applied,
-                    (Stage::Available, Status::False, R::NotAllWorkAreAvailable),
-                ],
-            ),
-            (
-                vec![
-                    manifest("a", Some(PreparingToProcess), None),
-                    manifest("b", None, Some(Available)),
-                ],
-                vec![(Stage::Applied, Status::False, R::ApplyInProgress)],
-            ),
-            (
-                vec![
-                    manifest("a", Some(PreparingToProcess), None),
-                    manifest("b", Some(ManifestApplyFailed), None),
-                ],
-                vec![(Stage::Applied, Status::False, R::NotAllWorkHaveBeenApplied)],
-            ),
-        ];
-        for (manifests, expected) in rows {
-            assert_eq!(summary(&manifests), expected, "{manifests:?}");
+        ] {
+            let found = summary(&manifests, &[]).reached.progress;
+            assert_eq!(found, expected, "{manifests:?}");
         }
     }
 
@@ -353,19 +317,11 @@ mod tests {
             manifest("a", None, Some(Availability::Failed(why.into()))),
             manifest("b", None, Some(Availability::NotYet("Waits".into()))),
         ];
-        let summary = super::conditions(&manifests, &[]);
-        let (stage, status, reason, message) = &summary.conditions[1];
+        let summary = summary(&manifests, &[]);
+        assert_eq!(summary.reached.progress, Progress::Applied);
         assert_eq!(
-            (*stage, *status, *reason),
-            (
-                Stage::Available,
-                Status::False,
-                BindingReason::NotAllWorkAreAvailable
-            )
-        );
-        assert_eq!(
-            message,
-            &format!("2 objects are not available; the first is ConfigMap a: {why}")
+            summary.reached.message,
+            format!("2 objects are not available; the first is ConfigMap a: {why}")
         );
         let at = Timestamp::from_second(1).unwrap();
         let listed: Vec<_> = summary
@@ -392,13 +348,11 @@ mod tests {
                 .zip(available)
                 .map(|(name, available)| manifest(name, None, Some(available.clone())));
             let manifests: Vec<ManifestOutcome> = manifests.rev().collect();
-            let summary = super::conditions(&manifests, &[]);
-            let (_, status, reason, message) = summary.conditions[1].clone();
-            assert_eq!(status, Status::True);
-            (reason.as_str(), message)
+            let reached = summary(&manifests, &[]).reached;
+            (reached.progress, reached.message)
         };
-        let all = "AllWorkAreAvailable";
-        for (available, reason, expected) in [
+        let all = Progress::Available;
+        for (available, progress, expected) in [
             (vec![Available], all, "All objects are available"),
             (
                 vec![Available, ScaledToZero],
@@ -412,12 +366,12 @@ mod tests {
             ),
             (
                 vec![NotTrackable, ScaledToZero],
-                "NotAllWorkAreAvailabilityTrackable",
+                Progress::Untracked,
                 "All objects are applied; the availability of some can't be tracked; the first is ConfigMap a; \
                  ScaledToZero: ConfigMap b",
             ),
         ] {
-            assert_eq!(message(&available), (reason, expected.to_owned()));
+            assert_eq!(message(&available), (progress, expected.to_owned()));
         }
     }
 
@@ -425,13 +379,13 @@ mod tests {
     fn messages_name_the_first_object_in_sort_order() {
         let failed = Some(ManifestReason::ManifestApplyFailed);
         let manifests = [manifest("b", failed, None), manifest("a", failed, None)];
-        let message = &super::conditions(&manifests, &[]).conditions[0].3;
+        let message = &summary(&manifests, &[]).reached.message;
         assert_eq!(
             message,
             "2 of 2 objects are not applied; the first is ConfigMap a: why a"
         );
         let left = ["x".to_owned(), "y".to_owned()];
-        let message = &super::conditions(&[], &left).conditions[0].3;
+        let message = &summary(&[], &left).reached.applied;
         assert_eq!(
             message,
             "All 0 objects are applied; no longer placed but not deleted yet: x and 1 more"
@@ -446,7 +400,7 @@ mod tests {
             .map(|n| manifest(&format!("m{n:03}"), failed, None))
             .collect::<Vec<_>>();
         let at = |second| Timestamp::from_second(second).unwrap();
-        let summary = super::conditions(&manifests, &[]);
+        let summary = summary(&manifests, &[]);
         let first = summary.failed_placements(&[], at(1));
         assert_eq!(first.len(), LIMIT);
         assert_eq!(first[0].identifier.name, "m000");

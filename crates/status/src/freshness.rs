@@ -3,11 +3,11 @@
 //! | writer of the status | fresh if |
 //! |---|---|
 //! | Windlass: it contains a digest | the digest is that of the desired state, and the status is at most one change of the spec behind. If the spec goes A → B → A, an old report about A does not count |
-//! | another implementation: no digest | the condition's observedGeneration is the binding's generation |
+//! | another implementation: no digest | its observedGeneration is the binding's generation |
 
 use windlass_api::Condition;
+use windlass_api::binding::{ClusterState, Progress};
 use windlass_api::conditions::Stage;
-use windlass_api::registry::condition_types::DELIVERY_FAILING;
 use windlass_api::scoped::Binding;
 
 use crate::conditions;
@@ -44,13 +44,24 @@ impl Freshness {
         }
     }
 
+    /// The state of a binding's cluster if it is fresh. Otherwise, all of it is unknown.
+    #[must_use]
+    pub fn state(self, binding: &Binding) -> ClusterState {
+        let state = Some(binding.state()).filter(|it| self.includes(it.observed_generation));
+        state.unwrap_or_default()
+    }
+
     /// Whether this condition is fresh.
     #[must_use]
     pub fn covers(self, condition: &Condition) -> bool {
+        self.includes(condition.observed_generation)
+    }
+
+    fn includes(self, observed_generation: Option<i64>) -> bool {
         match self {
             Self::All => true,
             Self::Nothing => false,
-            Self::AtGeneration(generation) => condition.observed_generation == Some(generation),
+            Self::AtGeneration(generation) => observed_generation == Some(generation),
         }
     }
 }
@@ -63,13 +74,10 @@ pub fn condition(binding: &Binding, freshness: Freshness, stage: Stage) -> Optio
 }
 
 /// How many changes of the spec a binding's status is behind. This also counts changes that don't affect the desired
-/// content. 0 if the status has no conditions, because it is then about nothing.
+/// content. 0 if the status has no state, because it is then about nothing.
 #[must_use]
 pub fn lag(binding: &Binding) -> i64 {
-    let observed = binding.conditions().iter();
-    let observed = observed
-        .filter_map(|condition| condition.observed_generation)
-        .max();
+    let observed = binding.state().observed_generation;
     let generation = binding.metadata.generation;
     observed
         .zip(generation)
@@ -81,10 +89,9 @@ pub fn lag(binding: &Binding) -> i64 {
 /// Whether a binding asks for a version, and its status is not about its current spec yet.
 #[must_use]
 pub fn is_unreported(binding: &Binding) -> bool {
-    let mut all = binding.conditions().iter();
     !binding.spec.resource_snapshot_name.is_empty()
         && binding.metadata.deletion_timestamp.is_none()
-        && (all.all(|it| it.type_ == DELIVERY_FAILING) || lag(binding) > 0)
+        && (binding.state().progress == Progress::Unknown || lag(binding) > 0)
 }
 
 #[cfg(test)]
@@ -100,6 +107,11 @@ mod tests {
         binding.metadata.generation = Some(7);
         binding.status = Some(BindingStatus {
             observed_digest: observed.map(str::to_owned),
+            state: ClusterState {
+                observed_generation: condition_generation,
+                progress: Progress::Applied,
+                ..ClusterState::default()
+            },
             conditions: Some(vec![Condition {
                 type_: "Applied".to_owned(),
                 status: "True".to_owned(),
@@ -137,6 +149,8 @@ mod tests {
             let freshness = Freshness::of(&binding, desired);
             let found = condition(&binding, freshness, Stage::Applied);
             assert_eq!(found.is_some(), fresh, "row {row}");
+            let progress = freshness.state(&binding).progress;
+            assert_eq!(progress == Progress::Applied, fresh, "row {row}");
             assert!(
                 condition(&binding, freshness, Stage::Available).is_none(),
                 "row {row}"

@@ -5,12 +5,12 @@
 //! cluster came back if that is later. There is also no timeout for a cluster that may have stopped answering in the
 //! meantime: it must report again after the time has passed.
 //!
-//! The first matching row applies, for a binding and the new conditions of its status:
+//! The first matching row applies, for a binding and its new progress:
 //!
 //! | condition | clock | too long | check again |
 //! |---|---|---|---|
 //! | nothing is in progress: the binding waits for its turn, was left unchanged, or is being deleted | stops | no | on an event |
-//! | every condition of the chain is True | stops | no | on an event |
+//! | every stage of the chain is passed | stops | no | on an event |
 //! | the clock is stopped, or is about another digest | starts now | then as below | |
 //! | there is no limit | continues | no | on an event |
 //! | the cluster is unreachable | continues | as reported before | on an event |
@@ -19,7 +19,7 @@
 //! | otherwise | continues | no | when the cluster reports |
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, Progress};
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
@@ -54,9 +54,9 @@ pub struct Facts<'a> {
     pub previous: &'a BindingStatus,
     /// Digest of the content that the cluster received; none if nothing is in progress there.
     pub digest: Option<Digest>,
-    /// The conditions that must be True, in order.
+    /// The stages that the cluster must pass, in order.
     pub chain: &'a [Stage],
-    /// How long the conditions may take to become True; `None` means no limit.
+    /// How long that may take; `None` means no limit.
     pub timeout: Option<SignedDuration>,
     /// The state of the connection.
     pub contact: Contact,
@@ -84,17 +84,20 @@ pub(crate) struct Clock {
     pub since: Option<Timestamp>,
     /// The digest that the clock measures; none while it is stopped.
     pub digest: Option<String>,
-    /// The first condition that is not True, if it has exceeded the timeout.
+    /// The first stage that is not passed, if it has exceeded the timeout.
     pub timed_out: Option<Stage>,
     /// When to check again.
     pub wake: Wake,
 }
 
-/// Computes the state of a binding's processing clock. `list` are the new conditions of its status.
+/// Computes the state of a binding's processing clock.
 #[must_use]
-pub(crate) fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
-    let is_true = |stage: &&Stage| conditions::is_true(list, stage.as_str());
-    let open = facts.chain.iter().find(|stage| !is_true(stage)).copied();
+pub(crate) fn clock(facts: &Facts<'_>, progress: Progress) -> Clock {
+    let open = facts
+        .chain
+        .iter()
+        .copied()
+        .find(|it| !progress.has_passed(*it));
     let (Some(digest), Some(open)) = (facts.digest, open) else {
         return Clock {
             since: None,
@@ -129,9 +132,11 @@ pub(crate) fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
 /// Adds the clock to an otherwise complete status. After a timeout, the first condition that is not True reports it,
 /// together with its own message.
 pub fn apply_timeout(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
+    let clock = clock(facts, status.state.progress);
     let list = status.conditions.get_or_insert_default();
-    let clock = clock(facts, list);
     if let (Some(stage), Some(timeout)) = (clock.timed_out, facts.timeout) {
+        status.state.timed_out = true;
+        status.state.observed_generation = facts.generation;
         let position = list.iter().position(|c| c.type_ == stage.as_str());
         let reported = position.and_then(|position| list.get(position));
         let built = timeout_condition(facts, stage, timeout, reported);
@@ -167,24 +172,14 @@ pub fn is_timeout(condition: &Condition) -> bool {
         && BindingReason::parse(&condition.reason) == Some(BindingReason::Timeout)
 }
 
-/// Whether a status reports a timeout.
-#[must_use]
-pub fn has_timed_out(status: &BindingStatus) -> bool {
-    status.conditions.iter().flatten().any(is_timeout)
-}
-
 /// Whether a timeout was reported for exactly this digest. A clock may run for a digest that has no other report yet.
 fn has_reported_timeout(facts: &Facts<'_>, digest: Digest) -> bool {
     let previous = facts.previous;
-    let mut late = previous
-        .conditions
-        .iter()
-        .flatten()
-        .filter(|c| is_timeout(c));
-    match &previous.observed_digest {
-        Some(observed) => digest.is(observed) && late.next().is_some(),
-        None => late.any(|condition| condition.observed_generation == facts.generation),
-    }
+    previous.state.timed_out
+        && match &previous.observed_digest {
+            Some(observed) => digest.is(observed),
+            None => previous.state.observed_generation == facts.generation,
+        }
 }
 
 fn timeout_condition(

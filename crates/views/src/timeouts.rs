@@ -11,7 +11,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_status::clock::deadline;
 use windlass_status::defaults::timeout;
 use windlass_status::freshness::is_unreported;
-use windlass_status::processing::{has_timed_out, reachable_since};
+use windlass_status::processing::reachable_since;
 
 use crate::table;
 
@@ -142,7 +142,7 @@ fn running_clock(
     let ends = match reachable {
         Some(reachable) => ends(since.max(reachable)),
         // Keep reporting a timeout that has already occurred.
-        None if has_timed_out(status) => ends(since),
+        None if status.state.timed_out => ends(since),
         None if limit.is_none() => Ends::Never,
         None => Ends::Paused,
     };
@@ -174,27 +174,26 @@ mod tests {
 
     #[test]
     fn timeout_counts_only_while_the_cluster_is_reachable() {
-        let late = json!([{"type": "Available", "status": "False", "reason": "Timeout", "message": "",
-                           "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+        let late = json!({"timedOut": true});
         let ten = Some(SignedDuration::from_mins(10));
         let rows = [
-            ("it answers", ten, Some("00:00"), json!([]), "in 8m"),
-            ("since it came back", ten, Some("03:00"), json!([]), "in 9m"),
+            ("it answers", ten, Some("00:00"), json!({}), "in 8m"),
+            ("since it came back", ten, Some("03:00"), json!({}), "in 9m"),
             ("it is over", ten, Some("00:00"), late.clone(), "in 8m"),
             (
                 "it does not answer",
                 ten,
                 None,
-                json!([]),
+                json!({}),
                 "paused while silent",
             ),
             ("it had timed out before", ten, None, late, "in 8m"),
-            ("no limit", None, Some("00:00"), json!([]), "never"),
-            ("no limit, no answer", None, None, json!([]), "never"),
+            ("no limit", None, Some("00:00"), json!({}), "never"),
+            ("no limit, no answer", None, None, json!({}), "never"),
         ];
-        for (what, limit, reachable, conditions, expected) in rows {
+        for (what, limit, reachable, state, expected) in rows {
             let status = serde_json::from_value(json!({
-                "processingSince": "2026-01-01T00:02:00Z", "processingDigest": "d", "conditions": conditions,
+                "processingSince": "2026-01-01T00:02:00Z", "processingDigest": "d", "state": state,
             }))
             .unwrap();
             let running = running_clock(&status, limit, reachable.map(at)).unwrap();

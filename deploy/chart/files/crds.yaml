@@ -3454,8 +3454,8 @@ spec:
                 type: object
               keptVersion:
                 description: |-
-                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-                  VersionKept or CopyFound is True.
+                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while state.foreign
+                  is set.
                 type: string
               leftoverPlacements:
                 description: 'Extension: objects that are no longer desired but can''t
@@ -3624,6 +3624,116 @@ spec:
                 description: 'Extension: whether an available object is scaled to
                   zero.'
                 type: boolean
+              state:
+                description: 'Extension: the state of the cluster. The hub decides
+                  by this field, and the conditions show it.'
+                properties:
+                  awaitsStatusSince:
+                    description: Since when the hub has waited for the first status
+                      of a custom resource. Unset after the wait.
+                    format: date-time
+                    type: string
+                  failedRule:
+                    description: Set while a health rule says that an object has failed.
+                    properties:
+                      isFinal:
+                        description: Whether the rule has failedIsFinal.
+                        type: boolean
+                      since:
+                        description: Since when a rule has reported a failure.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  failing:
+                    description: Set while an object fails on the cluster.
+                    properties:
+                      cause:
+                        description: The cause, such as CrashLoop.
+                        type: string
+                      since:
+                        description: Since when an object has been failing, for any
+                          cause.
+                        format: date-time
+                        type: string
+                    required:
+                    - cause
+                    - since
+                    type: object
+                  foreign:
+                    description: A copy that a binding has not delivered.
+                    enum:
+                    - Found
+                    - UnknownVersion
+                    - OtherPlacement
+                    type: string
+                  hook:
+                    description: Set while a hook of the version has not succeeded.
+                    properties:
+                      failed:
+                        description: Whether it has failed. Otherwise it is running.
+                        type: boolean
+                      since:
+                        description: Since when the version has waited for its hooks.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  observedGeneration:
+                    description: Generation of the binding that this state describes.
+                    format: int64
+                    type: integer
+                  progress:
+                    description: How far the cluster is with the binding's version.
+                    enum:
+                    - Unknown
+                    - Waiting
+                    - OverrideFailed
+                    - SyncFailed
+                    - Removing
+                    - Applying
+                    - ApplyFailed
+                    - Applied
+                    - Available
+                    - Untracked
+                    - Comparing
+                    - CompareFailed
+                    - Compared
+                    type: string
+                  runs:
+                    description: What the cluster runs. While the binding's version
+                      is not sent, this describes the previous one.
+                    enum:
+                    - Unknown
+                    - Unproven
+                    - Available
+                    type: string
+                  servingSince:
+                    description: Since when the version has been available, except
+                      for new counts and for moments with at least half of its Pods.
+                    format: date-time
+                    type: string
+                  shortSince:
+                    description: Since when some replicas in observedReplicas have
+                      not been available.
+                    format: date-time
+                    type: string
+                  since:
+                    description: When the cluster came to the current step, or finished
+                      the last one.
+                    format: date-time
+                    type: string
+                  timedOut:
+                    description: Whether the cluster was reachable, and has taken
+                      longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  wasAvailable:
+                    description: Whether the version has been available, although
+                      it is not now.
+                    type: boolean
+                type: object
             type: object
         required:
         - spec
@@ -4157,8 +4267,8 @@ spec:
                 type: object
               keptVersion:
                 description: |-
-                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-                  VersionKept or CopyFound is True.
+                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while state.foreign
+                  is set.
                 type: string
               leftoverPlacements:
                 description: 'Extension: objects that are no longer desired but can''t
@@ -4327,6 +4437,116 @@ spec:
                 description: 'Extension: whether an available object is scaled to
                   zero.'
                 type: boolean
+              state:
+                description: 'Extension: the state of the cluster. The hub decides
+                  by this field, and the conditions show it.'
+                properties:
+                  awaitsStatusSince:
+                    description: Since when the hub has waited for the first status
+                      of a custom resource. Unset after the wait.
+                    format: date-time
+                    type: string
+                  failedRule:
+                    description: Set while a health rule says that an object has failed.
+                    properties:
+                      isFinal:
+                        description: Whether the rule has failedIsFinal.
+                        type: boolean
+                      since:
+                        description: Since when a rule has reported a failure.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  failing:
+                    description: Set while an object fails on the cluster.
+                    properties:
+                      cause:
+                        description: The cause, such as CrashLoop.
+                        type: string
+                      since:
+                        description: Since when an object has been failing, for any
+                          cause.
+                        format: date-time
+                        type: string
+                    required:
+                    - cause
+                    - since
+                    type: object
+                  foreign:
+                    description: A copy that a binding has not delivered.
+                    enum:
+                    - Found
+                    - UnknownVersion
+                    - OtherPlacement
+                    type: string
+                  hook:
+                    description: Set while a hook of the version has not succeeded.
+                    properties:
+                      failed:
+                        description: Whether it has failed. Otherwise it is running.
+                        type: boolean
+                      since:
+                        description: Since when the version has waited for its hooks.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  observedGeneration:
+                    description: Generation of the binding that this state describes.
+                    format: int64
+                    type: integer
+                  progress:
+                    description: How far the cluster is with the binding's version.
+                    enum:
+                    - Unknown
+                    - Waiting
+                    - OverrideFailed
+                    - SyncFailed
+                    - Removing
+                    - Applying
+                    - ApplyFailed
+                    - Applied
+                    - Available
+                    - Untracked
+                    - Comparing
+                    - CompareFailed
+                    - Compared
+                    type: string
+                  runs:
+                    description: What the cluster runs. While the binding's version
+                      is not sent, this describes the previous one.
+                    enum:
+                    - Unknown
+                    - Unproven
+                    - Available
+                    type: string
+                  servingSince:
+                    description: Since when the version has been available, except
+                      for new counts and for moments with at least half of its Pods.
+                    format: date-time
+                    type: string
+                  shortSince:
+                    description: Since when some replicas in observedReplicas have
+                      not been available.
+                    format: date-time
+                    type: string
+                  since:
+                    description: When the cluster came to the current step, or finished
+                      the last one.
+                    format: date-time
+                    type: string
+                  timedOut:
+                    description: Whether the cluster was reachable, and has taken
+                      longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  wasAvailable:
+                    description: Whether the version has been available, although
+                      it is not now.
+                    type: boolean
+                type: object
             type: object
         required:
         - spec
@@ -21985,8 +22205,8 @@ spec:
                 type: object
               keptVersion:
                 description: |-
-                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-                  VersionKept or CopyFound is True.
+                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while state.foreign
+                  is set.
                 type: string
               leftoverPlacements:
                 description: 'Extension: objects that are no longer desired but can''t
@@ -22155,6 +22375,116 @@ spec:
                 description: 'Extension: whether an available object is scaled to
                   zero.'
                 type: boolean
+              state:
+                description: 'Extension: the state of the cluster. The hub decides
+                  by this field, and the conditions show it.'
+                properties:
+                  awaitsStatusSince:
+                    description: Since when the hub has waited for the first status
+                      of a custom resource. Unset after the wait.
+                    format: date-time
+                    type: string
+                  failedRule:
+                    description: Set while a health rule says that an object has failed.
+                    properties:
+                      isFinal:
+                        description: Whether the rule has failedIsFinal.
+                        type: boolean
+                      since:
+                        description: Since when a rule has reported a failure.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  failing:
+                    description: Set while an object fails on the cluster.
+                    properties:
+                      cause:
+                        description: The cause, such as CrashLoop.
+                        type: string
+                      since:
+                        description: Since when an object has been failing, for any
+                          cause.
+                        format: date-time
+                        type: string
+                    required:
+                    - cause
+                    - since
+                    type: object
+                  foreign:
+                    description: A copy that a binding has not delivered.
+                    enum:
+                    - Found
+                    - UnknownVersion
+                    - OtherPlacement
+                    type: string
+                  hook:
+                    description: Set while a hook of the version has not succeeded.
+                    properties:
+                      failed:
+                        description: Whether it has failed. Otherwise it is running.
+                        type: boolean
+                      since:
+                        description: Since when the version has waited for its hooks.
+                        format: date-time
+                        type: string
+                    required:
+                    - since
+                    type: object
+                  observedGeneration:
+                    description: Generation of the binding that this state describes.
+                    format: int64
+                    type: integer
+                  progress:
+                    description: How far the cluster is with the binding's version.
+                    enum:
+                    - Unknown
+                    - Waiting
+                    - OverrideFailed
+                    - SyncFailed
+                    - Removing
+                    - Applying
+                    - ApplyFailed
+                    - Applied
+                    - Available
+                    - Untracked
+                    - Comparing
+                    - CompareFailed
+                    - Compared
+                    type: string
+                  runs:
+                    description: What the cluster runs. While the binding's version
+                      is not sent, this describes the previous one.
+                    enum:
+                    - Unknown
+                    - Unproven
+                    - Available
+                    type: string
+                  servingSince:
+                    description: Since when the version has been available, except
+                      for new counts and for moments with at least half of its Pods.
+                    format: date-time
+                    type: string
+                  shortSince:
+                    description: Since when some replicas in observedReplicas have
+                      not been available.
+                    format: date-time
+                    type: string
+                  since:
+                    description: When the cluster came to the current step, or finished
+                      the last one.
+                    format: date-time
+                    type: string
+                  timedOut:
+                    description: Whether the cluster was reachable, and has taken
+                      longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  wasAvailable:
+                    description: Whether the version has been available, although
+                      it is not now.
+                    type: boolean
+                type: object
             type: object
         required:
         - spec

@@ -17,13 +17,16 @@ use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::FailedResourcePlacement;
-use windlass_api::registry::condition_types::{DELIVERY_FAILING, WORKLOAD_FAILING};
+use windlass_api::registry::condition_types::{
+    DELIVERY_FAILING, HOOKS_SUCCEEDED, WORKLOAD_FAILING,
+};
+use windlass_api::registry::reasons::HOOK_FAILED;
 use windlass_api::scoped::Binding;
 use windlass_status::Digest;
 use windlass_status::conditions::{find, status};
 use windlass_status::freshness::{self, Freshness};
 use windlass_status::processing::is_timeout;
-use windlass_status::ready::{failed_hook, is_failure, pending_status, unfinished_hook};
+use windlass_status::ready::{is_failure, pending_status};
 
 use crate::view::Mode;
 
@@ -144,13 +147,13 @@ impl<'a> Report<'a> {
 
     /// Why a condition is False; none if it only needs time.
     fn problem(self, stage: Stage, condition: &Condition) -> Option<(Cause, String)> {
-        if let Some(hook) = failed_hook(self.binding, self.fresh) {
+        let hook = self.unfinished_hook();
+        if let Some(hook) = hook.filter(|it| it.reason == HOOK_FAILED) {
             return Some((Cause::HookFailed, hook.message.clone()));
         }
-        let has_hook = unfinished_hook(self.binding, self.fresh).is_some();
         if let Some(found) = self
             .workload_failure_cause()
-            .filter(|_| stage == Stage::Available || has_hook)
+            .filter(|_| stage == Stage::Available || hook.is_some())
         {
             return Some(found);
         }
@@ -170,6 +173,11 @@ impl<'a> Report<'a> {
         };
         let text = failed.map_or_else(|| self.detail_message(stage, condition), describe);
         Some((cause, text))
+    }
+
+    fn unfinished_hook(self) -> Option<&'a Condition> {
+        find(self.binding.conditions(), HOOKS_SUCCEEDED)
+            .filter(|it| self.fresh.covers(it) && status(it) != Status::True)
     }
 
     fn workload_failure_cause(self) -> Option<(Cause, String)> {
@@ -192,7 +200,7 @@ impl<'a> Report<'a> {
     }
 
     fn detail_message(self, stage: Stage, condition: &Condition) -> String {
-        if let Some(hook) = unfinished_hook(self.binding, self.fresh) {
+        if let Some(hook) = self.unfinished_hook() {
             return hook.message.clone();
         }
         let first = self.failed_objects(stage).next();

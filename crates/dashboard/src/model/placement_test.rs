@@ -143,7 +143,8 @@ fn placement_state_follows_conditions_generation_and_deletion() {
 fn binding(cluster: &str, state: &str, generation: i64) -> Arc<Binding> {
     object(json!({
         "metadata": { "generation": generation },
-        "status": { "conditions": conditions("Applied Available"), "observedResourceSnapshotName": "web-2-snapshot" },
+        "status": { "conditions": conditions("Applied Available"), "state": { "progress": "Available", "observedGeneration": 1 },
+            "observedResourceSnapshotName": "web-2-snapshot" },
         "spec": { "state": state, "resourceSnapshotName": "web-2-snapshot", "targetCluster": cluster,
             "schedulingPolicySnapshotName": "", "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "" } },
     }))

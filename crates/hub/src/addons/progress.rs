@@ -18,7 +18,7 @@ use windlass_api::{Condition, ObjectKey};
 use windlass_plan::removal::selected;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::processing::is_timeout;
-use windlass_status::ready::pending_status;
+use windlass_status::ready::awaits_status;
 use windlass_status::transitions::failing_entry;
 
 use super::gates;
@@ -40,7 +40,7 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
     {
         return gates::append_obstacle_messages(&placement, placed);
     }
-    let lacks_status = || selected(&world.bindings_of(&key)).any(|it| pending_status(it).is_some());
+    let lacks_status = || selected(&world.bindings_of(&key)).any(|it| awaits_status(it));
     let reported = match progress_from_status(&placement, latest) {
         Placed::Available(_) if lacks_status() => Placed::Progressing(
             subject.with_hint(&subject.sentence("waits for the first status of a custom resource")),

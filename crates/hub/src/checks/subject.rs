@@ -5,19 +5,18 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
-use windlass_api::binding::BindingState;
+use windlass_api::ObjectKey;
+use windlass_api::binding::{BindingState, Progress};
 use windlass_api::class::{CheckPhase, class_of};
-use windlass_api::conditions::{RunCondition, Stage, Status};
+use windlass_api::conditions::{RunCondition, Stage};
 use windlass_api::health::unhealthy_state;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
-use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::clock;
 use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
-use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
 use windlass_plan::mismatch::pause_of;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::metric_check_name;
@@ -26,7 +25,7 @@ use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::{conditions, runs};
+use windlass_status::runs;
 
 use crate::caches::classes::run_of;
 use crate::members::Members;
@@ -167,7 +166,7 @@ impl<'a> CheckTarget<'a> {
             .status
             .as_ref()
             .and_then(|it| it.observed_resource_snapshot_name.as_ref());
-        if running.is_none() && available_condition(binding).is_none() {
+        if running.is_none() && !binding.state().progress.has_passed(Stage::Applied) {
             return Some("it has not reported that it runs the version".to_owned());
         }
         (self.confirmation(world, binding, leads_since) == VersionConfirmation::Awaited).then(|| {
@@ -192,9 +191,10 @@ impl<'a> CheckTarget<'a> {
         leads_since: Timestamp,
     ) -> VersionConfirmation {
         let name = &binding.spec.target_cluster;
+        let state = binding.state();
         let is_inherited = self.coverage.since() < leads_since
-            || available_condition(binding)
-                .is_some_and(|it| it.last_transition_time.0 < leads_since);
+            || state.progress.has_passed(Stage::Applied)
+                && state.since.is_some_and(|it| it < leads_since);
         match world.cluster(name).filter(|_| is_inherited) {
             Some(cluster) if !cluster.is_push() => match world.pull.last_heartbeat(name).at() {
                 Some(_) => VersionConfirmation::Unobtainable,
@@ -206,17 +206,12 @@ impl<'a> CheckTarget<'a> {
     }
 }
 
-fn available_condition(binding: &Binding) -> Option<&Condition> {
-    conditions::find(binding.conditions(), Stage::Available.as_str())
-}
-
 /// Whether the Pods that serve may be those of an earlier version, as while a restored cluster is repaired.
 pub(super) fn may_serve_earlier_version(binding: &Binding) -> bool {
-    let is_unavailable =
-        available_condition(binding).is_some_and(|it| conditions::status(it) == Status::False);
+    let state = binding.state();
     // A run doesn't wait for a cluster that has failed over.
     !FAILED_OVER.is_set(binding)
-        && (is_unavailable || binding.status.as_ref().is_some_and(is_blocked_by_pre_hook))
+        && (state.progress == Progress::Applied || state.is_blocked_by_pre_hook())
 }
 
 /// Whether a cluster has told this process which version it runs.

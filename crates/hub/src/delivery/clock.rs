@@ -16,7 +16,7 @@ use windlass_plan::binding_status::workloads::complete_running;
 use windlass_plan::snapshots::cluster_rules_of;
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
-use windlass_status::processing::{Contact, Wake, has_timed_out, reachable_since};
+use windlass_status::processing::{Contact, Wake, reachable_since};
 
 use super::send::send_status_with_fallback;
 use super::{Delivery, placement_key_of};
@@ -45,7 +45,7 @@ impl Delivery {
         let (status, again) = self.next_status(binding, build);
         let stored = binding.status.as_ref();
         let is_news = status.failed_placements.is_some()
-            || has_timed_out(&status)
+            || status.state.timed_out
             || self.members.is_agent_silent(&binding.spec.target_cluster)
             // The stored status claims to be about this version, so it must be corrected.
             || stored.is_some_and(|stored| stored.observed_digest == status.observed_digest);
@@ -105,7 +105,7 @@ impl Delivery {
         match terms.after_transient_error(binding, digest, why) {
             Some(mut status) => {
                 self.set_app_overrides(binding, &mut status);
-                let is_known = has_timed_out(&status);
+                let is_known = status.state.timed_out;
                 self.put_status(binding, status, is_known).await
             }
             None => Ok(()),

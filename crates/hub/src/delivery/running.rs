@@ -9,11 +9,10 @@ use windlass_api::names::master_snapshot;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
 use windlass_plan::binding_status::running::{RecordedIndex, correct};
 use windlass_plan::works::meta::{WorkMeta, is_untouched};
 use windlass_render::revision::Revision;
-use windlass_status::conditions::{find, is_true, status};
+use windlass_status::conditions::{find, status};
 use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, PreparedDelivery, placement_key_of};
@@ -56,9 +55,8 @@ impl Delivery {
 
     /// Sets the version that the cluster still runs in a status, if the desired one was not sent or waits for a hook.
     pub(super) fn set_running_version(&self, binding: &Binding, status: &mut BindingStatus) {
-        let conditions = status.conditions.as_deref().unwrap_or_default();
-        let is_sent = is_true(conditions, Stage::WorkSynchronized.as_str());
-        let is_left_alone = (!is_sent || is_blocked_by_pre_hook(status))
+        let is_sent = status.state.progress.has_passed(Stage::WorkSynchronized);
+        let is_left_alone = (!is_sent || status.state.is_blocked_by_pre_hook())
             && status.kept_version.is_none()
             && binding.metadata.deletion_timestamp.is_none()
             && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff();

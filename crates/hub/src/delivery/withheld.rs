@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use windlass_api::conditions::{Stage, Status};
 use windlass_api::decisions::Pause;
 use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
 use windlass_api::scoped::Binding;
@@ -14,9 +13,8 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::planner::mismatched::withholding_pause;
 use windlass_plan::render::Refusal;
 use windlass_render::{chart_crds, generated, hooks};
-use windlass_status::conditions::status;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::freshness::{self, Freshness};
+use windlass_status::freshness::Freshness;
 
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
@@ -97,12 +95,10 @@ impl Delivery {
             None => Freshness::AtGeneration(binding.metadata.generation.unwrap_or_default()),
             digest => Freshness::of(binding, digest),
         };
-        let is_reached = |stage: Stage| {
-            freshness::condition(binding, fresh, stage).is_some_and(|it| status(it) == Status::True)
-        };
-        if is_reached(Stage::Available) || is_reached(Stage::DiffReported) {
+        if fresh.state(binding).progress.is_done() {
             // A new policy changes the binding's generation, but not its goal.
             let mut kept = binding.status.clone().unwrap_or_default();
+            kept.state.observed_generation = binding.metadata.generation;
             for condition in kept.conditions.iter_mut().flatten() {
                 condition.observed_generation = binding.metadata.generation;
             }

@@ -8,7 +8,6 @@ use windlass_api::conditions::Stage;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::removal::selected;
-use windlass_status::conditions::is_true;
 
 use super::actor::Actor;
 use crate::caches::BY_PLACEMENT;
@@ -53,5 +52,5 @@ impl Actor {
 }
 
 fn is_applied(binding: &Binding) -> bool {
-    is_true(binding.conditions(), Stage::Applied.as_str())
+    binding.state().progress.has_passed(Stage::Applied)
 }

@@ -13,7 +13,7 @@ use windlass_cluster::{Cache, Change};
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::resource_snapshots::naming::addon_render_name;
 use windlass_plan::selection::renders::Listing;
-use windlass_status::ready::pending_status;
+use windlass_status::ready::awaits_status;
 
 use super::Triggers;
 use crate::caches;
@@ -26,8 +26,8 @@ impl Triggers {
     /// Enqueues the Addons of a binding that begins or ceases to wait for a first status, which a placement's
     /// status in KubeFleet's form doesn't show.
     pub(super) fn on_pending_status_change(&self, change: &Change<Binding>, addons: &AddonCaches) {
-        let [old, new] = [&change.old, &change.new]
-            .map(|it| it.as_deref().filter(|it| pending_status(it).is_some()));
+        let [old, new] =
+            [&change.old, &change.new].map(|it| it.as_deref().filter(|it| awaits_status(it)));
         let placement = old.xor(new).and_then(placement_of);
         if let Some(key) = placement.filter(|it| it.namespace.is_empty()) {
             for addon in addons.of_placement(&key.name) {

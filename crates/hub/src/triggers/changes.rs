@@ -17,7 +17,7 @@ use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks
 use windlass_plan::report_back;
 use windlass_status::defaults::allows_overwrite;
 use windlass_status::freshness::is_unreported;
-use windlass_status::ready::pending_status;
+use windlass_status::ready::awaits_status;
 
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::ScopedCache;
@@ -58,7 +58,7 @@ pub(super) fn affected_bindings(
     }
     match timeout_of(old) == timeout_of(new) && period_of(old) == period_of(new) {
         true => Vec::new(),
-        false => of(&|it| may_have_processing_clock(it) || pending_status(it).is_some()),
+        false => of(&|it| may_have_processing_clock(it) || awaits_status(it)),
     }
 }
 

@@ -125,7 +125,9 @@ pub(crate) mod tests {
             "status": {"keptVersion": record, "conditions": [{"type": "VersionKept", "status": "True", "reason": reason,
                 "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]},
         }));
-        ClusterKeptVersion::of(binding.unwrap()).unwrap()
+        let mut binding: Binding = binding.unwrap();
+        windlass_migrate::upgrade(&mut binding);
+        ClusterKeptVersion::of(binding).unwrap()
     }
 
     #[test]

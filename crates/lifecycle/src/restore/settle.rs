@@ -133,24 +133,18 @@ pub(crate) enum ClusterState {
 impl ClusterState {
     pub(crate) fn of(binding: Option<&Binding>, record: &str) -> Self {
         let kept = binding.and_then(kept_record);
-        let status = binding.and_then(|binding| binding.status.as_ref());
-        let conditions = status.and_then(|status| status.conditions.as_deref());
-        let conditions = conditions.unwrap_or_default();
-        match kept {
-            Some(kept) if kept == record => return Self::Pending,
-            Some(_) => return Self::Failed("it now keeps a different version".to_owned()),
-            None if find(conditions, Stage::WorkSynchronized.as_str()).is_none() => {
-                return Self::Pending;
+        let progress = binding.map(|it| it.state().progress).unwrap_or_default();
+        let stage = progress.stage();
+        match (kept, stage) {
+            (Some(kept), _) if kept == record => Self::Pending,
+            (Some(_), _) => Self::Failed("it now keeps a different version".to_owned()),
+            (None, Stage::RolloutStarted | Stage::Overridden) => Self::Pending,
+            (None, Stage::WorkSynchronized | Stage::Applied) => {
+                let shown = binding.and_then(|it| find(it.conditions(), stage.as_str()));
+                Self::Failed(shown.map(|it| it.message.clone()).unwrap_or_default())
             }
-            None => {}
+            (None, Stage::Available | Stage::DiffReported) => Self::Known,
         }
-        let failed = [Stage::Overridden, Stage::WorkSynchronized, Stage::Applied]
-            .into_iter()
-            .filter_map(|stage| find(conditions, stage.as_str()))
-            .find(|condition| condition.status == "False");
-        failed.map_or(Self::Known, |condition| {
-            Self::Failed(condition.message.clone())
-        })
     }
 }
 
@@ -246,6 +240,7 @@ mod tests {
         let of = |conditions: serde_json::Value| {
             let mut binding = kept("east", "d/u/5/h", "UnknownVersion").binding;
             binding.status = serde_json::from_value(json!({ "conditions": conditions })).unwrap();
+            windlass_migrate::upgrade(&mut binding);
             ClusterState::of(Some(&binding), "d/u/5/h")
         };
         let condition = |type_: &str, status: &str, message: &str| {

@@ -2,6 +2,7 @@
 //! `WorkloadFailing`. It never changes the status or the reason of another condition. But after a restart, a failing
 //! workload stays unavailable until its Pods are checked.
 
+use windlass_api::binding::FailingObject;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
@@ -39,6 +40,12 @@ impl Report<'_> {
             return;
         };
         self.add_cause_to_available(listed, cause, &message);
+        self.set_failing(cause, message);
+    }
+
+    pub(super) fn set_failing(&mut self, cause: Cause, message: String) {
+        let since = self.since(self.before.failing.map(|it| it.since));
+        self.status.state.failing = Some(FailingObject { cause, since });
         self.add_condition(WORKLOAD_FAILING, Status::True, cause.as_str(), message);
     }
 
@@ -52,7 +59,7 @@ impl Report<'_> {
         let mut explained = object.clone();
         if found == Some(&Diagnosis::Unchecked)
             && object.available == Some(Availability::Available)
-            && find(self.previous, WORKLOAD_FAILING).is_some()
+            && self.before.failing.is_some()
             && let Some(why) = self.previous_message(object)
         {
             // It may be between two crashes.
@@ -100,8 +107,9 @@ impl Report<'_> {
         diagnoses: &Diagnoses,
     ) -> Option<(Cause, String)> {
         let is_unchecked = diagnoses.values().any(|it| *it == Diagnosis::Unchecked);
-        if let Some(old) = find(self.previous, WORKLOAD_FAILING).filter(|_| is_unchecked) {
-            return Some((Cause::parse(&old.reason)?, old.message.clone()));
+        if let Some(old) = self.before.failing.filter(|_| is_unchecked) {
+            let shown = find(self.previous, WORKLOAD_FAILING)?;
+            return Some((old.cause, shown.message.clone()));
         }
         let findings = manifests.iter().filter_map(|object| {
             let found = diagnoses.get(&object.id).and_then(Diagnosis::finding);

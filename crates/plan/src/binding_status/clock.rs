@@ -7,9 +7,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
-use windlass_status::processing::{
-    Contact, Facts, Wake, apply_timeout, has_timed_out, running_since,
-};
+use windlass_status::processing::{Contact, Facts, Wake, apply_timeout, running_since};
 
 use super::report::Report;
 use super::{health_rules, kept, proven, refused};
@@ -106,7 +104,7 @@ impl Terms {
         let observed = status.observed_digest.as_deref();
         if observed.is_some_and(|observed| digest.is(observed)) && lag(binding) <= 1 {
             // The earlier message still holds. It is repeated only to report the timeout.
-            if running_since(&status, digest).is_none() || has_timed_out(&status) {
+            if running_since(&status, digest).is_none() || status.state.timed_out {
                 return None;
             }
             self.add_processing_clock(binding, Some(digest), &mut status);
@@ -119,7 +117,7 @@ impl Terms {
         let mut synced = refused::filled(binding, about.observed_version(), self.now, fill);
         health_rules::keep_health_rules_record(binding, &mut synced);
         self.add_processing_clock(binding, about.digest_in_progress(), &mut synced);
-        if has_timed_out(&synced) {
+        if synced.state.timed_out {
             // The cluster still runs what it last reported.
             synced.running = status.running;
             return Some(synced);
@@ -177,8 +175,9 @@ pub fn is_under_way(binding: &Binding) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use windlass_api::binding::Progress;
     use windlass_api::conditions::Stage;
-    use windlass_api::conditions::{BindingReason, Status};
+    use windlass_render::report::Reached;
     use windlass_status::conditions::find;
 
     use super::*;
@@ -197,24 +196,16 @@ mod tests {
         }
     }
 
-    /// A binding whose status has the given observed digest and Available status.
-    fn binding(observed: Digest, available: Status) -> Binding {
+    fn binding(observed: Digest, progress: Progress) -> Binding {
         let mut binding = Binding::default();
         binding.metadata.generation = Some(1);
-        let empty = binding.clone();
-        let mut report = Report {
-            binding: &empty,
-            previous: &[],
-            now: Timestamp::UNIX_EPOCH,
-            status: BindingStatus::default(),
-        };
-        report.set_work_synchronized();
-        let applied = BindingReason::AllWorkHaveBeenApplied;
-        report.add_stage_condition(Stage::Applied, Status::True, applied, "");
-        let reason = BindingReason::NotAllWorkAreAvailable;
-        report.add_stage_condition(Stage::Available, available, reason, "soon");
-        report.status.observed_digest = Some(observed.to_string());
-        binding.status = Some(report.status);
+        let fill = |it: &mut Report<'_>| it.reach(Reached::new(progress, "soon".to_owned()));
+        binding.status = Some(refused::filled(
+            &binding,
+            Some((observed, "s")),
+            Timestamp::UNIX_EPOCH,
+            fill,
+        ));
         binding
     }
 
@@ -227,7 +218,7 @@ mod tests {
     #[test]
     fn reachable_cluster_with_repeated_transient_errors_times_out() {
         let (old, new) = (Digest::of_bytes(b"old"), Digest::of_bytes(b"new"));
-        let mut binding = binding(old, Status::True);
+        let mut binding = binding(old, Progress::Available);
         let before = binding.status.clone().unwrap();
         let first = terms(10, 10)
             .after_transient_error(&binding, new, "503")
@@ -259,12 +250,12 @@ mod tests {
     #[test]
     fn transient_errors_keep_the_last_status_until_the_timeout() {
         let digest = Digest::of_bytes(b"same");
-        let ready = binding(digest, Status::True);
+        let ready = binding(digest, Progress::Available);
         assert_eq!(
             terms(500, 500).after_transient_error(&ready, digest, "503"),
             None
         );
-        let mut waits = binding(digest, Status::False);
+        let mut waits = binding(digest, Progress::Applied);
         let mut synced = waits.status.clone().unwrap();
         terms(10, 10).add_processing_clock(&waits, Some(digest), &mut synced);
         waits.status = Some(synced);

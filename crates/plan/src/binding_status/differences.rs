@@ -2,44 +2,38 @@
 //!
 //! The status is the only record of when a difference was first seen, so that time survives a restart.
 
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, Progress};
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
+use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
 };
 use windlass_api::{Time, text};
 use windlass_render::differences::{DiffKind, ObjectDiff};
-use windlass_render::report::ManifestOutcome;
+use windlass_render::report::{ManifestOutcome, Reached};
 use windlass_status::conditions::time;
 
 use crate::identifier::placed_identifier;
 use crate::works::read::{Reading, diffs_message};
 
 /// Builds the DiffReported condition.
-pub(super) fn diff_reported_condition(
+pub(super) fn comparison_result(
     manifests: &[ManifestOutcome],
     differences: &[ObjectDiff],
-) -> (Stage, Status, BindingReason, String) {
+) -> Reached {
     let failed = manifests
         .iter()
         .filter_map(|of| Some((&of.id, &of.problem.as_ref()?.message)));
-    let (status, reason, message) = match failed.clone().min() {
-        None => (
-            Status::True,
-            BindingReason::AllWorkHaveDiffReported,
-            diff_reported_message(differences),
-        ),
-        Some((id, why)) => (
-            Status::False,
-            BindingReason::NotAllWorkHaveDiffReported,
+    match failed.clone().min() {
+        None => Reached::new(Progress::Compared, diff_reported_message(differences)),
+        Some((id, why)) => Reached::new(
+            Progress::CompareFailed,
             format!(
                 "{} not compared; the first is {id}: {why}",
                 text::count_are(failed.count(), "object")
             ),
         ),
-    };
-    (Stage::DiffReported, status, reason, message)
+    }
 }
 
 fn diff_reported_message(differences: &[ObjectDiff]) -> String {

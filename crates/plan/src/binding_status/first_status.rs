@@ -1,20 +1,18 @@
 //! The wait for the first status of a custom resource (docs/reference/readiness.md#custom-resources-without-a-status).
-//! Delivery removes the condition when the time is over, so its readers need no clock.
+//! Delivery ends the wait when the time is over, so its readers need no clock.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::SignedDuration;
-use windlass_api::Condition;
-use windlass_api::conditions::{Stage, Status};
+use windlass_api::binding::Progress;
+use windlass_api::conditions::Status;
 use windlass_api::registry::condition_types::STATUS_PENDING;
 use windlass_api::scoped::Placement;
 use windlass_render::deletion::is_crd;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_status::conditions::{find, time};
 use windlass_status::defaults::EffectiveRolling;
 use windlass_status::duration::saturating_add;
-use windlass_status::ready::is_untrackable;
 
 use super::report::Report;
 
@@ -47,19 +45,15 @@ pub fn defines_status(manifests: &[Arc<Manifest>], id: &ManifestId) -> bool {
         .any(|it| it["name"] == id.version && it["subresources"]["status"].is_object())
 }
 
-fn is_available_untracked(conditions: &[Condition]) -> bool {
-    find(conditions, Stage::Available.as_str()).is_some_and(is_untrackable)
-}
-
 impl Report<'_> {
-    /// Adds the condition while the wait lasts, and returns when to check again. Call this once Available is set.
+    /// Reports the wait while it lasts, and returns when to check again. Call this once the progress is set.
     pub fn await_status(
         &mut self,
         awaited: Option<AwaitedStatus<'_>>,
         placement: &Placement,
     ) -> Option<Duration> {
-        let conditions = self.status.conditions.as_deref()?;
-        let (status, what) = match awaited.filter(|_| is_available_untracked(conditions))? {
+        let is_untracked = self.status.state.progress == Progress::Untracked;
+        let (status, what) = match awaited.filter(|_| is_untracked)? {
             AwaitedStatus::Missing(id) => (
                 Status::True,
                 format!("{id} has no status yet; check that its controller runs"),
@@ -69,11 +63,10 @@ impl Report<'_> {
                 format!("KubeFleet's agent doesn't report the status of {id}"),
             ),
         };
-        let since = match find(self.previous, STATUS_PENDING) {
-            Some(pending) => pending.last_transition_time.0,
+        let since = match self.before.awaits_status_since {
             // The version has been accepted, so the wait is over.
-            None if is_available_untracked(self.previous) => return None,
-            None => time(self.now).0,
+            None if self.before.progress == Progress::Untracked => return None,
+            before => self.since(before),
         };
         let period = period_of(placement);
         let until = saturating_add(since, period);
@@ -84,6 +77,7 @@ impl Report<'_> {
         let message = format!(
             "{what}. It counts as ready after {seconds} s (unavailablePeriodSeconds), at {until:.0}"
         );
+        self.status.state.awaits_status_since = Some(since);
         self.add_condition(STATUS_PENDING, status, STATUS_PENDING, message);
         Some(
             until
@@ -96,12 +90,11 @@ impl Report<'_> {
 
 #[cfg(test)]
 mod tests {
-    use windlass_api::conditions::BindingReason::{
-        AllWorkAreAvailable as TRACKED, NotAllWorkAreAvailabilityTrackable as UNTRACKED,
-    };
+    use windlass_api::binding::Progress::{Available as TRACKED, Untracked as UNTRACKED};
     use windlass_api::scoped::Binding;
+    use windlass_render::report::Reached;
     use windlass_status::digest::Digest;
-    use windlass_status::ready::pending_status;
+    use windlass_status::ready::{awaits_status, pending_status};
 
     use super::*;
     use crate::binding_status::refused::filled;
@@ -110,7 +103,7 @@ mod tests {
     fn each_version_waits_once_and_an_accepted_one_does_not() {
         let (id, mut binding) = (ManifestId::default(), Binding::default());
         let missing = Some(AwaitedStatus::Missing(&id));
-        for (what, second, version, reason, awaited, expected) in [
+        for (what, second, version, progress, awaited, expected) in [
             ("an earlier release", 0, "a", UNTRACKED, None, None),
             ("the upgrade", 1, "a", UNTRACKED, missing, None),
             ("a new version", 10, "b", UNTRACKED, missing, Some(60)),
@@ -125,10 +118,11 @@ mod tests {
             let about = Some((Digest::of_bytes(version.as_bytes()), version));
             let (now, mut left) = (jiff::Timestamp::from_second(second).unwrap(), None);
             binding.status = Some(filled(&binding, about, now, |report| {
-                report.add_stage_condition(Stage::Available, Status::True, reason, "");
+                report.reach(Reached::new(progress, String::new()));
                 left = report.await_status(awaited, &Placement::default());
             }));
             assert_eq!(left, expected.map(Duration::from_secs), "{what}");
+            assert_eq!(awaits_status(&binding), left.is_some(), "{what}");
             assert_eq!(pending_status(&binding).is_some(), left.is_some(), "{what}");
         }
     }

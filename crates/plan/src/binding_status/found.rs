@@ -1,28 +1,18 @@
 //! The status of a binding whose cluster turns out to run the app already.
 
 use jiff::Timestamp;
-use windlass_api::Condition;
-use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::binding::{BindingStatus, ForeignCopy, Progress, Runs};
+use windlass_api::conditions::{Stage, Status};
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_render::found::{FoundCopy, MayReplace};
-use windlass_status::conditions::{find, is_true};
-use windlass_status::ready::{Left, left};
+use windlass_render::report::Reached;
+use windlass_status::ready::delivered;
 
 use super::refused::filled;
-use super::report::apply_or_diff_condition;
 use crate::content::Content;
 use crate::record::{PROVISIONAL, ROLLED_BACK, replacement_of};
-
-fn has_result(binding: &Binding) -> bool {
-    binding
-        .status
-        .as_ref()
-        .and_then(apply_or_diff_condition)
-        .is_some()
-}
 
 /// Name of the last snapshot that the binding itself has brought to its cluster.
 fn delivered_snapshot(binding: &Binding) -> Option<&str> {
@@ -31,24 +21,24 @@ fn delivered_snapshot(binding: &Binding) -> Option<&str> {
         .as_ref()?
         .observed_resource_snapshot_name
         .as_deref();
-    name.filter(|_| left(binding) != Left::Nothing)
+    name.filter(|_| delivered(binding) != Runs::Unknown)
 }
 
 /// Whether the hub knows from a binding's own deliveries what its cluster has.
 pub(crate) fn has_delivered(binding: &Binding) -> bool {
-    has_result(binding) || delivered_snapshot(binding).is_some()
+    binding.state().has_result() || delivered_snapshot(binding).is_some()
 }
 
 /// Whether the cluster may still decline the binding's version. The annotation stays longer, which saves a write.
 #[must_use]
 pub fn is_provisional(binding: &Binding) -> bool {
-    PROVISIONAL.is_set(binding) && !has_result(binding)
+    PROVISIONAL.is_set(binding) && !binding.state().has_result()
 }
 
 /// After the first delivery, another copy can only come from a later binding that a restore has lost.
 fn is_undelivered_replacement(binding: &Binding) -> bool {
     replacement_of(binding).is_some_and(|it| !it.was_available)
-        && !is_true(binding.conditions(), Stage::Applied.as_str())
+        && !binding.state().progress.has_passed(Stage::Applied)
 }
 
 /// Which copies a binding's content may change that the binding has not placed.
@@ -66,8 +56,10 @@ pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
     MayReplace::UpToIndex(content.index.max(delivered.unwrap_or_default()))
 }
 
-pub(crate) fn copy_found_condition(binding: &Binding) -> Option<&Condition> {
-    find(binding.conditions(), condition_types::COPY_FOUND)
+/// The condition of the copy that delivery has found on a binding's cluster, even if its turn has come since.
+pub(crate) fn copy_found_condition(binding: &Binding) -> Option<Runs> {
+    let state = binding.state();
+    (state.foreign == Some(ForeignCopy::Found)).then_some(state.runs)
 }
 
 /// The copy on the cluster of a binding that has no version, or whose version the cluster has declined.
@@ -75,10 +67,10 @@ pub(crate) fn copy_found_condition(binding: &Binding) -> Option<&Condition> {
 pub fn waiting_copy(binding: &Binding) -> Option<FoundCopy> {
     let (status, found) = (binding.status.as_ref()?, copy_found_condition(binding)?);
     let is_declined =
-        is_provisional(binding) && found.observed_generation == binding.metadata.generation;
+        is_provisional(binding) && status.state.observed_generation == binding.metadata.generation;
     (is_declined || binding.spec.resource_snapshot_name.is_empty()).then(|| FoundCopy {
         record: status.kept_version.clone().unwrap_or_default(),
-        is_available: found.reason == reasons::COPY_AVAILABLE,
+        is_available: found == Runs::Available,
     })
 }
 
@@ -90,13 +82,14 @@ pub fn status_with_copy(binding: &Binding, copy: &FoundCopy, now: Timestamp) -> 
          reaches it",
         binding.spec.target_cluster
     );
-    let reason = match copy.is_available {
-        true => reasons::COPY_AVAILABLE,
-        false => reasons::COPY_UNAVAILABLE,
+    let (runs, reason) = match copy.is_available {
+        true => (Runs::Available, reasons::COPY_AVAILABLE),
+        false => (Runs::Unproven, reasons::COPY_UNAVAILABLE),
     };
     filled(binding, None, now, |report| {
-        let waits = BindingReason::RolloutNotStartedYet;
-        report.add_stage_condition(Stage::RolloutStarted, Status::False, waits, message.clone());
+        report.reach(Reached::new(Progress::Waiting, message.clone()));
+        report.status.state.runs = runs;
+        report.status.state.foreign = Some(ForeignCopy::Found);
         report.add_condition(condition_types::COPY_FOUND, Status::True, reason, message);
         report.status.kept_version = Some(copy.record.clone()).filter(|it| !it.is_empty());
     })

@@ -7,7 +7,7 @@
 //! | known; KubeFleet's agent | False | as the agent reports it |
 //! | unknown | Unknown | it can get worse, but not better ([`hold`]) |
 
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, FailedRule};
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::registry::reasons::{RULES_EVALUATED, RULES_UNKNOWN};
@@ -16,7 +16,7 @@ use windlass_api::scoped::Binding;
 use windlass_render::availability::{Availability, HealthRules};
 use windlass_render::manifest::ManifestId;
 use windlass_render::report::ManifestOutcome;
-use windlass_status::conditions::{find, is_true, status};
+use windlass_status::conditions::{find, status};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::health_rules::condition;
@@ -35,7 +35,7 @@ pub fn has_used_rules(binding: &Binding) -> bool {
 pub(super) fn keep_health_rules_record(binding: &Binding, new: &mut BindingStatus) {
     if has_used_rules(binding)
         && let Some(list) = &mut new.conditions
-        && !is_true(list, Stage::WorkSynchronized.as_str())
+        && !new.state.progress.has_passed(Stage::WorkSynchronized)
         && find(list, condition_types::HEALTH_RULES_APPLIED).is_none()
     {
         list.extend(condition(binding, condition_types::HEALTH_RULES_APPLIED).cloned());
@@ -48,8 +48,7 @@ pub fn hold(binding: &Binding, digest: Digest, class: &str, manifests: &mut [Man
     let is_current =
         |it: &&BindingStatus| it.observed_digest.as_ref().is_some_and(|it| digest.is(it));
     let before = binding.status.as_ref().filter(is_current);
-    let conditions = before.and_then(|it| it.conditions.as_deref());
-    if is_true(conditions.unwrap_or_default(), Stage::Available.as_str()) {
+    if before.is_some_and(|it| it.state.progress.is_available()) {
         return;
     }
     let listed = before
@@ -102,7 +101,10 @@ impl Report<'_> {
         });
         let first = failed.min_by_key(|&(id, why)| (!rules.is_failure_final(id), id, why));
         if let Some((id, why)) = first {
-            let reason = match rules.is_failure_final(id) {
+            let is_final = rules.is_failure_final(id);
+            let since = self.since(self.before.failed_rule.map(|it| it.since));
+            self.status.state.failed_rule = Some(FailedRule { is_final, since });
+            let reason = match is_final {
                 true => reasons::FINAL_FAILURE,
                 false => Cause::ObjectFailed.as_str(),
             };

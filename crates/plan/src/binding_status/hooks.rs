@@ -5,15 +5,13 @@
 //! | pre | False | absent | the earlier one |
 //! | post | True | False | the new one |
 
+use windlass_api::binding::UnfinishedHook;
 use windlass_api::cause::Cause;
-use windlass_api::conditions::{ManifestReason, Stage, Status};
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::conditions::{ManifestReason, Status};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_render::hooks::{HookReport, State};
-use windlass_status::conditions::{find, status};
 
 use super::report::Report;
-use crate::conditions::conditions_in;
 use crate::identifier::id_of;
 
 impl Report<'_> {
@@ -32,10 +30,14 @@ impl Report<'_> {
             State::Running => reasons::HOOK_RUNNING,
             State::Failed => reasons::HOOK_FAILED,
         };
+        self.status.state.hook = Some(UnfinishedHook {
+            failed: matches!(report.state, State::Failed),
+            since: self.since(self.before.hook.map(|it| it.since)),
+        });
+        let progress = self.status.state.progress;
         let mut conditions = self.status.conditions.iter_mut().flatten();
-        let stages = [Stage::Applied.as_str(), Stage::Available.as_str()];
-        if let Some(unmet) =
-            conditions.find(|it| stages.contains(&&*it.type_) && status(it) == Status::False)
+        if !progress.is_done()
+            && let Some(unmet) = conditions.find(|it| it.type_ == progress.stage().as_str())
         {
             unmet.message.clone_from(&message);
         }
@@ -53,19 +55,14 @@ impl Report<'_> {
             reason,
             message.clone(),
         );
-        let is_named = find(conditions_in(&self.status), WORKLOAD_FAILING).is_some();
+        let is_named = self.status.state.failing.is_some();
         // A workload that finds no node starts a failover, but the earlier version still serves.
         let finding = report
             .finding
             .as_ref()
             .filter(|it| it.cause != Cause::Unschedulable);
         if let Some(finding) = finding.filter(|_| !is_named) {
-            self.add_condition(
-                WORKLOAD_FAILING,
-                Status::True,
-                finding.cause.as_str(),
-                message,
-            );
+            self.set_failing(finding.cause, message);
         }
     }
 }

@@ -73,6 +73,7 @@ mod tests {
     use windlass_render::manifest::ManifestId;
 
     use super::*;
+    use crate::binding_status::refused::filled;
     use crate::lists::bare;
     use crate::works::read::{Seen, read};
 
@@ -85,14 +86,7 @@ mod tests {
         let mut binding = Binding::default();
         binding.spec.apply_strategy =
             serde_json::from_value(json!({"type": "ReportDiff"})).unwrap();
-        let mut report = Report {
-            binding: &binding,
-            previous: &[],
-            now: Timestamp::UNIX_EPOCH,
-            status: BindingStatus::default(),
-        };
-        fill(&mut report);
-        report.status
+        filled(&binding, None, Timestamp::UNIX_EPOCH, fill)
     }
 
     fn pushed(objects: usize, fields: &FieldDiffs) -> BindingStatus {

@@ -1,11 +1,11 @@
 //! The binding's status if its cluster keeps a version that the hub does not know.
 
 use jiff::Timestamp;
-use windlass_api::binding::BindingStatus;
+use windlass_api::ObjectKey;
+use windlass_api::binding::{BindingStatus, ForeignCopy};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
-use windlass_api::{Condition, ObjectKey};
 use windlass_render::revision::{Kept, Record, ReplicaCountsRevision, Unknown};
 use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
@@ -18,12 +18,15 @@ use crate::record::REPLACE_VERSION;
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
-    version_kept_condition(binding)?;
-    binding.status.as_ref()?.kept_version.as_deref()
+    let status = binding.status.as_ref()?;
+    status.kept_version.as_deref().filter(|_| is_kept(status))
 }
 
-fn version_kept_condition(binding: &Binding) -> Option<&Condition> {
-    find(binding.conditions(), condition_types::VERSION_KEPT)
+const fn is_kept(status: &BindingStatus) -> bool {
+    matches!(
+        status.state.foreign,
+        Some(ForeignCopy::UnknownVersion | ForeignCopy::OtherPlacement)
+    )
 }
 
 /// How a rollout counts a binding whose cluster keeps a version that the hub does not know.
@@ -45,21 +48,21 @@ pub(crate) fn readiness(binding: &Binding, found: Readiness) -> Readiness {
     }
 }
 
-/// Carries over the VersionKept condition. It holds until something is delivered, regardless of the rest of the status.
+/// Carries over the kept version. It holds until something is delivered, regardless of the rest of the status.
 pub(crate) fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     let conditions = status.conditions.get_or_insert_default();
-    if let Some(kept) = version_kept_condition(binding)
-        && find(conditions, condition_types::VERSION_KEPT).is_none()
+    if let Some(before) = binding.status.as_ref().filter(|it| is_kept(it))
+        && status.state.foreign.is_none()
     {
-        conditions.push(kept.clone());
-        status.kept_version = kept_record(binding).map(str::to_owned);
+        conditions.extend(find(binding.conditions(), condition_types::VERSION_KEPT).cloned());
+        status.state.foreign = before.state.foreign;
+        status.kept_version.clone_from(&before.kept_version);
     }
 }
 
 /// Whether the cluster is known to run the objects of a different placement with the same name.
 pub fn has_other_placement(binding: &Binding) -> bool {
-    version_kept_condition(binding)
-        .is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
+    binding.state().foreign == Some(ForeignCopy::OtherPlacement)
 }
 
 /// When the first report about a binding's cluster was made, as far as its status shows.
@@ -114,6 +117,10 @@ impl Report<'_> {
     /// Reports that the cluster keeps a version that the hub does not know.
     pub fn version_kept(&mut self, kept: &Kept, message: String) {
         self.sync_kept(message);
+        self.status.state.foreign = Some(match kept.why {
+            Unknown::Version => ForeignCopy::UnknownVersion,
+            Unknown::Placement => ForeignCopy::OtherPlacement,
+        });
         self.status.kept_version = Some(kept.record.clone());
         let message = format!("The cluster keeps what it records as {}", kept.record);
         self.add_condition(
@@ -130,11 +137,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::binding_status::refused::{filled, is_refused};
 
     #[test]
     fn kept_version_is_carried_over() {
-        let status = json!({"keptVersion": "d/u/5/h", "conditions": [{"type": condition_types::VERSION_KEPT, "status": "True",
-                "reason": "UnknownVersion", "message": "", "lastTransitionTime": Timestamp::UNIX_EPOCH}]});
+        let status = json!({"keptVersion": "d/u/5/h", "state": {"foreign": "UnknownVersion"}});
         let binding = Binding {
             status: serde_json::from_value(status).unwrap(),
             ..Binding::default()
@@ -143,6 +150,7 @@ mod tests {
         let mut next = BindingStatus::default();
         carry_over(&binding, &mut next);
         assert_eq!(next.kept_version.as_deref(), Some("d/u/5/h"));
+        assert!(is_kept(&next));
     }
 
     #[test]
@@ -162,17 +170,10 @@ mod tests {
                 message.contains(named) && message.ends_with(UNCHANGED),
                 "{message}"
             );
-            let empty = binding.clone();
-            let mut report = Report {
-                binding: &empty,
-                previous: &[],
-                now: jiff::Timestamp::UNIX_EPOCH,
-                status: BindingStatus::default(),
-            };
-            report.version_kept(&kept, message);
-            binding.status = Some(report.status);
+            let fill = |it: &mut Report<'_>| it.version_kept(&kept, message);
+            binding.status = Some(filled(&binding, None, Timestamp::UNIX_EPOCH, fill));
             assert_eq!(kept_record(&binding), Some("d/u/5/h"));
-            assert!(crate::binding_status::refused::is_refused(&binding));
+            assert!(is_refused(&binding));
         }
     }
 }

@@ -20,4 +20,6 @@ pub mod replicas;
 pub mod report;
 pub mod running;
 pub(crate) mod serving;
+#[cfg(test)]
+mod state_test;
 pub mod workloads;

@@ -25,13 +25,11 @@ use windlass_render::hooks::Hook;
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::services::is_service;
-use windlass_status::conditions::{find, time};
+use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::duration::saturating_add;
-use windlass_status::freshness::Freshness;
 use windlass_status::processing::running_since;
-use windlass_status::ready::unfinished_hook;
 
 use super::report::Report;
 use crate::identifier::id_of;
@@ -43,9 +41,10 @@ const DIGITS: usize = 16;
 
 /// Since when a binding's current version is available, apart from objects with old failures. None without those.
 pub(crate) fn has_only_old_failures_since(binding: &Binding) -> Option<Timestamp> {
-    let applied = find(binding.conditions(), Stage::Applied.as_str())?;
-    let is_current = applied.observed_generation == binding.metadata.generation
-        && unfinished_hook(binding, Freshness::All).is_none();
+    let state = binding.state();
+    let is_current = matches!(state.progress.stage(), Stage::Applied | Stage::Available)
+        && state.observed_generation == binding.metadata.generation
+        && state.hook.is_none();
     let since = record_of(binding)?.only_old_since.as_ref()?;
     is_current.then_some(since.0)
 }

@@ -1,17 +1,18 @@
 //! The status of a binding whose new content is not sent to its cluster. The preview reports the same status.
 
 use jiff::Timestamp;
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, ClusterState, Progress, Runs};
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
-use windlass_status::conditions::{find, status as status_of};
+use windlass_render::report::Reached;
+use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
-use windlass_status::ready::{Left, left};
+use windlass_status::ready::delivered;
 
 use super::old_failures;
-use super::report::{Report, apply_or_diff_condition};
+use super::report::Report;
 use crate::render::Refusal;
 
 /// The end of the message if nothing is sent to the cluster.
@@ -22,8 +23,12 @@ const UNTRACKED: &str = "Its health is not tracked until the new version can be 
 
 /// Takes back that the previous version was available, because the cluster no longer has that one.
 pub(super) fn retract_previous_availability(status: &mut BindingStatus) {
+    if !is_unsent(status.state.progress) || status.state.runs != Runs::Available {
+        return;
+    }
+    status.state.runs = Runs::Unproven;
     for condition in status.conditions.iter_mut().flatten() {
-        if condition.type_ == Stage::Available.as_str() && status_of(condition) == Status::Unknown {
+        if condition.type_ == Stage::Available.as_str() {
             BindingReason::NotAllWorkAreAvailable
                 .as_str()
                 .clone_into(&mut condition.reason);
@@ -32,23 +37,31 @@ pub(super) fn retract_previous_availability(status: &mut BindingStatus) {
     }
 }
 
+const fn is_unsent(progress: Progress) -> bool {
+    matches!(
+        progress.stage(),
+        Stage::Overridden | Stage::WorkSynchronized
+    )
+}
+
+/// Whether the status says that what the binding asks for now was not sent to its cluster.
+pub(crate) fn was_not_sent(binding: &Binding) -> bool {
+    let state = binding.state();
+    is_unsent(state.progress) && state.observed_generation == binding.metadata.generation
+}
+
 /// Why the cluster does not run what the binding asks for now, according to the binding's status.
 pub fn why(binding: &Binding) -> Option<&str> {
-    let failed = |stage: Stage| {
-        find(binding.conditions(), stage.as_str()).filter(|condition| {
-            status_of(condition) == Status::False
-                && condition.observed_generation == binding.metadata.generation
-        })
-    };
-    let first = failed(Stage::Overridden).or_else(|| failed(Stage::WorkSynchronized))?;
-    Some(&first.message)
+    let stage = binding.state().progress.stage();
+    let shown = find(binding.conditions(), stage.as_str()).filter(|_| was_not_sent(binding))?;
+    Some(&shown.message)
 }
 
 /// Whether nothing is sent to the cluster for a binding, in push and in pull mode. If something is sent, the status
 /// has a clock that runs until the cluster has applied it.
 pub fn is_refused(binding: &Binding) -> bool {
     let status = binding.status.as_ref();
-    why(binding).is_some() && status.is_some_and(|status| status.processing_since.is_none())
+    was_not_sent(binding) && status.is_some_and(|status| status.processing_since.is_none())
 }
 
 /// The status of a binding whose content can't be built. `snapshot` is the name of its snapshot.
@@ -81,11 +94,22 @@ pub(crate) fn filled(
 ) -> BindingStatus {
     let previous = binding.status.clone().unwrap_or_default();
     let mut conditions = previous.conditions.unwrap_or_default();
+    let mut before = previous.state;
     let observed = previous.observed_digest.as_deref();
     if let Some((digest, _)) = about
         && observed.is_none_or(|observed| !digest.is(observed))
     {
         // The old availability is not about the new content, so its clock starts again.
+        before = ClusterState {
+            serving_since: None,
+            awaits_status_since: None,
+            hook: None,
+            failing: None,
+            ..before
+        };
+        if before.progress.stage() == Stage::Available {
+            (before.progress, before.since) = (Progress::Unknown, None);
+        }
         let outdated = [
             Stage::Available.as_str(),
             WORKLOAD_FAILING,
@@ -97,8 +121,8 @@ pub(crate) fn filled(
     }
     let mut report = Report {
         binding,
+        before,
         previous: &conditions,
-
         now,
         status: BindingStatus {
             failures: previous.failures.map(old_failures::without_report),
@@ -109,7 +133,7 @@ pub(crate) fn filled(
     let mut status = report.status;
     status.observed_digest = about.map(|(digest, _)| digest.to_string());
     // The cluster counts as running its previous version until it reports on the new version.
-    let reached = about.filter(|_| apply_or_diff_condition(&status).is_some());
+    let reached = about.filter(|_| status.state.has_result());
     status.observed_resource_snapshot_name = reached
         .map(|(_, snapshot)| snapshot.to_owned())
         .or(previous.observed_resource_snapshot_name);
@@ -127,35 +151,40 @@ impl Report<'_> {
 
     /// Reports that the hub sent nothing on purpose, so the cluster keeps running its previous version.
     pub(crate) fn sync_kept(&mut self, message: String) {
-        self.set_sync_failed(message);
+        self.reach(Reached::new(Progress::SyncFailed, message));
         self.record_previous_availability(Some(BindingReason::SyncWorkFailed));
     }
 
     /// Reports that an override failed. The hub sent nothing, and does not track the health of the cluster.
     pub(crate) fn override_failed(&mut self, why: &str) {
-        self.set_rollout_started();
         let message = format!("{why}; {UNCHANGED}");
-        let reason = BindingReason::OverriddenFailed;
-        self.add_stage_condition(Stage::Overridden, Status::False, reason, message);
-        self.record_previous_availability(Some(reason));
+        self.reach(Reached::new(Progress::OverrideFailed, message));
+        self.record_previous_availability(Some(BindingReason::OverriddenFailed));
     }
 
     /// Reports that the hub could not deliver to the cluster, although the content can be built.
     pub fn sync_failed(&mut self, message: String) {
-        self.set_sync_failed(message);
+        self.reach(Reached::new(Progress::SyncFailed, message));
         self.record_previous_availability(None);
     }
 
     /// Records whether the previous version was available, if nothing has been sent since. The rollout counts the
     /// cluster accordingly. The hub knows nothing else about that version.
     fn record_previous_availability(&mut self, refused: Option<BindingReason>) {
-        let (reason, was) = match (left(self.binding), refused) {
-            (Left::Available, Some(refused)) => (refused, "The previous version was available"),
-            (Left::Available, None) | (Left::Unavailable, _) => {
-                (BindingReason::NotAllWorkAreAvailable, UNPROVEN)
-            }
-            (Left::Nothing, _) => return,
+        let (runs, reason, was) = match (delivered(self.binding), refused) {
+            (Runs::Unknown, _) => return,
+            (Runs::Available, Some(refused)) => (
+                Runs::Available,
+                refused,
+                "The previous version was available",
+            ),
+            _ => (
+                Runs::Unproven,
+                BindingReason::NotAllWorkAreAvailable,
+                UNPROVEN,
+            ),
         };
+        self.status.state.runs = runs;
         let message = format!("{was}. {UNTRACKED}");
         self.add_stage_condition(Stage::Available, Status::Unknown, reason, message);
     }
@@ -164,7 +193,6 @@ impl Report<'_> {
 #[cfg(test)]
 mod tests {
     use jiff::{SignedDuration, Timestamp};
-    use windlass_api::binding::BindingStatus;
     use windlass_api::scoped::Binding;
     use windlass_status::conditions::{find, status};
     use windlass_status::processing::Contact;
@@ -175,36 +203,19 @@ mod tests {
 
     /// Updates the binding's status to report that its content was rejected.
     fn refuse(binding: &mut Binding, refusal: &Refusal, second: i64) {
-        let previous = binding.status.clone().unwrap_or_default().conditions;
-        let mut report = Report {
-            binding,
-            previous: previous.as_deref().unwrap_or_default(),
-            now: Timestamp::from_second(second).unwrap(),
-            status: BindingStatus::default(),
-        };
-        report.refused(refusal);
-        binding.status = Some(report.status);
+        let now = Timestamp::from_second(second).unwrap();
+        binding.status = Some(filled(binding, None, now, |it| it.refused(refusal)));
     }
 
-    fn binding(available: Option<Status>) -> Binding {
+    fn binding(progress: Option<Progress>) -> Binding {
         let mut binding = Binding::default();
         binding.metadata.generation = Some(1);
-        let empty = binding.clone();
-        let mut report = Report {
-            binding: &empty,
-            previous: &[],
-            now: Timestamp::UNIX_EPOCH,
-            status: BindingStatus::default(),
-        };
-        if let Some(status) = available {
-            report.add_stage_condition(
-                Stage::Available,
-                status,
-                BindingReason::AllWorkAreAvailable,
-                "",
-            );
-        }
-        binding.status = Some(report.status);
+        let reached = progress.map(|it| Reached::new(it, String::new()));
+        binding.status = reached.map(|reached| {
+            filled(&binding, None, Timestamp::UNIX_EPOCH, |it| {
+                it.reach(reached);
+            })
+        });
         binding
     }
 
@@ -219,7 +230,7 @@ mod tests {
             ("what was wanted before", Some(&bad_override), 2, None),
             ("nothing", None, 1, None),
         ] {
-            let mut binding = binding(Some(Status::True));
+            let mut binding = binding(Some(Progress::Available));
             if let Some(refusal) = refusal {
                 refuse(&mut binding, refusal, 10);
             }
@@ -254,13 +265,28 @@ mod tests {
         let not_available = Failed(Stage::Available);
         let sync = Failed(Stage::WorkSynchronized);
         for (refusal, before, said, class) in [
-            (&bad_override, Some(Status::True), unknown, Undisturbed),
-            (&bad_override, Some(Status::False), unknown, not_available),
-            (&bad_override, Some(Status::Unknown), unknown, not_available),
+            (
+                &bad_override,
+                Some(Progress::Available),
+                unknown,
+                Undisturbed,
+            ),
+            (
+                &bad_override,
+                Some(Progress::Applied),
+                unknown,
+                not_available,
+            ),
+            (
+                &bad_override,
+                Some(Progress::Applying),
+                unknown,
+                not_available,
+            ),
             (&bad_override, None, None, Failed(Stage::Overridden)),
-            (&bad_content, Some(Status::True), unknown, Withheld),
-            (&bad_content, Some(Status::False), unknown, sync),
-            (&bad_content, Some(Status::Unknown), unknown, sync),
+            (&bad_content, Some(Progress::Available), unknown, Withheld),
+            (&bad_content, Some(Progress::Applied), unknown, sync),
+            (&bad_content, Some(Progress::Applying), unknown, sync),
             (&bad_content, None, None, sync),
         ] {
             let mut binding = binding(before);

@@ -8,14 +8,13 @@ use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload, R
 use windlass_api::cause::Cause;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
 use windlass_render::replicas::{ReplicaReport, RunningReplicas, divided_field};
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::find;
 use windlass_status::health::is_custom;
 
 use super::report::Report;
@@ -39,14 +38,12 @@ impl Reported {
     /// None if the status has no report.
     #[must_use]
     pub fn of(binding: &Binding) -> Option<Self> {
-        let condition = find(binding.conditions(), condition_types::REPLICAS_AVAILABLE)?;
         let observed = binding.status.as_ref()?.observed_replicas.as_ref()?;
         let divided = observed.divided.iter();
         Some(Self {
             divided: divided.map(|it| (it.key.clone(), it.clone())).collect_map(),
             others_serve: observed.undivided_serving,
-            short_since: (status(condition) == Status::False)
-                .then_some(condition.last_transition_time.0),
+            short_since: binding.state().short_since,
         })
     }
 
@@ -76,8 +73,8 @@ impl Reported {
 
 /// Whether a Pod finds no node on a binding's cluster.
 pub(crate) fn is_unschedulable(binding: &Binding) -> bool {
-    find(binding.conditions(), WORKLOAD_FAILING)
-        .is_some_and(|it| it.reason == Cause::Unschedulable.as_str())
+    let failing = binding.state().failing;
+    failing.is_some_and(|it| it.cause == Cause::Unschedulable)
 }
 
 /// Whether a binding has placed a workload that is not available. A custom resource may stand for Pods, too.
@@ -185,6 +182,7 @@ impl Report<'_> {
             text::some_of(counts.chain(others), NAMED)
         );
         let is_short = all.iter().any(ObservedWorkload::has_unavailable_replicas) || all.is_empty();
+        self.status.state.short_since = is_short.then(|| self.since(self.before.short_since));
         let status = if is_short {
             Status::False
         } else {
@@ -207,6 +205,7 @@ impl Report<'_> {
         )
         .cloned();
         self.status.conditions.get_or_insert_default().extend(last);
+        self.status.state.short_since = self.before.short_since;
         let last = self.binding.status.as_ref();
         self.status.observed_replicas = last.and_then(|it| it.observed_replicas.clone());
     }

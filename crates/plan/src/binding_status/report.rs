@@ -1,6 +1,7 @@
-//! A binding's status, filled stage by stage.
+//! A binding's status. Each result sets the state of the cluster, and the conditions that show it.
 
-use windlass_api::binding::BindingStatus;
+use jiff::Timestamp;
+use windlass_api::binding::{BindingStatus, ClusterState, Progress, Runs};
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::condition_types::STATUS_REPORTED_BACK;
@@ -11,9 +12,9 @@ use windlass_api::{Condition, names, text};
 use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;
-use windlass_render::report::ManifestOutcome;
+use windlass_render::report::{ManifestOutcome, Reached};
 use windlass_status::assignment::Assignment;
-use windlass_status::conditions::{NewCondition, find};
+use windlass_status::conditions::{NewCondition, find, time};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -48,14 +49,83 @@ pub enum RemovalWait {
 /// Fills a binding's status.
 pub struct Report<'a> {
     pub(crate) binding: &'a Binding,
-    pub(crate) previous: &'a [Condition],
-
-    pub(crate) now: jiff::Timestamp,
+    /// The previous state, without what only held for other content.
+    pub(super) before: ClusterState,
+    /// The previous conditions, for their times and messages.
+    pub(super) previous: &'a [Condition],
+    pub(crate) now: Timestamp,
     pub(crate) status: BindingStatus,
 }
 
+/// The status and the reason of the condition of the stage that a cluster is at.
+const fn shown(progress: Progress) -> (Status, &'static str) {
+    use BindingReason as Reason;
+    use Status::{False, True};
+    let (status, reason) = match progress {
+        Progress::Unknown | Progress::Waiting => (False, Reason::RolloutNotStartedYet),
+        Progress::OverrideFailed => (False, Reason::OverriddenFailed),
+        Progress::SyncFailed => (False, Reason::SyncWorkFailed),
+        Progress::Removing => return (False, REMOVAL_IN_PROGRESS),
+        Progress::Applying => (False, Reason::ApplyInProgress),
+        Progress::ApplyFailed => (False, Reason::NotAllWorkHaveBeenApplied),
+        Progress::Applied => (False, Reason::NotAllWorkAreAvailable),
+        Progress::Available => (True, Reason::AllWorkAreAvailable),
+        Progress::Untracked => (True, Reason::NotAllWorkAreAvailabilityTrackable),
+        Progress::Comparing => (False, Reason::DiffReportInProgress),
+        Progress::CompareFailed => (False, Reason::NotAllWorkHaveDiffReported),
+        Progress::Compared => (True, Reason::AllWorkHaveDiffReported),
+    };
+    (status, reason.as_str())
+}
+
 impl Report<'_> {
-    pub(crate) fn add_stage_condition(
+    /// When something began that is still so, or else the current time as the API stores it.
+    pub(super) fn since(&self, before: Option<Timestamp>) -> Timestamp {
+        before.unwrap_or_else(|| time(self.now).0)
+    }
+
+    /// Sets the progress, and the conditions of all stages up to it.
+    pub(crate) fn reach(&mut self, reached: Reached) {
+        let passed = |stage| reached.progress.has_passed(stage);
+        if passed(Stage::RolloutStarted) {
+            self.show_rollout_started();
+        }
+        if passed(Stage::Overridden) {
+            self.show_overridden();
+        }
+        if passed(Stage::WorkSynchronized) {
+            let message = "The version has been sent to the cluster";
+            let reason = BindingReason::AllWorkSynced;
+            self.add_stage_condition(Stage::WorkSynchronized, Status::True, reason, message);
+        }
+        if passed(Stage::Applied) {
+            let reason = BindingReason::AllWorkHaveBeenApplied;
+            self.add_stage_condition(Stage::Applied, Status::True, reason, reached.applied);
+        }
+        self.set_progress(reached.progress, reached.message);
+    }
+
+    fn set_progress(&mut self, progress: Progress, message: String) {
+        let step = |it: Progress| (it.stage(), it.is_done());
+        let is_same = step(self.before.progress) == step(progress);
+        let since = self.since(self.before.since.filter(|_| is_same));
+        self.status.state = ClusterState {
+            observed_generation: self.binding.metadata.generation,
+            runs: match progress.stage() {
+                _ if progress.is_available() => Runs::Available,
+                Stage::Applied | Stage::Available => Runs::Unproven,
+                _ => Runs::Unknown,
+            },
+            progress,
+            since: Some(since),
+            serving_since: progress.is_available().then_some(since),
+            ..self.status.state
+        };
+        let (status, reason) = shown(progress);
+        self.add_condition(progress.stage().as_str(), status, reason, message);
+    }
+
+    pub(super) fn add_stage_condition(
         &mut self,
         stage: Stage,
         status: Status,
@@ -83,9 +153,7 @@ impl Report<'_> {
         self.status.conditions.get_or_insert_default().push(built);
     }
 
-    /// Sets RolloutStarted and Overridden, which follow from the binding's spec.
-    pub(crate) fn set_started_and_overridden(&mut self) {
-        self.set_rollout_started();
+    fn show_overridden(&mut self) {
         let overrides = named_by(&self.binding.spec).len();
         let (reason, message) = match overrides {
             0 => (
@@ -100,7 +168,7 @@ impl Report<'_> {
         self.add_stage_condition(Stage::Overridden, Status::True, reason, message);
     }
 
-    pub(crate) fn set_rollout_started(&mut self) {
+    fn show_rollout_started(&mut self) {
         let name = &self.binding.spec.resource_snapshot_name;
         let placement = placement_of(self.binding);
         let message = match placement.and_then(|it| names::master_snapshot_index(&it.name, name)) {
@@ -115,39 +183,12 @@ impl Report<'_> {
         );
     }
 
-    pub(crate) fn set_sync_failed(&mut self, message: String) {
-        self.set_started_and_overridden();
-        self.add_stage_condition(
-            Stage::WorkSynchronized,
-            Status::False,
-            BindingReason::SyncWorkFailed,
-            message,
-        );
-    }
-
     /// Reports what the removal of the placed resources waits for.
     pub fn removing(&mut self, wait: RemovalWait) {
-        let (reason, message) = match wait {
-            RemovalWait::Routine(message) => (REMOVAL_IN_PROGRESS, message),
-            RemovalWait::Blocked(message) => (BindingReason::SyncWorkFailed.as_str(), message),
-        };
-        self.add_condition(
-            Stage::WorkSynchronized.as_str(),
-            Status::False,
-            reason,
-            message,
-        );
-    }
-
-    /// Reports that the spec has been sent to the cluster. Other conditions report the result.
-    pub(crate) fn set_work_synchronized(&mut self) {
-        self.set_started_and_overridden();
-        self.add_stage_condition(
-            Stage::WorkSynchronized,
-            Status::True,
-            BindingReason::AllWorkSynced,
-            "The version has been sent to the cluster",
-        );
+        match wait {
+            RemovalWait::Routine(message) => self.set_progress(Progress::Removing, message),
+            RemovalWait::Blocked(message) => self.set_progress(Progress::SyncFailed, message),
+        }
     }
 
     /// Reports the result of a push delivery. `leftovers` are human-readable messages; `stuck` are objects that a user
@@ -166,12 +207,12 @@ impl Report<'_> {
             differences: found.iter().map(|object| object.fields.omitted).sum(),
         };
         if EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff() {
-            reading.conditions = vec![differences::diff_reported_condition(manifests, found)];
+            reading.reached = differences::comparison_result(manifests, found);
         } else {
-            let reported = report::conditions(manifests, leftovers);
+            let reported = report::summary(manifests, leftovers);
             reading.failed = reported.failed_placements(self.previous_failures(), self.now);
             omitted.objects = reported.failed.len() - reading.failed.len();
-            reading.conditions = reported.conditions;
+            reading.reached = reported.reached;
             self.status.scaled_to_zero = manifests.iter().any(ManifestOutcome::is_scaled_to_zero);
         }
         if let Some(before) = &self.binding.status {
@@ -201,18 +242,12 @@ impl Report<'_> {
 
     /// Reports that the cluster has reached the desired state, as a preview assumes.
     pub(crate) fn set_desired_state_reached(&mut self) {
-        self.set_work_synchronized();
         let apply = EffectiveApply::of(self.binding.spec.apply_strategy.as_ref());
-        let reached: &[(Stage, BindingReason)] = match apply.reports_diff() {
-            true => &[(Stage::DiffReported, BindingReason::AllWorkHaveDiffReported)],
-            false => &[
-                (Stage::Applied, BindingReason::AllWorkHaveBeenApplied),
-                (Stage::Available, BindingReason::AllWorkAreAvailable),
-            ],
+        let progress = match apply.reports_diff() {
+            true => Progress::Compared,
+            false => Progress::Available,
         };
-        for (stage, reason) in reached {
-            self.add_stage_condition(*stage, Status::True, *reason, "");
-        }
+        self.reach(Reached::new(progress, String::new()));
     }
 
     /// The result of copying statuses. If it is unknown, the previous result stays.
@@ -239,23 +274,6 @@ impl Report<'_> {
     }
 }
 
-/// The condition that reports whether applying or comparing a version succeeded on the cluster.
-pub(super) fn apply_or_diff_condition(status: &BindingStatus) -> Option<&Condition> {
-    use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
-    if is_blocked_by_pre_hook(status) {
-        return None;
-    }
-    status.conditions.iter().flatten().find(|condition| {
-        let stage = Stage::parse(&condition.type_);
-        let reason = BindingReason::parse(&condition.reason);
-        matches!(stage, Some(Stage::Applied | Stage::DiffReported))
-            && !matches!(
-                reason,
-                Some(ApplyInProgress | DiffReportInProgress | Timeout)
-            )
-    })
-}
-
 /// Digest of what a binding asks for: its version and its share of divided replicas.
 #[must_use]
 pub fn desired_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
@@ -279,33 +297,21 @@ impl Report<'_> {
     /// Adds the objects that only the hub knows to be unavailable to an agent's report, once all are applied.
     #[must_use]
     pub fn with_unavailable(&self, mut reading: Reading, objects: &[ManifestOutcome]) -> Reading {
-        let failed = report::conditions(objects, &[]);
+        let failed = report::summary(objects, &[]);
         reading.add_unavailable(failed.failed_placements(self.previous_failures(), self.now));
         reading
     }
 
-    /// Reports the conditions and object lists that the agent or the hub found on the cluster.
+    /// Reports the progress and the object lists that the agent or the hub found on the cluster.
     pub fn reading(&mut self, mut reading: Reading, refused: &[ManifestOutcome]) {
-        let refused = report::conditions(refused, &[]);
+        let refused = report::summary(refused, &[]);
         reading.refuse(refused.failed_placements(self.previous_failures(), self.now));
         if let Some(before) = &self.binding.status {
             reading.keep_times(before);
         }
-        self.set_work_synchronized();
+        self.reach(reading.reached);
         self.status.failed_placements = Some(reading.failed).filter(|it| !it.is_empty());
         self.status.drifted_placements = Some(reading.drifted).filter(|it| !it.is_empty());
         self.status.diffed_placements = Some(reading.diffed).filter(|it| !it.is_empty());
-        for (stage, status, reason, message) in reading.conditions {
-            self.add_stage_condition(stage, status, reason, message);
-        }
     }
-}
-
-/// Whether a pre hook keeps the version that a status is about from the cluster.
-#[must_use]
-pub fn is_blocked_by_pre_hook(of: &BindingStatus) -> bool {
-    let conditions = of.conditions.as_deref().unwrap_or_default();
-    let is_false =
-        |type_| find(conditions, type_).is_some_and(|it| it.status == Status::False.as_str());
-    is_false(condition_types::HOOKS_SUCCEEDED) && is_false(Stage::Applied.as_str())
 }

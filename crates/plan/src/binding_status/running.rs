@@ -20,7 +20,6 @@ use windlass_status::freshness::Freshness;
 
 use super::kept::{has_other_placement, kept_record};
 use super::refused::retract_previous_availability;
-use super::report::{apply_or_diff_condition, is_blocked_by_pre_hook};
 use crate::snapshots::Groups;
 
 /// Index of the resource snapshot that a binding's cluster runs.
@@ -31,7 +30,7 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
         return (!has_other_placement(binding)).then_some(revision.index);
     }
     let status = binding.status.as_ref()?;
-    let name = match apply_or_diff_condition(status).is_some_and(|result| fresh.covers(result)) {
+    let name = match fresh.state(binding).has_result() {
         true => &binding.spec.resource_snapshot_name,
         false => status.observed_resource_snapshot_name.as_ref()?,
     };
@@ -95,7 +94,9 @@ impl RecordedIndex {
         let recorded = match self {
             Self::Nothing => None,
             // A status that names a later version must also say that not everything is applied.
-            Self::Partial(index) if reported < Some(index) && !is_blocked_by_pre_hook(status) => {
+            Self::Partial(index)
+                if reported < Some(index) && !status.state.is_blocked_by_pre_hook() =>
+            {
                 return;
             }
             Self::Partial(index) | Self::Complete(index) => Some(index),
@@ -107,7 +108,7 @@ impl RecordedIndex {
                 recorded.map(|it| names::master_snapshot(placement, it));
             retract_previous_availability(status);
         }
-        if matches!(self, Self::Partial(_)) && is_blocked_by_pre_hook(status) {
+        if matches!(self, Self::Partial(_)) && status.state.is_blocked_by_pre_hook() {
             note_partial_version(status, placement);
         }
     }
@@ -135,10 +136,11 @@ fn note_partial_version(status: &mut BindingStatus, placement: &str) {
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use windlass_api::conditions::{BindingReason, Status};
+    use windlass_api::binding::{Progress, Runs};
+    use windlass_render::report::Reached;
     use windlass_render::revision::{Kept, Unknown};
     use windlass_status::digest::Digest;
-    use windlass_status::ready::{Left, left};
+    use windlass_status::ready::delivered;
 
     use super::*;
     use crate::binding_status::refused::filled;
@@ -167,9 +169,8 @@ mod tests {
         report.set_desired_state_reached();
     }
 
-    fn not_applied(report: &mut Report<'_>, reason: BindingReason) {
-        report.set_work_synchronized();
-        report.add_stage_condition(Stage::Applied, Status::False, reason, "");
+    fn not_applied(report: &mut Report<'_>, progress: Progress) {
+        report.reach(Reached::new(progress, String::new()));
     }
 
     fn keep(report: &mut Report<'_>, why: Unknown) {
@@ -184,13 +185,13 @@ mod tests {
             ("available", arrived, Some(1), Some(1)),
             (
                 "partly applied",
-                |it| not_applied(it, BindingReason::NotAllWorkHaveBeenApplied),
+                |it| not_applied(it, Progress::ApplyFailed),
                 Some(1),
                 Some(1),
             ),
             (
                 "a silent agent",
-                |it| not_applied(it, BindingReason::ApplyInProgress),
+                |it| not_applied(it, Progress::Applying),
                 None,
                 Some(0),
             ),
@@ -252,12 +253,12 @@ mod tests {
         );
         // Index 2 was available, and index 4 can't be built.
         for (recorded, expected, counts) in [
-            (RecordedIndex::Complete(2), Some(2), Left::Available),
-            (RecordedIndex::Complete(1), Some(2), Left::Available),
-            (RecordedIndex::Partial(3), Some(2), Left::Available),
-            (RecordedIndex::Complete(0), Some(0), Left::Unavailable),
-            (RecordedIndex::Partial(0), Some(0), Left::Unavailable),
-            (RecordedIndex::Nothing, None, Left::Unavailable),
+            (RecordedIndex::Complete(2), Some(2), Runs::Available),
+            (RecordedIndex::Complete(1), Some(2), Runs::Available),
+            (RecordedIndex::Partial(3), Some(2), Runs::Available),
+            (RecordedIndex::Complete(0), Some(0), Runs::Unproven),
+            (RecordedIndex::Partial(0), Some(0), Runs::Unproven),
+            (RecordedIndex::Nothing, None, Runs::Unproven),
         ] {
             let mut binding = Binding::default();
             report(&mut binding, 2, arrived);
@@ -265,7 +266,7 @@ mod tests {
                 it.refused(&Refusal::Content(String::new()));
             });
             recorded.write_to(binding.status.as_mut().unwrap(), "web", &hashes);
-            let found = (index("web", &binding, Freshness::All), left(&binding));
+            let found = (index("web", &binding, Freshness::All), delivered(&binding));
             assert_eq!(found, (expected, counts), "{recorded:?}");
         }
     }

@@ -1,18 +1,18 @@
 //! Remembers since when a version has served. Each new Pod or count restarts the time of the condition Available, so
 //! an app with a busy autoscaler would never pass a bake time.
 
+use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::registry::condition_types::{STILL_SERVING, WORKLOAD_FAILING};
+use windlass_api::registry::condition_types::STILL_SERVING;
 use windlass_render::replicas::ReplicaReport;
-use windlass_status::conditions::{NewCondition, find, is_true, status};
+use windlass_status::conditions::{NewCondition, find, status};
 
 use super::replicas::Reported;
 use super::report::Report;
-use crate::conditions::conditions_in;
 use crate::record::REPLICAS;
 
-/// The condition whose time says since when the version has served; none if it doesn't.
+/// The condition whose time shows `servingSince`.
 pub(crate) fn serving_condition(all: &[Condition]) -> Option<&Condition> {
     let found = find(all, STILL_SERVING).or_else(|| find(all, Stage::Available.as_str()));
     found.filter(|it| status(it) == Status::True)
@@ -22,22 +22,19 @@ impl Report<'_> {
     /// Keeps the time if the cluster still serves. Call it after the objects' results.
     pub fn set_serving(&mut self, replicas: &ReplicaReport) {
         self.status.down = replicas.is_down;
-        let all = conditions_in(&self.status);
-        if is_true(all, Stage::Available.as_str())
-            || replicas.only_lacks_pods && !is_true(all, WORKLOAD_FAILING)
-        {
+        let state = &self.status.state;
+        if state.progress.is_available() || replicas.only_lacks_pods && state.failing.is_none() {
             self.keep_serving();
         }
     }
 
     pub(super) fn keep_serving(&mut self) {
-        let before =
-            serving_condition(self.previous).or_else(|| self.serving_with_earlier_counts());
-        let Some(since) = before.map(|it| it.last_transition_time.0) else {
+        let before = self.before.serving_since;
+        let Some(since) = before.or_else(|| self.serving_with_earlier_counts()) else {
             return;
         };
-        let all = self.status.conditions.get_or_insert_default();
-        if serving_condition(all).is_none_or(|it| it.last_transition_time.0 != since) {
+        // Without an interruption, the condition Available shows the time.
+        if self.status.state.serving_since.replace(since) != Some(since) {
             let new = NewCondition {
                 type_: STILL_SERVING,
                 status: Status::True,
@@ -45,17 +42,18 @@ impl Report<'_> {
                 message: "This version has kept at least half of its Pods".to_owned(),
                 observed_generation: self.binding.metadata.generation,
             };
-            all.push(new.build_since(self.previous, since, self.now));
+            let all = self.status.conditions.get_or_insert_default();
+            all.push(new.build_since(&[], since, self.now));
         }
     }
 
     /// A new count changes the digest, but not the generation. Time without replicas proves nothing.
-    fn serving_with_earlier_counts(&self) -> Option<&Condition> {
+    fn serving_with_earlier_counts(&self) -> Option<Timestamp> {
         let binding = self.binding;
-        let before = serving_condition(binding.conditions())?;
+        let before = binding.state();
         let is_scaled = before.observed_generation == binding.metadata.generation
             && REPLICAS.raw_value(binding).is_some()
             && !Reported::of(binding)?.has_idle_workload();
-        is_scaled.then_some(before)
+        before.serving_since.filter(|_| is_scaled)
     }
 }

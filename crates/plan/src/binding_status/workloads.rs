@@ -21,14 +21,13 @@ use kube_core::ResourceExt;
 use windlass_api::binding::{BindingStatus, EarlierVersion, RunningStatus, RunningVersion};
 use windlass_api::conditions::Stage;
 use windlass_api::registry::condition_types;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
 use windlass_render::deletion::is_workload;
 use windlass_status::conditions::{find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 
-use super::report::{Report, apply_or_diff_condition};
+use super::report::Report;
 use crate::conditions::conditions_in;
 use crate::identifier::id_of;
 use crate::record::LAST_AVAILABLE;
@@ -60,11 +59,10 @@ fn only_compares(binding: &Binding) -> bool {
 }
 
 fn has_started(status: &BindingStatus) -> bool {
-    let all = conditions_in(status);
-    let is_available = is_true(all, Stage::Available.as_str())
+    let is_available = status.state.progress.is_available()
         // A Job is available even if only some of its Pods can run.
-        && !is_true(all, WORKLOAD_FAILING)
-        && !is_true(all, condition_types::STATUS_PENDING);
+        && status.state.failing.is_none()
+        && status.state.awaits_status_since.is_none();
     is_available && !has_outdated_pods(status)
 }
 
@@ -91,19 +89,18 @@ const fn without_images(index: u64) -> RunningVersion {
 pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
     let status = binding.status.as_ref()?;
     let stored = status.running.as_ref().map(Cow::Borrowed);
-    let was_compared = find(conditions_in(status), Stage::DiffReported.as_str()).is_some();
+    let was_compared = status.state.progress.stage() == Stage::DiffReported;
     if was_compared || only_compares(binding) {
         return stored;
     }
     let index = reported_index(binding, status)?;
     stored.filter(|it| it.version.index == index).or_else(|| {
-        let started =
-            has_started(status) || is_true(conditions_in(status), condition_types::WAS_AVAILABLE);
+        let started = has_started(status) || status.state.was_available;
         let before = LAST_AVAILABLE
             .get(binding)
             .and_then(|it| it.resource_snapshot_name);
         let before = before.and_then(|it| snapshot_index(binding, &it));
-        let started = started || before == Some(index) && apply_or_diff_condition(status).is_none();
+        let started = started || before == Some(index) && !status.state.has_result();
         Some(Cow::Owned(RunningStatus {
             version: without_images(index),
             since: None,
@@ -121,9 +118,8 @@ pub fn running_of(binding: &Binding) -> Option<Cow<'_, RunningStatus>> {
 #[must_use]
 pub fn may_run_more(binding: &Binding) -> bool {
     binding.status.as_ref().is_some_and(|status| {
-        let is_sent = is_true(conditions_in(status), Stage::WorkSynchronized.as_str());
-        let is_arriving =
-            is_sent && !only_compares(binding) && apply_or_diff_condition(status).is_none();
+        let is_sent = status.state.progress.has_passed(Stage::WorkSynchronized);
+        let is_arriving = is_sent && !only_compares(binding) && !status.state.has_result();
         let mut earlier = status.running.iter().flat_map(|it| &it.earlier);
         let has_foreign_pods = has_outdated_pods(status) && !earlier.any(|it| it.started);
         status.kept_version.is_some() || is_arriving || has_foreign_pods
@@ -148,7 +144,7 @@ fn next_running(
     now: Timestamp,
 ) -> Option<RunningStatus> {
     let index = reported_index(binding, status)?;
-    let applied = sent.filter(|it| it.index == index && apply_or_diff_condition(status).is_some());
+    let applied = sent.filter(|it| it.index == index && status.state.has_result());
     let is_applied = applied.is_some();
     let digest_before = binding
         .status
@@ -161,11 +157,7 @@ fn next_running(
         (Some(previous), Some(version))
             if previous.version == without_images(index)
                 && digest_before == status.observed_digest.as_ref()
-                && binding
-                    .status
-                    .as_ref()
-                    .and_then(apply_or_diff_condition)
-                    .is_some() =>
+                && binding.state().has_result() =>
         {
             RunningStatus {
                 version,

@@ -19,12 +19,12 @@ mod change;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_api::binding::Progress;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::Stage;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
 use windlass_rollout::run::MAX_BAKE_TIME;
-use windlass_status::conditions::{find, time};
+use windlass_status::conditions::time;
 use windlass_status::ready::Readiness;
 
 use self::change::{VersionComparison, has_pods};
@@ -36,8 +36,6 @@ use super::output::sooner;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::binding_status::first_status::period_of;
-use crate::binding_status::proven;
-use crate::binding_status::serving::serving_condition;
 use crate::record::{BakeRecord, BakeRole};
 
 /// How long a hub that has just started needs to connect to its clusters, and to list their Pods.
@@ -230,9 +228,7 @@ impl<'a> Bake<'a> {
                 _ => CanaryState::Lasted,
             },
             Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => return None,
-            Readiness::InProgress if !proven::was_available(stored.binding) => {
-                CanaryState::Starting
-            }
+            Readiness::InProgress if !stored.has_been_available(observed) => CanaryState::Starting,
             Readiness::InProgress if self.has_lasted_before_scaling(stored) => CanaryState::Lasted,
             _ => CanaryState::Interrupted,
         };
@@ -241,10 +237,11 @@ impl<'a> Bake<'a> {
 
     /// In a large first batch, some cluster is always starting a Pod.
     fn has_lasted_before_scaling(&self, stored: &StoredBinding<'_>) -> bool {
-        let available = find(stored.conditions(), Stage::Available.as_str());
-        let both = available.zip(self.deadline(stored));
+        let state = stored.binding.state();
+        let both = state.since.zip(self.deadline(stored));
         stored.is_status_current()
-            && both.is_some_and(|(it, until)| it.last_transition_time.0 > until)
+            && state.progress == Progress::Applied
+            && both.is_some_and(|(since, until)| since > until)
     }
 
     /// When an available cluster will have lasted.
@@ -373,7 +370,7 @@ impl<'a> Bake<'a> {
 fn first_batch_role(cluster: &ClusterPlan<'_>) -> BakeRole {
     let serves = |stored: &StoredBinding<'_>| match &stored.found {
         Some(found) => found.is_available,
-        None => serving_condition(stored.conditions()).is_some(),
+        None => stored.binding.state().serving_since.is_some(),
     };
     match cluster.stored.is_none_or(serves) {
         true => BakeRole::Canary,

@@ -18,7 +18,7 @@ use windlass_rollout::{
 };
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::Freshness;
-use windlass_status::{freshness, ready};
+use windlass_status::ready;
 
 use super::bindings::Digests;
 use super::context::PlanContext;
@@ -290,7 +290,7 @@ fn eviction_binding_view<'a>(
     let digest = digests.of(binding, &observed.groups, latest, &observed.overrides);
     let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
     let fresh = Freshness::of(binding, digest);
-    let reported = freshness::condition(binding, fresh, Stage::DiffReported).is_some();
+    let reported = fresh.state(binding).progress.stage() == Stage::DiffReported;
     let has_found_copy = waiting_copy(binding).is_some();
     EvictionBinding {
         uid,

@@ -10,7 +10,7 @@ use kube_core::ResourceExt;
 use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
 use windlass_api::text;
 use windlass_scheduler::{ClusterView, Membership, Namespaces};
-use windlass_status::ready::{Readiness, only_drifted, pending_status};
+use windlass_status::ready::{Readiness, awaits_status};
 
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -20,10 +20,7 @@ use super::scheduled_copies::{CopyHealth, is_pick_n};
 use super::scheduling::{
     cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
 };
-use super::stored::StoredBinding;
-use crate::binding_status::found::has_delivered;
-use crate::binding_status::kept;
-use crate::binding_status::replicas::{Reported, has_waiting_pods};
+use super::stored::{Service, StoredBinding};
 use crate::removal::allows_surge;
 
 /// How many replacements a message names.
@@ -80,14 +77,14 @@ impl<'a> LastCopy<'a> {
         if all.any(|it| context.are_replicas_still_needed(it)) {
             return None;
         }
-        let needs_replacement = replacement_test(context);
-        let serving = deselected.filter(|it| needs_replacement(context, it));
+        let least = least_service_to_replace(context);
+        let serving = deselected.filter(|it| service(context, it) >= least);
         // Among equals, a rolling update removes the first names.
         let stored = serving.max_by_key(|it| {
             (
                 context.health(it.cluster) == CopyHealth::Healthy,
-                was_last_available(context, it),
-                has_ever_been_available(context, it),
+                it.service(context.observed) == Service::Full,
+                it.has_any_version_been_available(context.observed),
                 it.name,
             )
         })?;
@@ -107,8 +104,9 @@ impl<'a> LastCopy<'a> {
         stored: &'a StoredBinding<'a>,
         staying: &BTreeSet<&str>,
     ) -> Option<Self> {
-        let needs_replacement = replacement_test(context);
-        if !needs_replacement(context, stored) || context.is_leaving(stored.cluster) {
+        if service(context, stored) < least_service_to_replace(context)
+            || context.is_leaving(stored.cluster)
+        {
             return None;
         }
         let mut replacements = unavailable_successors(context, stored, staying)?;
@@ -321,95 +319,43 @@ fn can_take_over(
     // An app may serve although it is available nowhere, for example because its load balancer gets no address.
     let is_no_worse = || {
         let is_new = is_younger(copy, old) || is_starting(context, copy);
-        let must_be_available =
-            was_last_available(context, old) || is_new && has_ever_been_available(context, old);
+        let must_be_available = old.service(context.observed) == Service::Full
+            || is_new && old.has_any_version_been_available(context.observed);
         !must_be_available
             && copy.served.readiness != Readiness::Unreachable
-            && may_serve(context, copy)
+            && service(context, copy) >= Service::Presumed
     };
     // Update runs have no period for objects that can't be tracked, except for a first status.
-    let skips_period = context.observed.uses_runs() && pending_status(copy.binding).is_none();
-    let readiness = match copy.served.readiness {
-        Readiness::ReadyAt(_) if skips_period => Readiness::Ready,
-        readiness => readiness,
+    let is_proven = match copy.served.readiness {
+        Readiness::ReadyAt(_) => context.observed.uses_runs() && !awaits_status(copy.binding),
+        readiness => readiness != Readiness::Unreachable,
     };
     context.is_healthy(copy.cluster)
         && copy.record.evicting.is_none()
-        && (counts_as_available(copy, readiness) || is_no_worse())
+        && (is_proven && copy.service(context.observed) == Service::Full || is_no_worse())
 }
 
-fn was_last_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
-    counts_as_available(stored, stored.last_reported_readiness(context.observed))
-}
-
-fn counts_as_available(stored: &StoredBinding<'_>, readiness: Readiness) -> bool {
-    match kept::readiness(stored.binding, readiness) {
-        Readiness::Ready | Readiness::Undisturbed | Readiness::Withheld => true,
-        Readiness::Failed(_) => only_drifted(stored.binding) == Some(0),
-        Readiness::InProgress => stored.found.as_ref().is_some_and(|it| it.is_available),
-        Readiness::ReadyAt(_) | Readiness::Unreachable => false,
+/// From which service on the removal of a copy could end the app's. One without a report counts only if no other serves.
+fn least_service_to_replace<'a>(context: &'a PlanContext<'a>) -> Service {
+    match live_bindings(context).any(|it| service(context, it) >= Service::Presumed) {
+        true => Service::Presumed,
+        false => Service::Unknown,
     }
 }
 
-/// Tells whether the removal of a copy could end the service. One without a report counts only if no other serves.
-fn replacement_test<'a>(
-    context: &'a PlanContext<'a>,
-) -> fn(&PlanContext<'_>, &StoredBinding<'_>) -> bool {
-    match live_bindings(context).any(|it| may_serve(context, it)) {
-        true => may_serve,
-        false => is_unexamined,
-    }
-}
-
-/// Whether nothing is known about a copy. A binding that is restored without its status looks like a new one.
-fn is_unexamined(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
-    // A lost snapshot and a kept version are no failures of the copy.
-    let has_failed = matches!(stored.served.readiness, Readiness::Failed(_))
-        && kept::reported(stored.binding).is_some()
-        && kept::kept_record(stored.binding).is_none();
-    can_run(context, stored)
-        && stored.version.is_some()
-        && !has_delivered(stored.binding)
-        && !has_failed
-}
-
-fn can_run(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+/// What the app loses with a copy. That is nothing if its cluster can't run it, or if it is only compared.
+fn service(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> Service {
     let state = context.member(stored.cluster).and_then(unhealthy_state);
     let is_out = state.is_some_and(|it| matches!(it.cause, Cause::Lost | Cause::NoNodes));
-    !stored.reports_diff() && !is_out
-}
-
-/// Whether the reports suggest that a copy answers requests. Its cluster's silence is no evidence against that.
-fn may_serve(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
-    if !can_run(context, stored) {
-        return false;
+    match is_out || stored.reports_diff() {
+        true => Service::Down,
+        false => stored.service(context.observed),
     }
-    if let Some(found) = &stored.found {
-        return found.is_available;
-    }
-    let has_pods = stored
-        .reported
-        .as_ref()
-        .and_then(Reported::has_available_pods);
-    // Without divided replicas left, its other workloads may still run.
-    stored.last_reported_readiness(context.observed) == Readiness::Ready
-        || has_pods.unwrap_or_else(|| {
-            has_ever_been_available(context, stored)
-                || stored.served.snapshot.is_some() && !has_waiting_pods(stored.binding)
-        })
-}
-
-fn has_ever_been_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
-    let record = &stored.record;
-    // A new copy inherits the history of the one that it replaces.
-    let has_history = record.last_available.is_some()
-        || record.available_digests.is_some() && !record.is_pending_replacement();
-    has_history || stored.has_been_available(context.observed)
 }
 
 fn is_starting(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
     matches!(stored.served.readiness, Readiness::ReadyAt(_))
-        || !has_ever_been_available(context, stored)
+        || !stored.has_any_version_been_available(context.observed)
 }
 
 /// A binding without a creation time is one that this plan creates.

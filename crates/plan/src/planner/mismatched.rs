@@ -11,7 +11,6 @@ use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_status::conditions::is_true;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::ready::only_drifted;
@@ -74,7 +73,7 @@ pub fn withholding_pause(
 /// Whether the last report says that a cluster has all objects, even if some have drifted since.
 #[must_use]
 pub fn has_applied(binding: &Binding) -> bool {
-    is_true(binding.conditions(), Stage::Applied.as_str()) || only_drifted(binding).is_some()
+    binding.state().progress.has_passed(Stage::Applied) || only_drifted(binding).is_some()
 }
 
 /// The clusters that lose the app because a user has named them. A request doesn't count for a cluster that the policy

@@ -8,7 +8,6 @@ use windlass_api::ObjectKey;
 use super::cluster::ClusterPlan;
 use super::gates::hold::RolloutHold;
 use super::version::ResolvedVersion;
-use crate::binding_status::proven::was_available;
 
 #[derive(Default)]
 pub(super) struct PendingChanges<'a> {
@@ -64,8 +63,8 @@ impl<'a> PendingChanges<'a> {
         let Some((turn, stored)) = cluster.record.bake.as_ref().zip(cluster.stored) else {
             return false;
         };
-        self.has_something_to_lose
-            && (turn.version == self.latest || !was_available(stored.binding))
+        let has_broken_later = stored.binding.state().was_available && stored.is_status_current();
+        self.has_something_to_lose && (turn.version == self.latest || !has_broken_later)
     }
 
     /// Whether a cluster may have got any of these changes. During a pause, clusters only go back.

@@ -1,5 +1,7 @@
 //! A binding as it is stored, and what its cluster reports. A plan reads each binding once, into this form.
 
+mod service;
+
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -15,11 +17,11 @@ use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify};
 
+pub(crate) use self::service::Service;
 use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
-use crate::binding_status::found::{has_delivered, is_provisional, waiting_copy};
+use crate::binding_status::found::waiting_copy;
 use crate::binding_status::replicas::Reported;
-use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{old_failures, proven, refused};
 use crate::overrides::resolved::Lists;
 use crate::record::{BindingRecord, ContentHistory, LastGoodVersion, PinnedLabels};
@@ -111,25 +113,10 @@ impl<'a> StoredBinding<'a> {
     /// it from being applied again after it was available.
     fn has_proven_version(&self, observed: &ObservedState) -> bool {
         let is_disturbed = self.served.readiness == Readiness::Failed(Stage::Applied)
-            && self.is_status_current()
             && proven::was_available(self.binding);
-        (self.was_last_available(observed) || is_disturbed)
+        (self.is_available(observed) || is_disturbed)
             && !self.reports_diff()
             && !self.has_any_zero_share()
-    }
-
-    /// Whether the last report says that all it was given is available.
-    fn was_last_available(&self, observed: &ObservedState) -> bool {
-        let readiness = match self.served.readiness {
-            Readiness::Unreachable => self.last_reported_readiness(observed),
-            readiness => readiness,
-        };
-        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_)) && self.is_status_current()
-    }
-
-    /// Whether the given version has been available on the cluster at some time.
-    pub(crate) fn has_been_available(&self, observed: &ObservedState) -> bool {
-        self.was_last_available(observed) || proven::was_available(self.binding)
     }
 
     /// The content that was available on the cluster before it was given its version.
@@ -240,40 +227,8 @@ impl<'a> StoredBinding<'a> {
             .and_then(ObservedWorkload::serving_replicas)
         {
             Some(available) => Some(available.min(share)),
-            None => (share == 0 || self.was_last_available(observed)).then_some(share),
+            None => (share == 0 || self.is_available(observed)).then_some(share),
         }
-    }
-
-    /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
-    /// unless a move has added it and it has never been available.
-    pub(crate) fn is_serving(&self, observed: &ObservedState) -> bool {
-        match self
-            .reported
-            .as_ref()
-            .and_then(Reported::has_available_pods)
-        {
-            Some(true) => true,
-            _ if self.has_only_zero_shares() => false,
-            _ if self.was_last_available(observed) => true,
-            Some(false) => false,
-            None => self.served.snapshot.is_some() && !self.record.is_pending_replacement(),
-        }
-    }
-
-    /// Whether the cluster is known to have no available Pod of the app.
-    pub(crate) fn is_down(&self) -> bool {
-        let is_reported = self.binding.status.as_ref().is_some_and(|it| it.down);
-        match self.served.readiness {
-            _ if self.found.is_some() => false,
-            Readiness::Failed(_) if self.has_sent_nothing() => true,
-            Readiness::Failed(_) | Readiness::InProgress => is_reported && self.is_status_current(),
-            _ => false,
-        }
-    }
-
-    /// Whether the first version has not reached the cluster. A binding whose snapshot is lost has lost its status, too.
-    fn has_sent_nothing(&self) -> bool {
-        is_provisional(self.binding) && !has_delivered(self.binding) && self.digest.is_some()
     }
 
     /// Since when all objects have been available, except some that had failed before, and that the version keeps.
@@ -342,12 +297,8 @@ impl<'a> StoredBinding<'a> {
         // If only overrides changed, the snapshot name is the same, so only a version that can't be built counts.
         let has_failed = match runs == Some(&self.binding.spec.resource_snapshot_name) {
             true => refused::is_refused(self.binding),
-            false => refused::why(self.binding).is_some(),
-        } || self
-            .binding
-            .status
-            .as_ref()
-            .is_some_and(is_blocked_by_pre_hook);
+            false => refused::was_not_sent(self.binding),
+        } || self.binding.state().is_blocked_by_pre_hook();
         let previous = self.record.previous_version.as_ref();
         has_failed && previous.is_some_and(|it| it.resource_snapshot_name.as_deref() == runs)
     }

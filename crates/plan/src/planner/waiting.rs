@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use windlass_api::binding::Progress;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{Stage, Status, placement_deleting};
 use windlass_api::registry::reasons;
-use windlass_api::registry::reasons::REMOVAL_IN_PROGRESS;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{NewCondition, find};
@@ -64,7 +64,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
 
 /// Whether a removal is progressing normally: the deletion of the objects was requested, and nothing blocks it.
 fn is_removal_progressing(binding: &Binding) -> bool {
-    removal_condition(binding).is_none_or(|condition| condition.reason == REMOVAL_IN_PROGRESS)
+    binding.state().progress != Progress::SyncFailed
 }
 
 /// What the removal of a binding waits for.

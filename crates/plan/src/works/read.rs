@@ -3,23 +3,23 @@
 //! A report counts if it is about the Work's current generation and the Work has the content that the binding asks
 //! for. The first matching row applies. A real failure is reported before missing reports:
 //!
-//! | the Works | ReportDiff | condition | lists |
+//! | the Works | ReportDiff | progress | lists |
 //! |---|---|---|---|
-//! | some Applied False | no | Applied False, NotAllWorkHaveBeenApplied | failed, drifted, diffed |
-//! | some not reported | no | Applied False, ApplyInProgress | |
-//! | some Available False | no | Applied True; Available False, NotAllWorkAreAvailable | failed, drifted |
-//! | some Available not reported | no | Applied True; Available False, NotAllWorkAreAvailable | drifted |
-//! | all Available, some can't be tracked | no | Applied True; Available True, NotAllWorkAreAvailabilityTrackable | drifted |
-//! | all Available | no | Applied True; Available True, AllWorkAreAvailable | drifted |
-//! | some DiffReported False | yes | DiffReported False, NotAllWorkHaveDiffReported | |
-//! | some not reported | yes | DiffReported False, DiffReportInProgress | |
-//! | all DiffReported | yes | DiffReported True, AllWorkHaveDiffReported | diffed |
+//! | some Applied False | no | `ApplyFailed` | failed, drifted, diffed |
+//! | some not reported | no | `Applying` | |
+//! | some Available False | no | `Applied` | failed, drifted |
+//! | some Available not reported | no | `Applied` | drifted |
+//! | all Available, some can't be tracked | no | `Untracked` | drifted |
+//! | all Available | no | `Available` | drifted |
+//! | some DiffReported False | yes | `CompareFailed` | |
+//! | some not reported | yes | `Comparing` | |
+//! | all DiffReported | yes | `Compared` | diffed |
 //!
 //! Applied False counts as not reported if the only reason is that the agent is still preparing.
 
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, Progress};
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{BindingReason as Reason, ManifestReason, Stage, Status};
+use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, EnvelopeIdentifier, FailedResourcePlacement,
     PatchDetail, ResourceIdentifier,
@@ -29,6 +29,7 @@ use windlass_api::registry::reasons;
 use windlass_api::{Condition, text};
 use windlass_render::differences::redact;
 use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
+use windlass_render::report::Reached;
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;
@@ -79,8 +80,7 @@ impl Seen<'_> {
 /// The status of a binding, as derived from its Works.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reading {
-    /// The binding's conditions, in their fixed order.
-    pub conditions: Vec<(Stage, Status, Reason, String)>,
+    pub reached: Reached,
     /// The objects that failed: sorted, at most 100.
     pub failed: Vec<FailedResourcePlacement>,
     /// The objects that drifted: sorted, at most 100.
@@ -95,8 +95,7 @@ impl Reading {
     /// Whether the agent has applied all Works.
     #[must_use]
     pub fn is_applied(&self) -> bool {
-        let mut conditions = self.conditions.iter();
-        conditions.any(|it| it.0 == Stage::Applied && it.1 == Status::True)
+        self.reached.progress.has_passed(Stage::Applied)
     }
 }
 
@@ -125,65 +124,59 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
     let mut reading = Reading::default();
     let states = work_states(seen, Stage::Applied);
     reading.is_complete = !states.contains(&WorkState::Missing);
-    let (status, reason, message) = if let Some(message) =
+    reading.reached = if let Some(message) =
         describe_works_in_state(seen, &states, WorkState::Bad, "not applied")
     {
         reading.failed = failed_resources(seen, &[Stage::Applied, Stage::Available]);
         reading.drifted = drifted_resources(seen);
         reading.diffed = diffed_resources(seen);
         let message = first_failure_message(&reading.failed, message, "applied");
-        (Status::False, Reason::NotAllWorkHaveBeenApplied, message)
+        Reached::new(Progress::ApplyFailed, message)
     } else if let Some(message) =
         describe_works_in_state(seen, &states, WorkState::Missing, UNREPORTED)
     {
-        (Status::False, Reason::ApplyInProgress, message)
+        Reached::new(Progress::Applying, message)
     } else {
         reading.drifted = drifted_resources(seen);
-        let message = format!(
+        let applied = format!(
             "{}{} applied",
             text::agree(seen.len(), "", "All "),
             text::count_are(seen.len(), "Work")
         );
-        (Status::True, Reason::AllWorkHaveBeenApplied, message)
+        Reached {
+            applied,
+            ..read_availability(seen, &mut reading)
+        }
     };
-    reading.add_condition(Stage::Applied, status, reason, message);
-    if status == Status::True {
-        let (status, reason, message) = read_availability(seen, &mut reading);
-        reading.add_condition(Stage::Available, status, reason, message);
-    }
     reading
 }
 
-fn read_availability(seen: &[Seen<'_>], reading: &mut Reading) -> (Status, Reason, String) {
+fn read_availability(seen: &[Seen<'_>], reading: &mut Reading) -> Reached {
     let states = work_states(seen, Stage::Available);
     if let Some(message) = describe_works_in_state(seen, &states, WorkState::Bad, "not available") {
         reading.failed = failed_resources(seen, &[Stage::Available]);
         let message = first_failure_message(&reading.failed, message, "available");
-        return (Status::False, Reason::NotAllWorkAreAvailable, message);
+        return Reached::new(Progress::Applied, message);
     }
     let text = "applied, but their availability is not reported yet";
     if let Some(message) = describe_works_in_state(seen, &states, WorkState::Missing, text) {
         reading.is_complete = false;
-        return (Status::False, Reason::NotAllWorkAreAvailable, message);
+        return Reached::new(Progress::Applied, message);
     }
     let untracked = seen.iter().find(|work| {
         work.condition(Stage::Available)
             .is_some_and(|condition| UNTRACKED.contains(&condition.reason.as_str()))
     });
-    let (reason, message) = match untracked {
-        Some(work) => (
-            Reason::NotAllWorkAreAvailabilityTrackable,
+    match untracked {
+        Some(work) => Reached::new(
+            Progress::Untracked,
             format!(
                 "All objects are applied; the availability of some can't be tracked; the first ones are in Work {}",
                 work.name
             ),
         ),
-        None => (
-            Reason::AllWorkAreAvailable,
-            "All objects are available".to_owned(),
-        ),
-    };
-    (Status::True, reason, message)
+        None => Reached::new(Progress::Available, "All objects are available".to_owned()),
+    }
 }
 
 fn read_diffs(seen: &[Seen<'_>]) -> Reading {
@@ -192,22 +185,21 @@ fn read_diffs(seen: &[Seen<'_>]) -> Reading {
         is_complete: !states.contains(&WorkState::Missing),
         ..Reading::default()
     };
-    let (status, reason, message) = if let Some(message) =
+    reading.reached = if let Some(message) =
         describe_works_in_state(seen, &states, WorkState::Bad, "not completely compared")
     {
         let failed = failed_resources(seen, &[Stage::DiffReported]);
         let message = first_failure_message(&failed, message, "compared");
-        (Status::False, Reason::NotAllWorkHaveDiffReported, message)
+        Reached::new(Progress::CompareFailed, message)
     } else if let Some(message) =
         describe_works_in_state(seen, &states, WorkState::Missing, UNREPORTED)
     {
-        (Status::False, Reason::DiffReportInProgress, message)
+        Reached::new(Progress::Comparing, message)
     } else {
         reading.diffed = diffed_resources(seen);
         let message = diffs_message(reading.diffed.len());
-        (Status::True, Reason::AllWorkHaveDiffReported, message)
+        Reached::new(Progress::Compared, message)
     };
-    reading.add_condition(Stage::DiffReported, status, reason, message);
     reading
 }
 
@@ -233,15 +225,15 @@ fn redact_secret_values(
 }
 
 impl Reading {
-    /// Limits the lists. The last condition says how much is omitted, including what was `omitted` before.
+    /// Limits the lists. The message says how much is omitted, including what was `omitted` before.
     pub(crate) fn truncate_lists(&mut self, omitted: OmittedCounts) {
         let lists = Lists {
             failed: &mut self.failed,
             drifted: &mut self.drifted,
             diffed: &mut self.diffed,
         };
-        if let (Some(text), Some(last)) = (lists.fit(omitted), self.conditions.last_mut()) {
-            last.3 = lists::and(&last.3, &text);
+        if let Some(text) = lists.fit(omitted) {
+            self.reached.message = lists::and(&self.reached.message, &text);
         }
     }
 
@@ -250,41 +242,32 @@ impl Reading {
         if refused.is_empty() {
             return;
         }
-        let is_diff = |(stage, ..): &(Stage, _, _, _)| *stage == Stage::DiffReported;
-        let (stage, reason, what) = match self.conditions.iter().any(is_diff) {
-            true => (
-                Stage::DiffReported,
-                Reason::NotAllWorkHaveDiffReported,
-                "compared",
-            ),
-            false => (Stage::Applied, Reason::NotAllWorkHaveBeenApplied, "applied"),
+        let (progress, what) = match self.reached.progress.stage() {
+            Stage::DiffReported => (Progress::CompareFailed, "compared"),
+            _ => (Progress::ApplyFailed, "applied"),
         };
         self.failed
-            .retain(|failed| failed.condition.type_ == stage.as_str());
+            .retain(|failed| failed.condition.type_ == progress.stage().as_str());
         self.failed.extend(refused);
         self.failed
             .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
         let message = first_failure_message(&self.failed, String::new(), what);
-        self.conditions = vec![(stage, Status::False, reason, message)];
+        self.reached = Reached::new(progress, message);
     }
 
     pub(crate) fn add_unavailable(&mut self, objects: Vec<FailedResourcePlacement>) {
-        let available = self
-            .conditions
-            .iter_mut()
-            .find(|(stage, ..)| *stage == Stage::Available);
-        let Some((_, status, reason, message)) = available.filter(|_| !objects.is_empty()) else {
+        if objects.is_empty() || !self.is_applied() {
             return;
-        };
+        }
         self.failed
             .retain(|old| objects.iter().all(|new| new.identifier != old.identifier));
         self.failed.extend(objects);
         self.failed
             .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
-        (*status, *reason) = (Status::False, Reason::NotAllWorkAreAvailable);
-        *message = first_failure_message(&self.failed, String::new(), "available");
+        self.reached.progress = Progress::Applied;
+        self.reached.message = first_failure_message(&self.failed, String::new(), "available");
     }
 
     /// Keeps the earlier time if only the time of the observation has changed. Agents observe objects again and
@@ -316,10 +299,6 @@ impl Reading {
                 }
             }
         }
-    }
-
-    fn add_condition(&mut self, stage: Stage, status: Status, reason: Reason, message: String) {
-        self.conditions.push((stage, status, reason, message));
     }
 }
 

@@ -41,12 +41,6 @@ fn read_all(works: &[WorkMeta], report_diff: bool) -> Reading {
     read(&seen, report_diff)
 }
 
-fn mark(reading: &Reading) -> Vec<(Stage, Status, Reason)> {
-    let short =
-        |(stage, status, reason, _): &(Stage, Status, Reason, String)| (*stage, *status, *reason);
-    reading.conditions.iter().map(short).collect()
-}
-
 const APPLIED: (&str, &str, &str, i64) = ("Applied", "True", "AllManifestsApplied", 2);
 const AVAILABLE: (&str, &str, &str, i64) = ("Available", "True", "AllManifestsAvailable", 2);
 const NOT_APPLIED: (&str, &str, &str, i64) = ("Applied", "False", "SomeManifestsAreNotApplied", 2);
@@ -61,47 +55,40 @@ const STALE_FAILURE: (&str, &str, &str, i64) =
 type Row = &'static [(&'static str, &'static str, &'static str, i64)];
 
 #[test]
-fn binding_conditions_aggregate_the_work_conditions() {
-    use Status::{False, True};
-    let applied = (Stage::Applied, True, Reason::AllWorkHaveBeenApplied);
-    let failed = (Stage::Applied, False, Reason::NotAllWorkHaveBeenApplied);
-    let waits = (Stage::Applied, False, Reason::ApplyInProgress);
-    let not_available = (Stage::Available, False, Reason::NotAllWorkAreAvailable);
-    let available = (Stage::Available, True, Reason::AllWorkAreAvailable);
-    let untracked = (
-        Stage::Available,
-        True,
-        Reason::NotAllWorkAreAvailabilityTrackable,
-    );
-    let rows: [(&[Row], Vec<_>, bool); 11] = [
-        (&[&[APPLIED, AVAILABLE]], vec![applied, available], true),
+fn progress_aggregates_the_work_conditions() {
+    let rows: [(&[Row], Progress, bool); 11] = [
+        (&[&[APPLIED, AVAILABLE]], Progress::Available, true),
         (
             &[&[APPLIED, AVAILABLE], &[APPLIED, UNTRACKED]],
-            vec![applied, untracked],
+            Progress::Untracked,
             true,
         ),
         (
             &[&[APPLIED, UNTRACKED], &[APPLIED, NOT_AVAILABLE]],
-            vec![applied, not_available],
+            Progress::Applied,
             true,
         ),
         (
             &[&[APPLIED, AVAILABLE], &[APPLIED]],
-            vec![applied, not_available],
+            Progress::Applied,
             false,
         ),
-        (&[&[APPLIED, AVAILABLE], &[NOT_APPLIED]], vec![failed], true),
-        (&[&[APPLIED, AVAILABLE], &[]], vec![waits], false),
-        (&[&[STALE, AVAILABLE]], vec![waits], false),
-        (&[&[STALE_FAILURE]], vec![waits], false),
-        // A known failure is reported even while other reports are missing.
-        (&[&[NOT_APPLIED], &[]], vec![failed], false),
         (
-            &[&[APPLIED, NOT_AVAILABLE], &[NOT_APPLIED]],
-            vec![failed],
+            &[&[APPLIED, AVAILABLE], &[NOT_APPLIED]],
+            Progress::ApplyFailed,
             true,
         ),
-        (&[], vec![applied, available], true),
+        (&[&[APPLIED, AVAILABLE], &[]], Progress::Applying, false),
+        (&[&[STALE, AVAILABLE]], Progress::Applying, false),
+        (&[&[STALE_FAILURE]], Progress::Applying, false),
+        // A known failure is reported even while other reports are missing.
+        (&[&[NOT_APPLIED], &[]], Progress::ApplyFailed, false),
+        (
+            &[&[APPLIED, NOT_AVAILABLE], &[NOT_APPLIED]],
+            Progress::ApplyFailed,
+            true,
+        ),
+        (&[], Progress::Available, true),
     ];
     for (works, expected, is_complete) in rows {
         let works: Vec<_> = works
@@ -110,7 +97,7 @@ fn binding_conditions_aggregate_the_work_conditions() {
             .map(|(n, conditions)| work(&format!("w{n}"), conditions, &json!(null)))
             .collect();
         let reading = read_all(&works, false);
-        assert_eq!(mark(&reading), expected, "{works:?}");
+        assert_eq!(reading.reached.progress, expected, "{works:?}");
         assert_eq!(reading.is_complete, is_complete, "{works:?}");
     }
 }
@@ -129,19 +116,14 @@ fn differences_are_listed_only_when_the_diff_report_is_complete() {
     differs["diffDetails"] = json!({"observationTime": "2026-01-01T00:00:00Z",
         "firstDiffedObservedTime": "2026-01-01T00:00:00Z",
         "observedDiffs": [{"path": "/data/a", "valueInHub": "1"}]});
-    let rows: [(Row, Status, Reason, usize); 3] = [
-        (
-            &[REPORTED],
-            Status::True,
-            Reason::AllWorkHaveDiffReported,
-            1,
-        ),
-        (&[NOT], Status::False, Reason::NotAllWorkHaveDiffReported, 0),
-        (&[], Status::False, Reason::DiffReportInProgress, 0),
+    let rows: [(Row, Progress, usize); 3] = [
+        (&[REPORTED], Progress::Compared, 1),
+        (&[NOT], Progress::CompareFailed, 0),
+        (&[], Progress::Comparing, 0),
     ];
-    for (conditions, status, reason, differing) in rows {
+    for (conditions, progress, differing) in rows {
         let reading = read_all(&[work("w", conditions, &json!([differs]))], true);
-        assert_eq!(mark(&reading), [(Stage::DiffReported, status, reason)]);
+        assert_eq!(reading.reached.progress, progress);
         assert_eq!(reading.diffed.len(), differing, "{conditions:?}");
     }
 }
@@ -150,12 +132,12 @@ fn differences_are_listed_only_when_the_diff_report_is_complete() {
 fn preparing_agent_counts_as_in_progress_not_failed() {
     let prepares = object("a", "Applied", "False", "PreparingToProcess");
     let fails = object("b", "Applied", "False", "ManifestApplyFailed");
-    for (manifests, reason) in [
-        (json!([prepares]), Reason::ApplyInProgress),
-        (json!([prepares, fails]), Reason::NotAllWorkHaveBeenApplied),
+    for (manifests, progress) in [
+        (json!([prepares]), Progress::Applying),
+        (json!([prepares, fails]), Progress::ApplyFailed),
     ] {
         let reading = read_all(&[work("w", &[NOT_APPLIED], &manifests)], false);
-        assert_eq!(mark(&reading)[0].2, reason);
+        assert_eq!(reading.reached.progress, progress);
     }
 }
 
@@ -181,7 +163,7 @@ fn failed_objects_are_sorted_across_works_before_truncation() {
     assert_eq!(reading.failed[0].identifier.name, "m000");
     assert_eq!(reading.failed[99].identifier.name, "m099");
     assert_eq!(
-        reading.conditions[0].3,
+        reading.reached.message,
         "150 objects are not applied; the first is ConfigMap n/m000: why m000; 50 objects omitted from the \
          lists to limit the size of the status"
     );
@@ -221,9 +203,9 @@ fn outdated_or_missing_work_counts_as_not_reported() {
             is_current,
         }];
         let reading = read(&seen, false);
-        assert_eq!(mark(&reading)[0].2, Reason::ApplyInProgress);
+        assert_eq!(reading.reached.progress, Progress::Applying);
         assert_eq!(
-            reading.conditions[0].3,
+            reading.reached.message,
             "1 of 1 Work is not reported by the agent yet; the first is w"
         );
     }
@@ -303,5 +285,5 @@ fn immutable_field_error_is_shortened_and_gets_advice() {
     let expected = "spec.template: Invalid value: …: field is immutable; give the Job a new name, or delete it on the \
                     cluster, and the agent will recreate it";
     assert_eq!(reading.failed[0].condition.message, expected);
-    assert!(reading.conditions[0].3.ends_with(expected));
+    assert!(reading.reached.message.ends_with(expected));
 }

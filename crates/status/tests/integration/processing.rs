@@ -3,14 +3,12 @@
 
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
-use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{BindingStatus, ClusterState, Progress};
 use windlass_api::conditions::Stage::{self, Applied, Available, DiffReported, WorkSynchronized};
 use windlass_api::member::MemberCluster;
 use windlass_api::{Condition, Time};
 use windlass_status::Digest;
-use windlass_status::processing::{
-    Contact, Facts, Wake, apply_timeout, has_timed_out, reachable_since,
-};
+use windlass_status::processing::{Contact, Facts, Wake, apply_timeout, reachable_since};
 
 const LIMIT: SignedDuration = SignedDuration::from_secs(100);
 
@@ -45,8 +43,19 @@ fn report(chain: &[Stage], open: Option<(Stage, &str)>, since: i64) -> BindingSt
             _ => list.push(condition(*stage, "True", since)),
         }
     }
+    let progress = match open {
+        Some((WorkSynchronized, _)) => Progress::SyncFailed,
+        Some((Applied, _)) => Progress::Applying,
+        Some((DiffReported, _)) => Progress::Comparing,
+        Some(_) => Progress::Applied,
+        None => Progress::Available,
+    };
     BindingStatus {
         conditions: Some(list),
+        state: ClusterState {
+            progress,
+            ..ClusterState::default()
+        },
         ..BindingStatus::default()
     }
 }
@@ -74,6 +83,11 @@ fn late(of: &str, since: i64) -> BindingStatus {
     condition.reason = "Timeout".to_owned();
     BindingStatus {
         conditions: Some(vec![condition]),
+        state: ClusterState {
+            observed_generation: Some(1),
+            timed_out: true,
+            ..ClusterState::default()
+        },
         ..running(of, since)
     }
 }
@@ -267,7 +281,7 @@ fn rows_of_limits() -> Vec<Row> {
             heard: None,
             previous: {
                 let mut before = late("a", 1000);
-                before.conditions.as_mut().unwrap()[0].observed_generation = Some(0);
+                before.state.observed_generation = Some(0);
                 before
             },
             late: on_its_way,
@@ -299,7 +313,7 @@ fn processing_clock_starts_stops_and_times_out_as_specified() {
         let of = told.processing_digest.as_deref();
         let expected = row.since.and(row.digest).map(|of| digest(of).to_string());
         assert_eq!(of, expected.as_deref(), "{}", row.about);
-        assert_eq!(has_timed_out(&told), row.late, "{}", row.about);
+        assert_eq!(told.state.timed_out, row.late, "{}", row.about);
         assert_eq!(wake, row.wake, "{}", row.about);
         // Applying the timeout a second time gives the same result.
         let mut again = row.new.clone();
@@ -441,8 +455,8 @@ proptest! {
             };
             let mut new = if truth.open_since.is_some() { waiting(now) } else { ready() };
             let wake = apply_timeout(&mut new, &facts);
-            let was_late = has_timed_out(&status);
-            let is_late = has_timed_out(&new);
+            let was_late = status.state.timed_out;
+            let is_late = new.state.timed_out;
             let span = LIMIT.as_secs();
             let had = |since: Option<i64>, until: i64| since.is_some_and(|since| until - since >= span);
             if is_late && !was_late {

@@ -259,6 +259,8 @@ pub(crate) fn parse(text: &str) -> Bound {
     for word in words {
         apply_word(&mut bound, &mut status, word);
     }
+    let generations = status.conditions.iter().flatten();
+    status.state.observed_generation = generations.filter_map(|it| it.observed_generation).max();
     bound.binding.status = Some(status);
     bound
 }

@@ -297,6 +297,7 @@ impl Hub {
                 .map(|d| d.to_string()),
             ..Default::default()
         });
+        windlass_migrate::upgrade(binding);
     }
 
     /// Reconciles until nothing changes. After each reconcile, `arrive` selects which clusters report that they are

@@ -80,6 +80,7 @@ fn carry_out(hub: &mut Hub) -> PlacementPlan {
             observed_digest: digest.map(|digest| digest.to_string()),
             ..BindingStatus::default()
         });
+        windlass_migrate::upgrade(binding);
     }
     plan
 }

@@ -1,5 +1,7 @@
-use windlass_api::conditions::{BindingReason, Status};
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
+use windlass_api::binding::Progress;
+use windlass_api::cause::Cause;
+use windlass_api::conditions::Status;
+use windlass_render::report::Reached;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
@@ -10,34 +12,15 @@ use crate::render::Refusal;
 type Fill = fn(&mut Report<'_>);
 
 const AVAILABLE: Fill = |it| it.set_desired_state_reached();
-const UNAVAILABLE: Fill = |it| {
-    it.set_work_synchronized();
-    it.add_stage_condition(
-        Stage::Applied,
-        Status::True,
-        BindingReason::AllWorkHaveBeenApplied,
-        "",
-    );
-    it.add_stage_condition(
-        Stage::Available,
-        Status::False,
-        BindingReason::NotAllWorkAreAvailable,
-        "",
-    );
-};
-const UNANSWERED: Fill = |it| {
-    it.set_work_synchronized();
-    it.add_stage_condition(
-        Stage::Applied,
-        Status::False,
-        BindingReason::ApplyInProgress,
-        "",
-    );
-};
+const UNAVAILABLE: Fill = |it| it.reach(Reached::new(Progress::Applied, String::new()));
+const UNANSWERED: Fill = |it| it.reach(Reached::new(Progress::Applying, String::new()));
 const REFUSED: Fill = |it| it.refused(&Refusal::Override(String::new()));
 const OLD_PODS: Fill = |it| available_with(it, condition_types::PODS_OUTDATED);
 const PRUNING: Fill = |it| available_with(it, condition_types::PRUNING);
-const FAILING_JOB: Fill = |it| available_with(it, WORKLOAD_FAILING);
+const FAILING_JOB: Fill = |it| {
+    it.set_desired_state_reached();
+    it.set_failing(Cause::CrashLoop, String::new());
+};
 const KEPT: Fill = |it| {
     let record = "digest/uid/7/hash".to_owned();
     it.version_kept(

@@ -15,7 +15,7 @@ use windlass_gates::Problem;
 use windlass_gates::dependencies::resolve;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
-use windlass_status::ready::{Facts, Readiness, classify, pending_status};
+use windlass_status::ready::{Facts, Readiness, awaits_status, classify};
 
 use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use super::runs::is_rollback;
@@ -295,7 +295,7 @@ fn is_ready(observed: &ObservedState, binding: &Binding) -> bool {
     };
     binding.spec.state == BindingState::Bound
         && lag(binding) == 0
-        && pending_status(binding).is_none()
+        && !awaits_status(binding)
         && !Assignment::of(&binding.spec).apply.reports_diff()
         && matches!(
             classify(&facts, observed.now),

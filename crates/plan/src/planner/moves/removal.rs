@@ -182,7 +182,7 @@ fn why_keeper_is_unproven(
     // of its Pods may be all that serves.
     let serves_in_part = copy.is_pending_failover_replacement()
         && keeper.move_reason().is_none()
-        && copy.stored.is_serving(observed);
+        && copy.stored.serves_for_move(observed);
     if !copy.is_pending_replacement() || serves_in_part {
         match cluster_recovery_state(context, keeper) {
             _ if move_reason(keeper) != MoveReason::Return => {}

@@ -66,5 +66,5 @@ pub(in crate::planner) fn verify_failovers<'a>(
     let divided = replicas::workloads_to_divide(context.observed).map_or(&[][..], |it| &it.divided);
     let is_scaled_to_zero = !divided.is_empty() && divided.iter().all(|it| it.total == 0);
     report.moves.serves_nothing =
-        !is_scaled_to_zero && !copies.any(|it| it.is_serving(context.observed));
+        !is_scaled_to_zero && !copies.any(|it| it.serves_for_move(context.observed));
 }

@@ -1,16 +1,15 @@
 //! Tells a cluster that reports a failure from one that is only slow (docs/reference/classes.md#when-a-run-goes-back).
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_api::Condition;
+use windlass_api::binding::ClusterState;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::registry::condition_types::{HEALTH_RULE_FAILED, WORKLOAD_FAILING};
-use windlass_api::registry::reasons::FINAL_FAILURE;
+use windlass_api::registry::condition_types::{
+    HEALTH_RULE_FAILED, HOOKS_SUCCEEDED, WORKLOAD_FAILING,
+};
 use windlass_rollout::run::{ReportedFailure, RunBinding};
 use windlass_status::conditions::find;
-use windlass_status::freshness::Freshness;
-use windlass_status::processing::is_timeout;
-use windlass_status::ready::{Readiness, failed_hook, only_drifted};
+use windlass_status::ready::{Readiness, only_drifted};
 
 use crate::planner::stored::StoredBinding;
 
@@ -20,6 +19,15 @@ const REFUSAL: SignedDuration = SignedDuration::from_secs(5);
 const POD_FAILURE: SignedDuration = SignedDuration::from_secs(15);
 /// For what a healthy app also reports while it starts.
 const DOUBTFUL: SignedDuration = SignedDuration::from_mins(5);
+
+/// A failure in a cluster's state.
+#[derive(Clone, Copy)]
+struct Symptom {
+    since: Timestamp,
+    counts_after: SignedDuration,
+    /// The type of the condition that has the message.
+    shown_by: &'static str,
+}
 
 /// The failures that a cluster reports about the version that its binding asks for.
 pub(super) fn reported_failures(
@@ -32,25 +40,20 @@ pub(super) fn reported_failures(
     let refused = match binding.readiness {
         Readiness::Ready | Readiness::ReadyAt(_) | Readiness::Unreachable => return Vec::new(),
         Readiness::InProgress => None,
-        Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => {
-            refusal(stored, binding)
-        }
+        Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => refusal(stored),
     };
-    let failure = |condition: &Condition, counts_after| ReportedFailure {
-        since: condition.last_transition_time.0,
-        counts_after,
-        message: condition.message.clone(),
+    // The state keeps its time if the cluster had already refused another object.
+    let newest = refused
+        .zip(newest_refusal(stored))
+        .map(|(it, since)| Symptom { since, ..it });
+    let all = [refused, newest, failing_object(&stored.binding.state())];
+    let failure = |it: Symptom| ReportedFailure {
+        since: it.since,
+        counts_after: it.counts_after,
+        message: find(stored.conditions(), it.shown_by)
+            .map_or_else(String::new, |it| it.message.clone()),
     };
-    let mut all = Vec::from_iter(refused.map(|it| failure(it, REFUSAL)));
-    // The condition keeps its time if it was already False for another object.
-    if let Some((why, since)) = refused.zip(newest_refusal(stored)) {
-        all.push(ReportedFailure {
-            since,
-            ..failure(why, REFUSAL)
-        });
-    }
-    all.extend(failing_object(stored.conditions()).map(|(it, after)| failure(it, after)));
-    all
+    all.into_iter().flatten().map(failure).collect()
 }
 
 /// When the last of the objects that the cluster refuses was first refused.
@@ -68,12 +71,23 @@ fn newest_refusal(stored: &StoredBinding<'_>) -> Option<Timestamp> {
 }
 
 /// A timeout only says that the cluster is slow, and drift is no fault of the version.
-fn refusal<'a>(stored: &StoredBinding<'a>, binding: &RunBinding<'a>) -> Option<&'a Condition> {
-    let hook = failed_hook(stored.binding, Freshness::of(stored.binding, stored.digest));
-    let is_refusal = |why: &&Condition| {
-        !is_timeout(why) && only_drifted(stored.binding).is_none() && !awaits_takeover(stored)
+fn refusal(stored: &StoredBinding<'_>) -> Option<Symptom> {
+    let state = stored.binding.state();
+    let (since, shown_by) = match state.hook.filter(|it| it.failed) {
+        Some(hook) => (hook.since, HOOKS_SUCCEEDED),
+        None if state.timed_out
+            || only_drifted(stored.binding).is_some()
+            || awaits_takeover(stored) =>
+        {
+            return None;
+        }
+        None => (state.since?, state.progress.stage().as_str()),
     };
-    hook.or_else(|| binding.why.filter(is_refusal))
+    Some(Symptom {
+        since,
+        counts_after: REFUSAL,
+        shown_by,
+    })
 }
 
 /// Whether a first version only waits until it may take over what runs there. That needs no other version.
@@ -87,27 +101,33 @@ fn awaits_takeover(stored: &StoredBinding<'_>) -> bool {
         && !reasons.contains(&ManifestReason::ManifestApplyFailed)
 }
 
-fn failing_object(conditions: &[Condition]) -> Option<(&Condition, SignedDuration)> {
-    let rule = find(conditions, HEALTH_RULE_FAILED);
-    if let Some(rule) = rule.filter(|it| it.reason == FINAL_FAILURE) {
-        return Some((rule, REFUSAL));
-    }
-    let failing = find(conditions, WORKLOAD_FAILING).or(rule)?;
-    let counts_after = match Cause::parse(&failing.reason) {
-        // Most health rules report a failure for states that pass.
-        Some(Cause::ObjectFailed) if rule.is_some() => DOUBTFUL,
-        None | Some(Cause::ProbeFailed) => DOUBTFUL,
-        Some(
-            Cause::Unschedulable
-            | Cause::NotScheduled
-            | Cause::ClaimNotBound
-            | Cause::WorkloadPaused
-            | Cause::Timeout
-            | Cause::Unreachable,
-        ) => return None,
-        Some(_) => POD_FAILURE,
+fn failing_object(state: &ClusterState) -> Option<Symptom> {
+    let rule = state.failed_rule.map(|it| Symptom {
+        since: it.since,
+        counts_after: if it.is_final { REFUSAL } else { DOUBTFUL },
+        shown_by: HEALTH_RULE_FAILED,
+    });
+    let is_final = state.failed_rule.is_some_and(|it| it.is_final);
+    let Some(failing) = state.failing.filter(|_| !is_final) else {
+        return rule;
     };
-    Some((failing, counts_after))
+    let counts_after = match failing.cause {
+        // Most health rules report a failure for states that pass.
+        Cause::ObjectFailed if rule.is_some() => DOUBTFUL,
+        Cause::ProbeFailed => DOUBTFUL,
+        Cause::Unschedulable
+        | Cause::NotScheduled
+        | Cause::ClaimNotBound
+        | Cause::WorkloadPaused
+        | Cause::Timeout
+        | Cause::Unreachable => return None,
+        _ => POD_FAILURE,
+    };
+    Some(Symptom {
+        since: failing.since,
+        counts_after,
+        shown_by: WORKLOAD_FAILING,
+    })
 }
 
 #[cfg(test)]
@@ -118,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_pod_that_fails_counts_soon_and_one_that_waits_never() {
-        for (cause, rule, expected) in [
+        for (cause, is_rule_final, expected) in [
             (None, None, None),
             (Some("CrashLoop"), None, Some(POD_FAILURE)),
             (Some("ImagePull"), None, Some(POD_FAILURE)),
@@ -128,20 +148,19 @@ mod tests {
             (Some("Unschedulable"), None, None),
             (Some("ClaimNotBound"), None, None),
             (Some("NotScheduled"), None, None),
-            (Some("ObjectFailed"), Some("Other"), Some(DOUBTFUL)),
-            (Some("CrashLoop"), Some("Other"), Some(POD_FAILURE)),
-            (Some("Unschedulable"), Some(FINAL_FAILURE), Some(REFUSAL)),
+            (Some("ObjectFailed"), Some(false), Some(DOUBTFUL)),
+            (Some("CrashLoop"), Some(false), Some(POD_FAILURE)),
+            (Some("Unschedulable"), Some(true), Some(REFUSAL)),
         ] {
-            let all = [(WORKLOAD_FAILING, cause), (HEALTH_RULE_FAILED, rule)];
-            let all = all.iter().filter_map(|(type_, reason)| {
-                Some(
-                    json!({"type": type_, "status": "True", "reason": (*reason)?, "message": "",
-                    "lastTransitionTime": "2026-01-01T00:00:00Z"}),
-                )
-            });
-            let all: Vec<Condition> = serde_json::from_value(all.collect()).unwrap();
-            let found = failing_object(&all).map(|(_, after)| after);
-            assert_eq!(found, expected, "{cause:?} {rule:?}");
+            let since = Timestamp::UNIX_EPOCH;
+            let state = json!({"failing": cause.map(|it| json!({"cause": it, "since": since})),
+                "failedRule": is_rule_final.map(|it| json!({"isFinal": it, "since": since}))});
+            let found = failing_object(&serde_json::from_value(state).unwrap());
+            assert_eq!(
+                found.map(|it| it.counts_after),
+                expected,
+                "{cause:?} {is_rule_final:?}"
+            );
         }
     }
 }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_api::binding::Progress;
 use windlass_api::class::class_of;
-use windlass_api::conditions::{RunCondition, Stage, Status};
+use windlass_api::conditions::{RunCondition, Stage};
 use windlass_api::decisions::{Pause, by_user_suffix};
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::{ClusterStatus, ClusterVersion, OnExceeded};
 use windlass_api::scoped::UpdateRun;
@@ -15,7 +15,7 @@ use windlass_rollout::run::{
     ClusterUnavailability, MAX_BAKE_TIME, PausedCluster, RunAbortReason, RunBinding, RunCluster,
     RunInput, RunView, Stability, Wait,
 };
-use windlass_status::conditions::is_true;
+use windlass_status::freshness::Freshness;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Readiness, only_drifted};
 use windlass_status::runs::{clusters, find, is_changed_by_run};
@@ -255,7 +255,7 @@ fn is_failing(stored: &StoredBinding<'_>, binding: &RunBinding<'_>) -> bool {
     matches!(
         binding.readiness,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
-    ) || stored.is_status_current() && is_true(stored.conditions(), WORKLOAD_FAILING)
+    ) || stored.is_status_current() && stored.binding.state().failing.is_some()
 }
 
 fn unapplied_since(stored: &StoredBinding<'_>) -> Option<Timestamp> {
@@ -315,17 +315,22 @@ fn cluster_unavailability(
     stored: &StoredBinding<'_>,
     binding: &RunBinding<'_>,
 ) -> Option<ClusterUnavailability> {
-    let bad = binding.why.filter(|it| it.status == Status::False.as_str());
+    let state = Freshness::of(stored.binding, stored.digest).state(stored.binding);
+    let is_unmet = state.progress != Progress::Unknown && !state.progress.is_done();
     let since = match binding.readiness {
         Readiness::Ready | Readiness::ReadyAt(_) => return None,
-        Readiness::Unreachable => bad
-            .filter(|it| it.type_ != Stage::Applied.as_str())
-            .map(|_| None)?,
+        Readiness::Unreachable if !is_unmet || state.progress.stage() == Stage::Applied => {
+            return None;
+        }
+        Readiness::Unreachable => None,
         _ if binding.unheard => None,
         _ if only_drifted(stored.binding) == Some(0) => return None,
         _ => {
             let reachable = context.member(stored.cluster).and_then(reachable_since);
-            bad.and_then(|it| reachable.max(Some(it.last_transition_time.0)))
+            state
+                .since
+                .filter(|_| is_unmet)
+                .and_then(|it| reachable.max(Some(it)))
         }
     };
     Some(ClusterUnavailability { since })

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingState, BindingStatus};
+use windlass_api::binding::{ForeignCopy, Progress};
 use windlass_api::conditions::Stage;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     ApplyStrategy, RollingUpdateConfig, RolloutStrategy, RolloutStrategyType, WhenToApply,
     WhenToTakeOver,
 };
-use windlass_api::registry::condition_types::VERSION_KEPT;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
@@ -123,6 +123,7 @@ impl Fleet {
                 observed_digest: digest.map(|digest| digest.to_string()),
                 ..Default::default()
             });
+            windlass_migrate::upgrade(binding);
         }
     }
 
@@ -271,9 +272,8 @@ fn cluster_that_is_down_is_updated_at_once_unless_unreachable() {
         let status = fleet.live.get_mut(cluster).unwrap().status.as_mut();
         let status = status.unwrap();
         status.down = true;
-        let available = status.conditions.as_mut().unwrap().last_mut().unwrap();
-        available.status = "False".to_owned();
-        available.reason = "Timeout".to_owned();
+        status.state.progress = Progress::Applied;
+        status.state.timed_out = true;
     }
     fleet.unreachable = BTreeSet::from(["c".to_owned()]);
     fleet.strategy.apply_strategy = Some(ApplyStrategy {
@@ -300,13 +300,11 @@ fn failed_clusters_get_a_new_version_in_turn_unless_they_are_down() {
         for binding in fleet.live.values_mut() {
             let status = binding.status.as_mut().unwrap();
             status.down = is_down;
-            let conditions = status.conditions.as_mut().unwrap();
-            conditions.truncate(1);
-            conditions[0].status = "False".to_owned();
-            conditions[0].reason = "NotAllWorkHaveBeenApplied".to_owned();
+            status.state.progress = Progress::ApplyFailed;
             let condition = Condition {
+                status: "False".to_owned(),
                 reason: reason.to_owned(),
-                ..conditions[0].clone()
+                ..status.conditions.as_ref().unwrap()[0].clone()
             };
             let object = serde_json::json!({"version": "v1", "kind": "ConfigMap", "name": "c", "condition": condition});
             status.failed_placements = Some(vec![serde_json::from_value(object).unwrap()]);
@@ -465,11 +463,7 @@ fn keep_version(fleet: &mut Fleet, cluster: &str) {
         .as_mut()
         .unwrap();
     status.kept_version = Some("d/u/5/h".to_owned());
-    let conditions = status.conditions.as_mut().unwrap();
-    let mut kept = conditions[0].clone();
-    kept.type_ = VERSION_KEPT.to_owned();
-
-    conditions.push(kept);
+    status.state.foreign = Some(ForeignCopy::UnknownVersion);
 }
 
 /// A cluster that keeps a version gets nothing. The others don't wait for it, and it does not count as unavailable

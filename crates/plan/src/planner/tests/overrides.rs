@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingStatus;
+use windlass_api::binding::{Progress, Runs};
 use windlass_api::conditions::Stage;
 use windlass_api::member::{MemberCluster, MemberClusterSpec};
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
@@ -245,6 +246,7 @@ fn refuse_with(fleet: &mut Fleet, cluster: &str, left: &[(Stage, &str)]) {
         observed_digest: digest.map(|digest: Digest| digest.to_string()),
         ..Default::default()
     });
+    windlass_migrate::upgrade(binding);
 }
 
 #[test]
@@ -324,9 +326,8 @@ fn breaks(fleet: &mut Fleet, cluster: &str) {
     let status = fleet.live.get_mut(cluster).unwrap().status.as_mut();
     let status = status.unwrap();
     status.down = true;
-    let applied = &mut status.conditions.as_mut().unwrap()[0];
-    applied.status = "False".to_owned();
-    applied.reason = "NotAllWorkHaveBeenApplied".to_owned();
+    status.state.progress = Progress::ApplyFailed;
+    status.state.runs = Runs::Unproven;
 }
 
 /// Content that can't be placed at all changes nothing on the first cluster that is assigned it: its old content

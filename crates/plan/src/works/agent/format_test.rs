@@ -12,7 +12,7 @@ use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
-use windlass_render::report::{ManifestOutcome, conditions};
+use windlass_render::report::{ManifestOutcome, summary};
 use windlass_render::revision::Known;
 use windlass_render::sync::SyncedObjects;
 use windlass_status::digest::Digest;
@@ -227,10 +227,10 @@ fn abridged_report_gives_the_same_status_as_the_whole_result() {
     let read = results.clone().expand(&manifests).unwrap();
     for from in [0, 600] {
         let (push, pull) = (
-            conditions(&objects.manifests[from..], &objects.leftovers),
-            conditions(&read.manifests[from..], &read.leftovers),
+            summary(&objects.manifests[from..], &objects.leftovers),
+            summary(&read.manifests[from..], &read.leftovers),
         );
-        assert_eq!(pull.conditions, push.conditions);
+        assert_eq!(pull.reached, push.reached);
         let now = jiff::Timestamp::UNIX_EPOCH;
         assert_eq!(
             pull.failed_placements(&[], now),

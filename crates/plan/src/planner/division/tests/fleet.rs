@@ -223,7 +223,9 @@ impl Fleet {
             let conditions = stages.map(|it| condition(it, "R", binding.metadata.generation));
             let status = json!({"conditions": conditions, "observedDigest": digest,
                 "observedResourceSnapshotName": binding.spec.resource_snapshot_name});
-            Arc::make_mut(binding).status = Some(parse(status));
+            let binding = Arc::make_mut(binding);
+            binding.status = Some(parse(status));
+            windlass_migrate::upgrade(binding);
         }
     }
 

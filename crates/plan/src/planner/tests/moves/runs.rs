@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
+use windlass_api::binding::ClusterState;
 use windlass_api::moves::Route;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::REBALANCE;
@@ -161,7 +162,9 @@ fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stag
     let failed = Arc::make_mut(bindings.find(|it| it.spec.target_cluster == "d").unwrap());
     let applied = json!({"type": "Applied", "status": "False", "reason": "NotAllWorkHaveBeenApplied", "message": "",
         "observedGeneration": failed.metadata.generation, "lastTransitionTime": world.observed.now});
-    failed.status.as_mut().unwrap().conditions = Some(vec![parse(applied)]);
+    let status = failed.status.as_mut().unwrap();
+    (status.conditions, status.state) = (Some(vec![parse(applied)]), ClusterState::default());
+    windlass_migrate::upgrade(failed);
     world.pass(120);
     world.converge();
     // The lost cluster must not start the bad version when it is back.

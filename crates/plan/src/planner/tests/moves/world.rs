@@ -9,6 +9,7 @@ use kube_core::ResourceExt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
+use windlass_api::binding::ClusterState;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys::REBALANCE;
 use windlass_api::scoped::{Binding, UpdateRun};
@@ -331,7 +332,10 @@ impl World {
             json!({"conditions": conditions, "observedDigest": digest.map(|it| it.to_string()),
             "observedResourceSnapshotName": binding.spec.resource_snapshot_name}),
         );
-        Arc::make_mut(binding).status.replace(status).as_ref() != binding.status.as_ref()
+        let binding = Arc::make_mut(binding);
+        let before = binding.status.replace(status);
+        windlass_migrate::upgrade(binding);
+        before != binding.status
     }
 
     /// Reports that a cluster's copy is applied and not available, with these further conditions as type and reason.
@@ -364,6 +368,8 @@ impl World {
                 (json!(reason), json!(binding.metadata.generation));
             list.push(parse(condition));
         }
+        status.state = ClusterState::default();
+        windlass_migrate::upgrade(binding);
         self.settle();
     }
 

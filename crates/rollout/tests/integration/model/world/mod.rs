@@ -6,14 +6,14 @@ mod events;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::binding::BindingState::{self, Bound, Scheduled, Unscheduled};
-use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{Stage, Status};
+use windlass_api::binding::{BindingStatus, Progress};
+use windlass_api::conditions::Stage;
 use windlass_rollout::Readiness::{
     Failed, InProgress, Ready, ReadyAt, Refused, Unreachable, Withheld,
 };
 use windlass_rollout::{Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling};
-use windlass_status::processing::{Contact, Facts, apply_timeout, has_timed_out, running_since};
-use windlass_status::{Digest, NewCondition};
+use windlass_status::Digest;
+use windlass_status::processing::{Contact, Facts, apply_timeout, running_since};
 
 /// How many kinds of events there are.
 pub(super) const KINDS: u8 = 22;
@@ -94,7 +94,7 @@ impl Binding {
 
     /// Whether the binding's current content has timed out.
     fn is_late(&self) -> bool {
-        running_since(&self.status, self.digest()).is_some() && has_timed_out(&self.status)
+        running_since(&self.status, self.digest()).is_some() && self.status.state.timed_out
     }
 }
 
@@ -216,24 +216,11 @@ impl World {
         if self.timeout.is_none() || !under_way && binding.status.processing_since.is_none() {
             return;
         }
-        let status = match binding.report {
-            Ready | ReadyAt(_) => Status::True,
-            _ => Status::False,
-        };
-        let condition = |stage: Stage, status| NewCondition {
-            type_: stage.as_str(),
-            status,
-            reason: "Because",
-            message: String::new(),
-            observed_generation: None,
-        };
         let chain = [Stage::Applied, Stage::Available];
-        let mut told = BindingStatus {
-            conditions: Some(vec![
-                condition(Stage::Applied, Status::True).build(&[], self.now),
-                condition(Stage::Available, status).build(&[], self.now),
-            ]),
-            ..BindingStatus::default()
+        let mut told = BindingStatus::default();
+        told.state.progress = match binding.report {
+            Ready | ReadyAt(_) => Progress::Available,
+            _ => Progress::Applied,
         };
         let facts = Facts {
             previous: &binding.status,
