@@ -425,6 +425,8 @@ words! {
         ClusterChangedByOthers = "ClusterChangedByOthers",
         /// Extension: the cluster has no previous version to roll back to.
         NothingToGoBackTo = "NothingToGoBackTo",
+        /// Extension: the run passes over the stage, whose clusters keep content that has passed there.
+        StageAlreadyPassed = "StageAlreadyPassed",
         /// The approval request exists.
         StageTaskApprovalRequestCreated = "StageTaskApprovalRequestCreated",
         /// The approval request was approved.

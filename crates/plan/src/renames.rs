@@ -11,13 +11,12 @@ use serde_json::Value;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::gitops::SyncUnit;
 use windlass_api::placement::FailedResourcePlacement;
-use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Protection, holds_data, is_container, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_status::conditions::{find, is_true, status};
+use windlass_status::conditions::{find, status};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::binding_status::proven::last_available_snapshot;
@@ -115,7 +114,7 @@ pub(crate) fn awaits_hand_over(binding: &Binding) -> bool {
             _ => return false,
         }
     }
-    waits && !is_true(binding.conditions(), WORKLOAD_FAILING)
+    waits && binding.state().failing.is_none()
 }
 
 /// Whether an app that leaves a cluster gives an object to its successor, which lacks it. The successor then drops it
@@ -258,7 +257,7 @@ mod tests {
                 "observationTime": NOON, "firstDiffedObservedTime": NOON});
             let status = json!({"failedPlacements": Value::from_iter(failed),
                 "diffedPlacements": Value::from_iter(differs.then_some(diffed)),
-                "conditions": Value::from_iter(fails.then(|| condition(WORKLOAD_FAILING, "CrashLoop")))});
+                "state": {"failing": fails.then(|| json!({"cause": "CrashLoop", "since": NOON}))}});
             let binding = Binding {
                 status: serde_json::from_value(status).unwrap(),
                 ..Binding::default()

@@ -19,7 +19,7 @@ use windlass_api::registry::reasons::READY_WHERE_REACHABLE;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::running;
-use windlass_plan::planner::rollback::rollback_target_of;
+use windlass_plan::planner::rollback::rollback_in_force;
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::{Freshness, lag};
@@ -378,7 +378,7 @@ impl PlacementWithEntries {
 fn target_version(placement: &Placement, runs: &[Arc<UpdateRun>]) -> Option<u64> {
     let is_ready =
         || Readiness::reported(placement).is_some_and(|it| it.state == readiness::State::Ready);
-    let back = rollback_target_of(placement).filter(|_| !placement.uses_runs() && !is_ready());
+    let back = rollback_in_force(placement).filter(|_| !placement.uses_runs() && !is_ready());
     let latest = || run::target_version(runs, parse_index(observed_index(placement)));
     back.map(|it| it.index).or_else(latest)
 }

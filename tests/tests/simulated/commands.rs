@@ -225,7 +225,7 @@ fn a_mistake_is_answered_with_what_to_type_instead(fleet: &Fleet) {
             1,
             "use: windlass status cluster/member-1",
         ),
-        ("rollback web --to 3f2a9c1", 2, "windlass history APP"),
+        ("rollback web --to 3f2a9c1", 1, "windlass history web"),
         ("rm web", 2, "windlass remove APP"),
         ("-n team delete app", 2, "windlass remove APP"),
         ("staus web", 2, "'status'"),

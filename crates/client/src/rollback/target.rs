@@ -138,7 +138,11 @@ impl<'a> StoredVersions<'a> {
     fn list(&self) -> String {
         match Vec::from_iter(self.all.keys().map(u64::to_string))[..] {
             [] => "it has no versions".to_owned(),
-            ref all => format!("available: {}", all.join(", ")),
+            ref all => format!(
+                "available: {}; for their revisions: windlass history {}",
+                all.join(", "),
+                self.placement
+            ),
         }
     }
 }

@@ -6,7 +6,7 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Change, clock};
 use windlass_plan::log::{placement, run};
 use windlass_plan::owner::{placement_of, placement_of_run};
-use windlass_plan::planner::rollback::rollback_target_of;
+use windlass_plan::planner::rollback::rollback_in_force;
 
 use super::{Triggers, enqueue_parents};
 use crate::log_inbox::LogInbox;
@@ -33,7 +33,7 @@ pub(super) fn placement_changed(inbox: &LogInbox, change: &Change<Placement>) {
         old.is_some() && old != new
     };
     inbox.observe(change, &change.key, |it, seen| {
-        let target = rollback_target_of(it).filter(|_| is_status_new());
+        let target = rollback_in_force(it).filter(|_| is_status_new());
         placement::facts(it, target.map(|it| it.index), seen)
     });
     // The time for which a log is kept starts or ends.

@@ -19,7 +19,7 @@ use windlass_status::conditions;
 
 use super::fact::{Fact, GuardRail, Novelty, Sighting, annotation, created, digest};
 use crate::move_plan::{Phase, Step};
-use crate::planner::rollback::rollback_target_of;
+use crate::planner::rollback::{rollback_in_force, rollback_target_of};
 use crate::snapshots::index_of;
 
 /// The number of clusters that an entry names.
@@ -106,7 +106,7 @@ fn arrival(placement: &Placement, reported: Option<u64>, seen: Sighting) -> Opti
     if placement.uses_runs() {
         return None;
     }
-    let (index, done, have) = match rollback_target_of(placement) {
+    let (index, done, have) = match rollback_in_force(placement) {
         Some(target) => {
             let back = current(condition_types::ROLLBACK_COMPLETE);
             (

@@ -18,7 +18,7 @@ use windlass_status::conditions;
 use windlass_status::runs::{find, find_custom_condition, index_used, is};
 
 use super::fact::{Fact, GuardRail, Novelty, Sighting, annotation, created, digest, uid_digest};
-use crate::planner::gates::auto_run_record::{AutoRunIntent, is_automatic, is_catch_up};
+use crate::planner::gates::automatic::{AutoRunIntent, is_automatic, is_catch_up};
 
 /// The number of runs that a log follows at once. Each may have marks, and a user can create any number of runs.
 const MOST_OPEN: usize = 50;

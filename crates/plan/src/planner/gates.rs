@@ -17,7 +17,6 @@ use windlass_api::moves::MoveCondition;
 use windlass_api::registry::keys;
 use windlass_gates::Problem;
 
-pub(crate) use self::automatic as auto_run_record;
 use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 pub use self::read::clusters_with_a_version;
 pub use self::runs::{is_rollback, metric_check_name};

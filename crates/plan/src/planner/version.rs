@@ -179,13 +179,6 @@ impl<'a> VersionResolver<'a> {
         content.filter(|_| !version.apply.reports_diff())
     }
 
-    pub(crate) fn override_snapshot(
-        &self,
-        key: &windlass_api::ObjectKey,
-    ) -> Option<crate::overrides::version::Version> {
-        self.observed.override_snapshot(key)
-    }
-
     fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> ResolvedVersion {
         let mut digests = self.digests.borrow_mut();
         ResolvedVersion {

@@ -14,7 +14,7 @@ use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
 use windlass_plan::owner::named_by;
-use windlass_plan::planner::rollback::rollback_target_of;
+use windlass_plan::planner::rollback::rollback_in_force;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_render::deletion::facts::HubFacts;
@@ -291,7 +291,7 @@ impl HubWants {
         }
         if !placement.uses_runs() {
             return Ok(!is_marked
-                && rollback_target_of(placement).is_some_and(|it| it.hash == content.hash));
+                && rollback_in_force(placement).is_some_and(|it| it.hash == content.hash));
         }
         let earlier = self
             .delivery

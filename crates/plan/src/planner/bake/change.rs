@@ -112,7 +112,9 @@ impl<'a> VersionComparison<'a> {
             return None;
         }
         let keys = version.overrides.keys();
-        let overrides = keys.iter().map(|it| versions.override_snapshot(it).map(Ok));
+        let overrides = keys
+            .iter()
+            .map(|it| self.context.observed.override_snapshot(it).map(Ok));
         let overrides = overrides.collect::<Option<Vec<_>>>()?;
         let labels = self.context.labels_and_values(cluster);
         // Delivery refuses what the hub's flags forbid.

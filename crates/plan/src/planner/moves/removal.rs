@@ -16,10 +16,10 @@ use windlass_status::duration::saturating_add;
 use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name};
 use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
-use super::working::has_failed;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::RoleInPlacement;
 use crate::planner::context::PlanContext;
+use crate::planner::evidence::Evidence;
 use crate::planner::gates::hold::{RolloutChange, RolloutHold};
 use crate::planner::inherited_version::{has_latest_version, has_version_of_source};
 
@@ -145,10 +145,10 @@ fn why_removal_waits(
     }
     if !copy.is_pending_replacement() {
         // Update runs skip a copy that has failed over, so its version is not the one to keep.
-        // Nor is one that has failed its run.
+        // Nor is one that is rejected.
         let has_failed = || {
             copy.version_before_plan()
-                .is_some_and(|it| has_failed(context, copy.name, it))
+                .is_some_and(|it| Evidence::new(context).is_rejected(copy.name, it))
         };
         let is_skipped = observed.uses_runs() && (copy.is_failed_over() || has_failed());
         if !(is_skipped

@@ -136,11 +136,3 @@ fn with_existing_overrides(
     assignment.overrides = own.overrides.as_snapshots();
     context.versions.with_current_labels(cluster, assignment)
 }
-
-pub(super) fn has_failed(
-    context: &PlanContext<'_>,
-    cluster: &str,
-    version: &ResolvedVersion,
-) -> bool {
-    Evidence::new(context).is_rejected(cluster, version)
-}

@@ -18,7 +18,7 @@ use windlass_status::runs::{find, has_started_rollback, index_used, is};
 use super::only_back::is_only_back;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::automatic::is_catch_up;
 
 /// The run with the entries that it would have if it had known these copies from the start.
 pub(super) fn with_found_copies<'r>(

@@ -26,7 +26,7 @@ use crate::binding_status::kept::kept_record;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::gates::auto_run_record::{default_action, is_automatic, is_catch_up};
+use crate::planner::gates::automatic::{default_action, is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::last_copy::LastCopy;
 use crate::planner::stored::StoredBinding;

@@ -6,7 +6,6 @@ use std::collections::HashMap;
 
 use windlass_api::Condition;
 use windlass_api::conditions::{RunCondition, RunReason};
-use windlass_api::registry::reasons::CLUSTER_HAS_SAME_CONTENT;
 use windlass_api::run::{ClusterStatus, StageStatus, TaskType};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::ConditionStamp;
@@ -111,7 +110,7 @@ pub(super) fn with_skipped_gates<'r>(
 
 fn is_mark(condition: &Condition) -> bool {
     condition.type_ == RunCondition::Skipped.as_str()
-        && condition.reason == CLUSTER_HAS_SAME_CONTENT
+        && condition.reason == RunReason::StageAlreadyPassed.as_str()
 }
 
 fn has_mark(stage: &StageStatus) -> bool {
@@ -139,11 +138,8 @@ fn set_mark(stamp: ConditionStamp, list: &mut Option<Vec<Condition>>, is_skipped
         stamp.set_true(
             list,
             RunCondition::Skipped,
-            RunReason::NothingToGoBackTo,
+            RunReason::StageAlreadyPassed,
             WHY,
         );
-        for it in list.iter_mut().flatten().filter(|it| it.message == WHY) {
-            CLUSTER_HAS_SAME_CONTENT.clone_into(&mut it.reason);
-        }
     }
 }
