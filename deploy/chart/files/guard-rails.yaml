@@ -426,6 +426,8 @@ spec:
       resources:
       - clusterresourceplacements
       - resourceplacements
+      - clusterschedulingpolicysnapshots
+      - schedulingpolicysnapshots
     - apiGroups:
       - placement.kubernetes-fleet.io
       apiVersions:
@@ -464,11 +466,11 @@ spec:
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
       (docs/operations/security.md, guard rails)'''
     reason: Forbidden
-  - expression: '!request.resource.resource.endsWith(''placements'') || [''windlass.dev/auto-run-record''].all(key,
+  - expression: '[''windlass.dev/ledger'', ''windlass.dev/auto-run-record''].all(key,
       !(key in variables.annotations) || variables.annotations[?key] == variables.annotationsBefore[?key])'
     messageExpression: 'request.userInfo.username + '' may not set the annotation
-      windlass.dev/auto-run-record: only the hub does; '' + ''remove it from the manifest
-      (docs/operations/security.md, guard rails)'''
+      windlass.dev/ledger or windlass.dev/auto-run-record: only the hub does; '' +
+      ''remove it from the manifest (docs/operations/security.md, guard rails)'''
     reason: Forbidden
   - expression: '!variables.isCluster || [''delivery'', ''purge'', ''delete-data'',
       ''force-leave'', ''migrate-to''].map(name, ''windlass.dev/'' + name).all(key,

@@ -57,7 +57,7 @@ pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
 }
 
 /// The condition of the copy that delivery has found on a binding's cluster, even if its turn has come since.
-pub(crate) fn copy_found_condition(binding: &Binding) -> Option<Runs> {
+pub(crate) fn found_copy_state(binding: &Binding) -> Option<Runs> {
     let state = binding.state();
     (state.foreign == Some(ForeignCopy::Found)).then_some(state.runs)
 }
@@ -65,7 +65,7 @@ pub(crate) fn copy_found_condition(binding: &Binding) -> Option<Runs> {
 /// The copy on the cluster of a binding that has no version, or whose version the cluster has declined.
 #[must_use]
 pub fn waiting_copy(binding: &Binding) -> Option<FoundCopy> {
-    let (status, found) = (binding.status.as_ref()?, copy_found_condition(binding)?);
+    let (status, found) = (binding.status.as_ref()?, found_copy_state(binding)?);
     let is_declined =
         is_provisional(binding) && status.state.observed_generation == binding.metadata.generation;
     (is_declined || binding.spec.resource_snapshot_name.is_empty()).then(|| FoundCopy {

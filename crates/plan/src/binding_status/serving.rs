@@ -2,21 +2,14 @@
 //! an app with a busy autoscaler would never pass a bake time.
 
 use jiff::Timestamp;
-use windlass_api::Condition;
-use windlass_api::conditions::{Stage, Status};
+use windlass_api::conditions::Status;
 use windlass_api::registry::condition_types::STILL_SERVING;
 use windlass_render::replicas::ReplicaReport;
-use windlass_status::conditions::{NewCondition, find, status};
+use windlass_status::conditions::NewCondition;
 
 use super::replicas::Reported;
 use super::report::Report;
 use crate::record::REPLICAS;
-
-/// The condition whose time shows `servingSince`.
-pub(crate) fn serving_condition(all: &[Condition]) -> Option<&Condition> {
-    let found = find(all, STILL_SERVING).or_else(|| find(all, Stage::Available.as_str()));
-    found.filter(|it| status(it) == Status::True)
-}
 
 impl Report<'_> {
     /// Keeps the time if the cluster still serves. Call it after the objects' results.

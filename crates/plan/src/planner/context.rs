@@ -32,7 +32,6 @@ use super::scheduled_copies::{self, CopyHealth};
 use super::stored::StoredBinding;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::kept::kept_record;
-use crate::binding_status::serving::serving_condition;
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -119,7 +118,7 @@ impl<'a> PlanContext<'a> {
 
     /// Since when a cluster has been available and reachable, by the hub's clock. Scaling doesn't interrupt that.
     pub(super) fn available_since(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
-        let available = serving_condition(stored.conditions()).map(|it| it.last_transition_time.0);
+        let available = stored.binding.state().serving_since;
         let available = available.or_else(|| stored.has_only_old_failures_since())?;
         let member = self.member(stored.cluster);
         // After the hub's start, the report of an agent may be from before an outage. Other clusters are asked again.

@@ -14,7 +14,6 @@ use windlass_api::scoped::{Binding, Placement, SnapshotMeta, UpdateRun};
 use windlass_api::{ObjectKey, labels};
 use windlass_rollout::run::{holder, is_initialized, is_over};
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::conditions::is_true;
 use windlass_status::runs::{self, index_used};
 
 use super::gates::automatic::{AutoRunIntent, is_automatic, is_catch_up};
@@ -22,7 +21,6 @@ use super::gates::is_rollback;
 use super::gates::runs::{end_condition, write_order};
 use super::ledger::{Ledger, Version, digest};
 use super::observed_state::ObservedState;
-use crate::conditions::conditions_in;
 use crate::owner::placement_of;
 use crate::snapshots::LatestSnapshot;
 
@@ -129,7 +127,7 @@ pub(super) fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
 pub(super) fn reported_index(binding: &Binding) -> Option<u64> {
     let status = binding.status.as_ref()?;
     // KubeFleet's statuses name no snapshot.
-    let is_applied = is_true(conditions_in(status), Stage::Applied.as_str());
+    let is_applied = binding.state().progress.has_passed(Stage::Applied);
     let applied = is_applied.then_some(&binding.spec.resource_snapshot_name);
     let snapshot = status
         .observed_resource_snapshot_name

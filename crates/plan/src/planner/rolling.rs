@@ -31,7 +31,7 @@ use super::protection::is_kept_if_deselected;
 use super::stored::StoredBinding;
 use super::turn::TurnCandidate;
 use super::version::ResolvedVersion;
-use crate::binding_status::found::copy_found_condition;
+use crate::binding_status::found::found_copy_state;
 use crate::binding_status::kept;
 use crate::binding_status::refused::is_refused;
 use crate::record::{LastGoodVersion, Provisional};
@@ -297,7 +297,7 @@ fn awaits_first_report(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> 
     let Some((stored, has)) = cluster.stored.zip(cluster.version_before_plan()) else {
         return false;
     };
-    let is_new = match copy_found_condition(stored.binding) {
+    let is_new = match found_copy_state(stored.binding) {
         Some(_) => stored.record.provisional == Some(Provisional::Recover),
         None => stored.record.lost_uid.is_some() && stored.binding.status.is_none(),
     };

@@ -31,6 +31,7 @@ use self::facts::needs_user_action;
 pub(crate) use self::facts::{RunFacts, is_initialized_by, unresolved};
 pub use self::facts::{ended, grace, named_index, wants_latest};
 use self::gates::GatedRun;
+pub(super) use self::only_back::is_only_back;
 pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::to_run_binding;
 use super::cluster::admission::{Admission, asked_change};

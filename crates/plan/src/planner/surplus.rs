@@ -24,7 +24,7 @@ use windlass_status::conditions::{find, status};
 
 use super::choice::{ChosenUnder, CurrentPolicy};
 use super::observed_state::ObservedState;
-use crate::binding_status::found::copy_found_condition;
+use crate::binding_status::found::found_copy_state;
 use crate::binding_status::kept::kept_record;
 use crate::record::{CHOSEN_BY, Choice, EVICTING, FAILED_OVER};
 
@@ -108,7 +108,7 @@ const fn has_version(binding: &Binding) -> bool {
 }
 
 fn has_unknown_version(binding: &Binding) -> bool {
-    kept_record(binding).is_some() || copy_found_condition(binding).is_some()
+    kept_record(binding).is_some() || found_copy_state(binding).is_some()
 }
 
 /// Whether a delivery has shown what the cluster has. One that keeps an unknown version reports no claims.

@@ -30,6 +30,8 @@ const EACH: usize = 10;
 const KINDS: usize = 5;
 /// The writes of a log for one version: when it is placed, and when all clusters have it.
 const LOG: usize = 2;
+/// The writes of the ledger for one version of a rolling update: on the placement, and its copy.
+const LEDGER: usize = 2;
 
 struct Sent {
     server: String,
@@ -263,7 +265,10 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
     for (server, count) in counts {
         match server {
             // The hub writes each binding and its status. The remaining writes are for the placement.
-            HUB => assert!((2 * EACH..2 * EACH + 12).contains(&count), "{count}"),
+            HUB => assert!(
+                (2 * EACH..2 * EACH + 12 + LEDGER).contains(&count),
+                "{count}"
+            ),
             _ => assert_eq!(
                 count, 3,
                 "{server}: the ConfigMap, and the AppliedWork before and after it"
@@ -290,7 +295,7 @@ fn new_binding_of_two_objects_costs_its_member_five_requests() {
 #[test]
 fn change_without_deletions_reads_nothing_on_a_member_with_data() {
     let (to_hub, to_member) = cost_of("a changed ConfigMap", |hub| write(hub, "app-1", 1));
-    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + LEDGER, "{to_hub}");
     assert_eq!(
         to_member.len(),
         3,
@@ -303,7 +308,7 @@ fn dropping_a_config_map_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped ConfigMap", |hub| {
         delete(hub, &in_app("api/v1", "configmaps", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12 + LOG + KINDS, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + LEDGER + LOG + KINDS, "{to_hub}");
     // It reads the ConfigMap, the claims and the Pods, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 5, "{to_member:?}");
 }
@@ -313,7 +318,7 @@ fn dropping_a_deployment_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped Deployment", |hub| {
         delete(hub, &in_app("apis/apps/v1", "deployments", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12 + LOG + KINDS, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + LEDGER + LOG + KINDS, "{to_hub}");
     // It reads the Deployment and the claims, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 4, "{to_member:?}");
 }

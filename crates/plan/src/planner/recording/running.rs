@@ -64,7 +64,7 @@ fn position_of_running<'a>(
 }
 
 /// The last earlier version that would change objects on a cluster with the `running` one. It must have served, or else
-/// have passed a stage and have run on all those clusters.
+/// have run on all those clusters.
 fn previous<'a>(
     context: &'a PlanContext<'a>,
     earlier: &'a [Entry],
@@ -81,10 +81,12 @@ fn previous<'a>(
     let bindings = LazyCell::new(|| {
         HashMap::<_, _>::from_iter(context.selected_bindings().map(|it| (it.cluster, it)))
     });
+    // The gates of a class must have had their say.
+    let is_unrefuted = |entry: &Entry| {
+        !entry.is_rejected() && (context.observed.class.is_none() || entry.has_passed_a_stage())
+    };
     earlier.iter().rfind(|entry| {
-        if !(entry.has_served() || entry.has_passed_a_stage() && !entry.is_rejected())
-            || !is_stored(entry)
-        {
+        if !(entry.has_served() || is_unrefuted(entry)) || !is_stored(entry) {
             return false;
         }
         let own = LoadedVersion::new(context, &entry.version);

@@ -19,6 +19,7 @@ use crate::planner::gates::runs::has_skipped_gates;
 use crate::planner::ledger::{Entry, Ledger, Outcome, StageId, Verdict, Version};
 use crate::planner::output::RunsPlan;
 use crate::planner::rollback::{deciding_run, is_users_rollback};
+use crate::planner::runs::is_only_back;
 use crate::planner::stages::{StageSelectors, configured_stages};
 use crate::removal::selected;
 
@@ -74,7 +75,12 @@ fn record_start(
         return;
     }
     if is_users_rollback(run, &context.observed.bindings) {
+        let is_new = ledger.entry(&version.digest).is_none();
         ledger.go_back(version.index, |it| it.digest == version.digest);
+        // The version before, with other overrides or another apply strategy, stands for it.
+        if is_new && is_only_back(run) && ledger.previous().is_some_and(Entry::has_succeeded) {
+            ledger.add(version).outcome = Outcome::Succeeded;
+        }
         return;
     }
     if !is_automatic(run) && version.digest == context.latest_version().digest {
@@ -147,6 +153,10 @@ fn record_end(context: &PlanContext<'_>, run: &UpdateRun, version: &Version, led
     if has_succeeded(run) && !is_catch_up(run) {
         // Clusters that this run has skipped get another catch-up run.
         ledger.catch_up = None;
+        // Such a rollback leaves out the clusters that the version has not reached, so it proves nothing new.
+        if is_only_back(run) {
+            return;
+        }
         let entry = match is_users_rollback(run, &context.observed.bindings) {
             true => ledger.add(version),
             false => ledger.make_newest(version),

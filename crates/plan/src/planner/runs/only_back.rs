@@ -15,7 +15,7 @@ use windlass_status::runs::emptied_clusters;
 use crate::planner::context::PlanContext;
 use crate::planner::succeeded::LastSucceededVersion;
 
-pub(super) fn is_only_back(run: &UpdateRun) -> bool {
+pub(in crate::planner) fn is_only_back(run: &UpdateRun) -> bool {
     run.annotations()
         .get(keys::ONLY_BACK)
         .is_some_and(|it| it == "true")

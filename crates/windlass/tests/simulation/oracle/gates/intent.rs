@@ -210,7 +210,18 @@ impl Case<'_> {
             .filter(|(at, _)| Some(*at) <= asked);
         // Image 0 is a version from before users had applied the workload.
         let image = assigned.version.image;
-        states.contains(&true) && (image == 0 || earlier.any(|(_, it)| it == image))
+        // A rollback outlasts the resume until users apply another version.
+        let is_replaced = self.past.all().any(|it| {
+            Some(it.at) > asked
+                && it.at + SETTLING < self.entry.since
+                && matches!(it.event, Event::Published(_) | Event::Edited)
+        });
+        let last = self
+            .past
+            .all()
+            .rfind(|it| matches!(it.event, Event::RollbackAsked(_)));
+        let lasts = !is_replaced && last.is_some_and(|it| it.event == Event::RollbackAsked(true));
+        (states.contains(&true) || lasts) && (image == 0 || earlier.any(|(_, it)| it == image))
     }
 
     /// Whether a user lets this image pass a gate.
