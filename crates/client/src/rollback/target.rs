@@ -198,7 +198,7 @@ mod tests {
             ("abc1234ffffffffffffffffffffffffffffffff0", Ok(1)),
             ("abc1234-changed", Ok(2)),
             ("1234567", Ok(4)),
-            ("abc1", Err("has versions 1 and 5")),
+            ("abc1", Err("has versions 1, 5")),
             ("abc", Err("no version abc")),
             ("6", Err("no version 6; available: 1, 2, 3, 4, 5, 7")),
             ("v2.0", Err("no version v2.0")),

@@ -331,7 +331,7 @@ pub fn overrides_for(
         .iter()
         .map(|it| &it.spec)
         .filter(|it| it.state != BindingState::Unscheduled);
-    let mut own = BTreeMap::new();
+    let (mut own, shared) = (BTreeMap::new(), recorded_overrides(observed, index, find));
     for spec in staying.clone() {
         let cluster = spec.target_cluster.as_str();
         let was_there = history
@@ -342,8 +342,10 @@ pub fn overrides_for(
         let current = overrides.lists(spec);
         let is_earlier = |ran: &&&Ran| {
             was_there
-                || ran.lists.namespaced != current.namespaced
-                || history.scope != Scope::Namespaced && ran.lists.cluster != current.cluster
+                || shared.is_none()
+                    && (ran.lists.namespaced != current.namespaced
+                        || history.scope != Scope::Namespaced
+                            && ran.lists.cluster != current.cluster)
         };
         own.extend(
             earlier
@@ -352,7 +354,6 @@ pub fn overrides_for(
                 .map(|ran| (cluster, *ran)),
         );
     }
-    let shared = recorded_overrides(observed, index, find);
     for spec in staying {
         let cluster = spec.target_cluster.as_str();
         let mut lists = match (own.get(cluster), &shared) {

@@ -262,12 +262,12 @@ pub(crate) async fn refuse_undone_version(
         return Ok(());
     }
     let next = match decisions::is_paused(&placement) {
-        true => "and then continue: windlass resume",
+        true => format!("and then continue: windlass resume {key}"),
         false if placement.uses_runs() => return Ok(()),
-        false => "or try it again: windlass run retry",
+        false => format!("or try it again: windlass run retry {key}"),
     };
     let message = format!(
-        "{} is stalled: this version was rolled back; place a fix, {next} {key}{}",
+        "{} is stalled: this version was rolled back; place a fix, {next}{}",
         placement_text(key),
         suggest::flags()
     );

@@ -274,12 +274,12 @@ pub(super) fn rollback_of_a_rolling_update_outlasts_a_new_class(fleet: &Fleet) {
     app.wait_until_ready("2 2 2");
     app.windlass(&["rollback", "undone", "--wait"]);
     fleet.kubectl("hub", "annotate crp undone windlass.dev/class=approved");
-    app.wait_for("AutoRun", "Paused");
+    app.wait_for("AutoRun", "VersionNotRolledOut");
     app.stays_on("1 1 1");
     assert_eq!(app.condition("RollbackComplete", "reason"), "RolledBack");
     assert_eq!(app.results(), "");
     app.windlass(&["resume", "undone"]);
-    app.wait_for("AutoRun", "VersionNotRolledOut");
+    app.stays_on("1 1 1");
     app.windlass(&["run", "retry", "undone"]);
     app.wait_for("Ready", "RolloutPending");
     app.wait_for_versions("2 1 1");

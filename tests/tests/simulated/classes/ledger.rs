@@ -83,6 +83,7 @@ pub(super) fn going_back_past_a_version_rejects_it_until_it_is_named(fleet: &Fle
         assert_rejected(app, "1 1 1");
         roll_out(app, "4");
         roll_back(app, &[], "1");
+        app.windlass(&["resume", name]);
         roll_back(app, &["--to", "2"], "3");
     }
 }

@@ -224,7 +224,13 @@ fn newer_version_waits_for_the_active_run() {
 #[test]
 fn version_whose_run_has_failed_gets_no_other() {
     let (mut hub, mut state) = (hub("External", &[(CLASS, "c")]), automatic());
-    let mut run = with_run(&mut hub, &state).picture.runs.remove(0).run;
+    let mut during = with_run(&mut hub, &state).picture;
+    during.read_gates(&state);
+    let ledger = planner::plan(&during).ledger.unwrap();
+    hub.placement
+        .annotations_mut()
+        .insert(windlass_api::registry::keys::LEDGER.to_owned(), ledger);
+    let mut run = during.runs.remove(0).run;
     Arc::make_mut(&mut run).status = Some(windlass_rollout::run::fail(&run, "bad", NOW));
     state.runs = vec![run];
     assert_eq!(

@@ -132,6 +132,9 @@ impl<'a> AutoRunProgress<'a> {
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.
     pub(crate) fn last_attempt_message(&self) -> String {
+        if self.context.ledger.rollback.is_some() {
+            return "the rolling update was rolled back".to_owned();
+        }
         let last = self.runs.iter().rfind(|run| is_over(run));
         let recorded = self.context.ledger.run.as_ref();
         let exists = recorded.is_none_or(|uid| {

@@ -66,7 +66,20 @@ fn add_versions_of_bindings<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledge
             }
         };
         if let Some(version) = version.filter(|_| !is_known(context, ledger, &clusters)) {
+            // Only a rollback gives a cluster an earlier index.
+            let has_gone_back = |stored: &StoredBinding<'_>| {
+                let has = &stored.binding.spec.resource_snapshot_name;
+                context
+                    .observed
+                    .groups
+                    .index_of(has)
+                    .is_some_and(|it| it < index)
+            };
             let entry = Entry {
+                outcome: match clusters.iter().all(|(it, _)| has_gone_back(it)) {
+                    true => Outcome::Rejected,
+                    false => Outcome::Open,
+                },
                 stages: needs_run(context, &clusters).then(BTreeMap::new),
                 version,
                 ..Entry::default()

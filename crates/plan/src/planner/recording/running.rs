@@ -90,12 +90,19 @@ fn previous<'a>(
             return false;
         }
         let own = LoadedVersion::new(context, &entry.version);
+        // The snapshots of a deleted override are gone. A version that needed no run has changed no cluster.
+        let has_lost_override = (running.stages.is_none() || running.run.is_some())
+            && entry.version.override_keys().any(|key| {
+                context.observed.override_snapshot(&key).is_none()
+                    && running.version.override_keys().all(|it| it != key)
+            });
         let leaving = copies.iter().filter(|(_, has)| left.has_resources_of(has));
         let mut changes = leaving
             .filter_map(|(name, _)| {
                 let (then, now) = own.on(name).zip(left.on(name))?;
-                let differs =
-                    entry.version.hash != running.version.hash || then.effect != now.effect;
+                let differs = entry.version.hash != running.version.hash
+                    || then.effect != now.effect
+                    || has_lost_override;
                 differs.then_some((*name, then))
             })
             .peekable();
