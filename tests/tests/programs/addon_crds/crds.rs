@@ -170,6 +170,7 @@ pub(super) fn own_crd_follows_the_chart_only_forward(bed: &Bed) {
     addon.roll_back();
     addon.members_get("configmap settings", "{.data.version}", ["1.0.0"; 2]);
     assert!(members_have_crd_of(bed, "moving", 2));
+    drop(run(&bed.fleet, "windlass run retry addon/moving"));
     drop(run(&bed.fleet, "windlass resume addon/moving"));
     // Columns: the next version of the chart, and the one whose CRD the clusters have afterwards.
     for (version, expected) in [(5, 2), (1, 2), (3, 3), (2, 3)] {
