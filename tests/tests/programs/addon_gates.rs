@@ -214,9 +214,9 @@ fn each_render_gets_exactly_one_automatic_run(bed: &mut Bed) {
             "{.metadata.generation} {.metadata.annotations}",
         )
     };
-    eventually("the record has the last run", || {
-        version(bed).contains("addon-staged-3-")
-    });
+    // The hub reports this only when the ledger has the last run's success.
+    bed.fleet
+        .wait_for_reason("crp addon-staged", "AutoRun", "UpToDate");
     let before = version(bed);
     bed.fleet.kill_hub();
     start(&mut bed.fleet);
