@@ -51,7 +51,7 @@ spec:
         object.spec.clusterDecision == oldObject.spec.clusterDecision &&
         object.spec.?applyStrategy == oldObject.spec.?applyStrategy &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
-        ['previous-digest', 'replaces-snapshot', 'replaces', 'replacement', 'failed-over', 'moves-to', 'moving-replicas', 'replicas',
+        ['replaces-uid', 'replaces-version', 'replaces', 'replacement', 'failed-over', 'moves-to', 'moving-replicas', 'replicas',
         'available-digests', 'last-available', 'evicting', 'paused-since'].map(name, 'windlass.dev/' + name).all(key,
         variables.annotations[?key] == variables.annotationsBefore[?key]) &&
         variables.labels[?'kubernetes-fleet.io/parent-CRP'] == variables.labelsBefore[?'kubernetes-fleet.io/parent-CRP'])

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::member::{AGENT_PROTOCOL, MemberCluster};
 use crate::names::{AGENT, HUB_NAMESPACE};
 use crate::registry::keys;
+use crate::scoped::UpdateRun;
 
 /// The stage that the request [`rollback_now_request_name`] names.
 pub const NOW_STAGE: &str = "now";
@@ -268,26 +269,40 @@ pub const OF_PLACEMENT: [&[&str]; 4] = [
     ],
 ];
 
-/// The version that a rolling update goes back to. Overrides that it doesn't name stay as the clusters have them.
+/// What a person asks for with a rollback. A rolling update has it on the placement, and otherwise the run has it.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-pub struct RollbackTarget {
-    /// Number of the version.
+#[serde(rename_all = "camelCase")]
+pub struct RollbackRequest {
+    /// Index of the resource snapshot.
     pub index: u64,
-    /// The version's hash, because a number can have other content after a restore.
+    /// The snapshot's hash, because an index can have other content after a restore.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub hash: String,
-    /// Keys of the override snapshots to restore.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub overrides: Vec<String>,
-    /// Keys of the overrides that the version did not have.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub without: Vec<String>,
+    /// Digest of the target in the ledger. Without it, the hub chooses among the versions with these resources.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// Digest of the version that the clusters leave. The hub refuses the request if they have a newer one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leaves: Option<String>,
+    /// Only the resources go back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub current_overrides: bool,
     /// Clusters that have an earlier version keep it.
-    #[serde(
-        default,
-        rename = "onlyBack",
-        skip_serializing_if = "std::ops::Not::not"
-    )]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_back: bool,
+}
+
+impl RollbackRequest {
+    #[must_use]
+    pub fn of_run(run: &UpdateRun) -> Option<Self> {
+        serde_json::from_str(run.annotations().get(keys::ROLLBACK_TO)?).ok()
+    }
+
+    pub fn write_to(&self, run: &mut UpdateRun) {
+        let text = serde_json::json!(self).to_string();
+        run.annotations_mut()
+            .insert(keys::ROLLBACK_TO.to_owned(), text);
+    }
 }
 
 /// Says who has made a decision, if that is recorded: ` by alice`.

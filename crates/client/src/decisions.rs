@@ -10,7 +10,7 @@ use kube::core::ApiResource;
 use kube::{Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::decisions::{
-    ApprovalTool, OF_PAUSE, RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value,
+    ApprovalTool, OF_PAUSE, RollbackRequest, SKIP_LATEST, SkippableGate, is_pausing_value,
     rollback_now_request_name, rollback_reason,
 };
 use windlass_api::labels::placement_selector;
@@ -98,7 +98,7 @@ pub async fn pause(
     hub: &Writer,
     placement: &Placement,
     reason: &str,
-    target: Option<&RollbackTarget>,
+    target: Option<&RollbackRequest>,
 ) -> Result<(), Failure> {
     let index = target.map(|it| it.index.to_string()).unwrap_or_default();
     let (user, target) = (
@@ -120,7 +120,7 @@ pub async fn pause(
 pub async fn roll_back(
     hub: &Writer,
     placement: &Placement,
-    target: &RollbackTarget,
+    target: &RollbackRequest,
     why: &str,
 ) -> Result<(), Failure> {
     let colon = if why.is_empty() { "" } else { ": " };

@@ -3,7 +3,7 @@
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::Writer;
-use windlass_plan::planner::history::is_run_of;
+use windlass_plan::planner::runs::is_run_of;
 use windlass_views::history::History;
 
 use crate::kubernetes::ApiErrorContext;

@@ -3,7 +3,6 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
-use windlass_api::registry::keys::OVERRIDES_BEFORE;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_cluster::Writer;
@@ -49,7 +48,7 @@ pub async fn plan(
         .filter(|_| first.is_none());
     let forward = || {
         all.iter()
-            .rfind(|it| !it.annotations().contains_key(OVERRIDES_BEFORE))
+            .rfind(|it| !it.annotations().contains_key(keys::ROLLBACK_TO))
     };
     let model = first.or_else(forward);
     let strategy = of_class.or_else(|| Some(model?.spec.staged_rollout_strategy_name.clone()));
@@ -81,7 +80,7 @@ pub async fn plan(
 
 fn check_retryable(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
     let name = run.name_any();
-    let why = if run.annotations().contains_key(OVERRIDES_BEFORE) {
+    let why = if run.annotations().contains_key(keys::ROLLBACK_TO) {
         format!("{name} is a rollback; to try it again: windlass rollback {placement}")
     } else if AutoRun::of(run) == Some(AutoRun::CatchUp) {
         format!(

@@ -14,17 +14,16 @@ use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
-use windlass_api::registry::keys::OVERRIDES_BEFORE;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::api_in;
-use windlass_plan::planner::history::History;
-use windlass_plan::planner::ledger::Ledger;
+use windlass_plan::owner::named_by;
 use windlass_status::digest::Digest;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
@@ -82,15 +81,11 @@ pub struct Rollback {
     pub from: Vec<u64>,
     /// The clusters that leave these indexes.
     pub clusters: Vec<String>,
-    /// Digest of the version that it leaves.
-    pub leaves: Option<String>,
     /// The snapshot index to roll back to.
     pub to: u64,
     /// The runs in progress that the new run supersedes.
     pub ends: Vec<String>,
-    /// The run whose override change is undone, if the snapshot index stays the same.
-    pub undoes: Option<String>,
-    /// A warning that names the clusters that get the current overrides instead of the earlier ones.
+    /// A warning that the clusters get the current overrides instead of the earlier ones.
     pub warning: Option<String>,
 }
 
@@ -101,23 +96,16 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     require_runs(&placement)?;
     let runs = list_runs(hub, key).await?;
     let bindings = objects::bindings(hub.client(), key).await?;
-    let all_bindings = Vec::from_iter(&bindings);
-    let history = History::of(&placement, runs.iter().collect(), &all_bindings);
-    let Target {
-        index,
-        before,
-        undoes,
-        only_back,
-    } = match in_progress::find(&placement, &runs, &bindings, request)? {
+    let target = match in_progress::find(&placement, &runs, &bindings, request)? {
         Some(InProgress::Continues(run)) => return Ok(Err(run)),
-        Some(InProgress::NeedsSuccessor(run, index)) => Target::of_run(run, index, &history),
-        None => {
-            let snapshots = list_snapshot_metadata(hub, key).await?;
-            Target::choose(request, &placement, &history, &bindings, &snapshots)?
-        }
+        Some(InProgress::NeedsSuccessor(run, index)) => successor_of(run, index, request),
+        None => target::choose(hub, &placement, request, &bindings).await?,
     };
-    let is_same =
-        |run: &&UpdateRun| is_rolling_out(run, index) && has_same_overrides(run, request, undoes);
+    let index = target.index;
+    let is_same = |run: &&UpdateRun| {
+        let own = RollbackRequest::of_run(run);
+        is_rolling_out(run, index) && own.and_then(|it| it.version) == target.version
+    };
     if let Some(same) = runs.iter().find(is_same) {
         return Ok(Err(UnderWay {
             name: same.name_any(),
@@ -134,107 +122,31 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     };
     let name = rollback_run_name(&placement, index, &runs);
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
-    if only_back {
-        run.annotations_mut()
-            .insert(keys::ONLY_BACK.to_owned(), "true".to_owned());
-    }
-    let mut warning = None;
-    if !request.current_overrides {
-        warning = overrides::check_restorable(hub, &history, &bindings, index, before).await?;
-        let before = before.unwrap_or(&name).to_owned();
-        let annotations = run.annotations_mut();
-        annotations.insert(OVERRIDES_BEFORE.to_owned(), before);
-    }
-    let leaving = Departures::of(&key.name, &bindings, index, only_back);
+    target.write_to(&mut run);
+    let leaving = Departures::of(&key.name, &bindings, index, target.only_back);
     let under_way = runs.iter().filter(|run| is_under_way(run));
+    let has_overrides = bindings.iter().any(|it| !named_by(&it.spec).is_empty());
+    let warning = (has_overrides && target.current_overrides && !request.current_overrides).then(|| {
+        format!("The hub has no record of the overrides of version {index}, so the current overrides apply")
+    });
     Ok(Ok(Rollback {
         run,
         from: leaving.versions,
         clusters: leaving.clusters,
-        leaves: Ledger::of(&placement)
-            .running()
-            .map(|it| it.version.digest.clone()),
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),
-        undoes: undoes.map(str::to_owned),
         warning,
     }))
 }
 
-/// What the run of a rollback brings back.
-struct Target<'a> {
-    index: u64,
-    /// The run that has replaced the overrides of that time.
-    before: Option<&'a str>,
-    /// The same, if the index stays.
-    undoes: Option<&'a str>,
-    /// A cluster with an earlier index keeps it.
-    only_back: bool,
-}
-
-impl<'a> Target<'a> {
-    /// The target of a rollback that has not ended.
-    fn of_run(run: &'a UpdateRun, index: u64, history: &History<'a>) -> Self {
-        let before = run.annotations().get(OVERRIDES_BEFORE).map(String::as_str);
-        Self {
-            index,
-            before: before.or_else(|| history.run_after(index)),
-            undoes: None,
-            only_back: run.annotations().contains_key(keys::ONLY_BACK),
-        }
-    }
-
-    fn choose(
-        request: &Request,
-        placement: &Placement,
-        history: &History<'a>,
-        bindings: &[Binding],
-        snapshots: &[PartialObjectMeta<Snapshot>],
-    ) -> Result<Self, Failure> {
-        let (name, only_back) = (&request.placement.name, request.to.is_none());
-        let running = running_indexes(name, bindings);
-        if let Some((index, run)) = last_override_only_change(request, history, &running) {
-            return Ok(Self {
-                index,
-                before: Some(run),
-                undoes: Some(run),
-                only_back,
-            });
-        }
-        let index = match request.to.filter(|it| running.contains(it)) {
-            Some(index) if bindings.iter().any(may_run_any_version) => index,
-            _ => StoredVersions::of(name, snapshots).choose(
-                request,
-                &running,
-                &Ledger::of(placement),
-            )?,
-        };
-        Ok(Self {
-            index,
-            before: history.run_after(index),
-            undoes: None,
-            only_back,
-        })
-    }
-}
-
-/// If the last change affected only overrides, returns the unchanged snapshot index and the run to undo.
-fn last_override_only_change<'a>(
-    request: &Request,
-    history: &History<'a>,
-    running: &BTreeSet<u64>,
-) -> Option<(u64, &'a str)> {
-    let index = *running
-        .last()
-        .filter(|_| request.to.is_none() && !request.current_overrides)?;
-    Some((index, history.override_change(index)?))
-}
-
-/// Whether a run to the same snapshot index also applies the requested overrides.
-fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) -> bool {
-    match run.annotations().get(OVERRIDES_BEFORE) {
-        Some(before) => !request.current_overrides && undoes.is_none_or(|undone| undone == before),
-        None => request.current_overrides,
+/// The request of a run that takes over from a rollback.
+fn successor_of(run: &UpdateRun, index: u64, request: &Request) -> RollbackRequest {
+    let first = RollbackRequest::of_run(run).unwrap_or_default();
+    RollbackRequest {
+        index,
+        version: first.version.filter(|_| !request.current_overrides),
+        current_overrides: request.current_overrides,
+        ..first
     }
 }
 

@@ -5,7 +5,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::{ApprovalTool, RollbackTarget};
+use windlass_api::decisions::{ApprovalTool, RollbackRequest};
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -42,7 +42,7 @@ enum RunWrite {
 
 enum PlacementWrite {
     Pause,
-    RollBack(RollbackTarget),
+    RollBack(RollbackRequest),
     Resume,
 }
 

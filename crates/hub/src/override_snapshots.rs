@@ -174,11 +174,13 @@ impl OverrideActor {
         snapshot: &K::Snapshot,
     ) -> Facts {
         let key = ObjectKey::of(snapshot);
-        let bindings = self
-            .world
-            .bindings
-            .keys_by_index(BY_OVERRIDE, &key.to_string());
-        let in_use = !bindings.is_empty() || self.world.runs.name_override(&key);
+        let (world, text) = (&self.world, key.to_string());
+        let in_use = !world.bindings.keys_by_index(BY_OVERRIDE, &text).is_empty()
+            || !world
+                .placements
+                .keys_by_index(BY_OVERRIDE, &text)
+                .is_empty()
+            || world.runs.name_override(&key);
         newest::snapshot_facts(of, snapshot, in_use)
     }
 

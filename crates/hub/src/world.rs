@@ -22,6 +22,7 @@ use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Unreadable};
 use windlass_gates::dependencies::Placements;
 use windlass_plan::binding_status::proven::last_available_snapshot;
 use windlass_plan::owner::{named_by, placement_of};
+use windlass_plan::planner::ledger::Ledger;
 use windlass_plan::snapshots::Groups;
 
 use crate::awaited::UnwrittenStatuses;
@@ -130,10 +131,7 @@ impl World {
                 trim: Some(shrink_placement),
                 on_change: restores
                     .wrap_handler(triggers.placement(bindings.clone(), addons.clone())),
-                indexes: vec![Index {
-                    name: BY_CLASS,
-                    values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
-                }],
+                indexes: placement_indexes(),
             };
             Cache::start("placements", api, all(), options)
         });
@@ -299,6 +297,22 @@ fn placement_index<K: kube::Resource>() -> Index<K> {
             parent.iter().map(ObjectKey::to_string).collect()
         },
     }
+}
+
+fn placement_indexes() -> Vec<Index<Placement>> {
+    vec![
+        Index {
+            name: BY_CLASS,
+            values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
+        },
+        Index {
+            name: BY_OVERRIDE,
+            values: |object| {
+                let kept = Ledger::kept_overrides(object);
+                kept.iter().map(ObjectKey::to_string).collect()
+            },
+        },
+    ]
 }
 
 fn binding_indexes() -> Vec<Index<Binding>> {

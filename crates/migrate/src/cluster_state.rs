@@ -34,10 +34,16 @@ fn from_conditions(status: &BindingStatus) -> ClusterState {
         progress,
         since: last.map(|(_, it)| since(it)),
         timed_out: all.iter().any(is_timeout),
+        applied_since: with(Stage::Applied.as_str(), Status::True).map(since),
         serving_since: find(all, types::STILL_SERVING).or(available).map(since),
         was_available: find(all, types::WAS_AVAILABLE).is_some(),
         short_since: with(types::REPLICAS_AVAILABLE, Status::False).map(since),
         awaits_status_since: find(all, types::STATUS_PENDING).map(since),
+        lacks_status: with(types::STATUS_PENDING, Status::True).is_some(),
+        has_outdated_pods: find(all, types::PODS_OUTDATED).is_some(),
+        is_pruning: with(types::PRUNING, Status::True).is_some(),
+        uses_rules: find(all, types::HEALTH_RULES_APPLIED)
+            .is_some_and(|it| status_of(it) != Status::False),
         hook: with(types::HOOKS_SUCCEEDED, Status::False).map(|it| UnfinishedHook {
             failed: it.reason == reasons::HOOK_FAILED,
             since: since(it),

@@ -23,8 +23,8 @@ use windlass_api::{division, labels};
 pub use self::values::Choice;
 pub use self::values::{AbandonMarker, ChecksumMarker, ParsedShares};
 pub(crate) use self::values::{
-    AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion, PinnedLabels,
-    ReportingCluster, UnreadableShares,
+    AnnotationValue, CopiedOverride, EvictionTaintState, Labels, PinnedLabels, ReportingCluster,
+    UnreadableShares,
 };
 pub(crate) use self::values::{
     BakeRecord, BakeRole, ContentHistory, InheritedStage, Provisional, RollbackMarker, SnapshotHash,
@@ -74,7 +74,7 @@ schema! {
     OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = keys::OVERRIDE_COPIES;
     /// UID of the last update run that has changed it.
     UPDATE_RUN, update_run: String = keys::UPDATE_RUN;
-    /// Under strategy External: since when runs may have passed over its cluster, because that was paused.
+    /// Since when runs may have passed over its cluster, because that was paused or has joined during one.
     PAUSED_SINCE, paused_since: Timestamp = keys::PAUSED_SINCE;
     /// The version that its cluster ran before its last run.
     PREVIOUS_VERSION, previous_version: ClusterVersion = keys::PREVIOUS_VERSION;
@@ -84,8 +84,6 @@ schema! {
     REPORTER, reporter: ReportingCluster = keys::REPORTER;
     /// The content of the earlier versions that were available on its cluster.
     AVAILABLE_DIGESTS, available_digests: ContentHistory = keys::AVAILABLE_DIGESTS;
-    /// In a rolling update with gates: the version that it can return to outside a window.
-    LAST_GOOD_VERSION, last_good_version: LastGoodVersion = keys::PREVIOUS_DIGEST;
     /// In a rolling update: its part in the bake time of a version.
     BAKE, bake: BakeRecord = keys::BAKE;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
@@ -99,11 +97,9 @@ schema! {
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = keys::REPLACE_VERSION;
 
-    /// With windows: the resource snapshot of the evicted or deleted binding that it follows.
-    LOST_SNAPSHOT, lost_snapshot: String = keys::REPLACES_SNAPSHOT;
-    /// UID of that binding, so that no other one follows it.
+    /// UID of the evicted or deleted binding that it follows, so that no other one follows that.
     LOST_UID, lost_uid: String = keys::REPLACES_UID;
-    /// With automatic runs: the version that served there, with the overrides for its own cluster.
+    /// The version that served there, with the overrides for its own cluster.
     LOST_VERSION, lost_version: ClusterVersion = keys::REPLACES_VERSION;
 
     /// The original cluster of its scheduled copy, if a move has added it.

@@ -8,7 +8,7 @@
 use jiff::{SignedDuration, Timestamp};
 use kube_core::{ObjectMeta, ResourceExt};
 use serde_json::Value;
-use windlass_api::conditions::{ManifestReason, Stage, Status};
+use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::gitops::SyncUnit;
 use windlass_api::placement::FailedResourcePlacement;
 use windlass_api::registry::keys;
@@ -16,7 +16,6 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Protection, holds_data, is_container, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_status::conditions::{find, status};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::binding_status::proven::last_available_snapshot;
@@ -29,11 +28,12 @@ const LONGEST_CONFLICT: SignedDuration = SignedDuration::from_mins(10);
 /// Whether a binding is bringing a placement of Argo CD to its cluster for the first time.
 #[must_use]
 pub fn may_have_predecessors(placement: &ObjectMeta, binding: &Binding, now: Timestamp) -> bool {
-    let applied = find(binding.conditions(), Stage::Applied.as_str());
-    let is_settled = applied.is_some_and(|it| {
-        let is_old = now.duration_since(it.last_transition_time.0) > LONGEST_CONFLICT;
-        status(it) == Status::True || status(it) == Status::False && is_old
-    });
+    let state = binding.state();
+    let is_old = state
+        .since
+        .is_some_and(|it| now.duration_since(it) > LONGEST_CONFLICT);
+    let is_settled =
+        state.applied_since.is_some() || state.progress.stage() == Stage::Applied && is_old;
     !is_settled
         && SyncUnit::presumed_application(placement).is_some()
         && last_available_snapshot(binding).is_none()
@@ -220,10 +220,11 @@ mod tests {
             ("True", NOON, false),
         ] {
             let condition = json!({"type": "Applied", "status": applied, "lastTransitionTime": since, "reason": "", "message": ""});
-            let binding = Binding {
+            let mut binding = Binding {
                 status: serde_json::from_value(json!({"conditions": [condition]})).unwrap(),
                 ..Binding::default()
             };
+            windlass_migrate::upgrade(&mut binding);
             let found = may_have_predecessors(
                 &decoded(tracked("new", NOON)),
                 &binding,

@@ -14,8 +14,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use crate::record::{
-    AVAILABLE_DIGESTS, LAST_AVAILABLE, LAST_GOOD_VERSION, LastGoodVersion, REPLACE_VERSION,
-    REPORTER, ReportingCluster,
+    AVAILABLE_DIGESTS, LAST_AVAILABLE, REPLACE_VERSION, REPORTER, ReportingCluster,
 };
 
 /// Records that another cluster has the name from now on.
@@ -54,8 +53,6 @@ pub fn discard_reports(binding: &mut Binding) {
     binding.status = None;
     LAST_AVAILABLE.set(binding, None);
     AVAILABLE_DIGESTS.set(binding, None);
-    // As for any first version, there is none to return to.
-    LAST_GOOD_VERSION.set(binding, Some(&LastGoodVersion::Closed));
     REPLACE_VERSION.set(binding, None);
     binding.annotations_mut().remove(keys::DATA);
     binding.annotations_mut().remove(keys::HAD_ENDPOINTS);

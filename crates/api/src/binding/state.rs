@@ -15,6 +15,7 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[allow(clippy::struct_excessive_bools, reason = "these facts are independent")]
 pub struct ClusterState {
     /// Generation of the binding that this state describes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -35,6 +36,10 @@ pub struct ClusterState {
     /// Whether the cluster was reachable, and has taken longer than the placement's spec.strategy.timeout.
     #[serde(default, skip_serializing_if = "is_default")]
     pub timed_out: bool,
+    /// Since when all objects have been applied.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
+    pub applied_since: Option<Timestamp>,
     /// Since when the version has been available, except for new counts and for moments with at least half of its Pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
@@ -50,6 +55,18 @@ pub struct ClusterState {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
     pub awaits_status_since: Option<Timestamp>,
+    /// Whether that resource is known to have no status. KubeFleet's agent doesn't say.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub lacks_status: bool,
+    /// Whether the update strategy of a workload keeps Pods of an earlier version.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_outdated_pods: bool,
+    /// Whether objects that are no longer placed are still to be deleted.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_pruning: bool,
+    /// Whether this state depends on the health rules of a class.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub uses_rules: bool,
     /// Set while a hook of the version has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hook: Option<UnfinishedHook>,

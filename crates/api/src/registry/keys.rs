@@ -43,8 +43,6 @@ entries! {
             PAUSED_FOR = "windlass.dev/paused-for", Annotation(Text);
         }
         on "a placement" by "a command" {
-            /// The version, hash and overrides that a rolling update goes back to.
-            ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);
             /// The version that needs no window: `latest`, which the hub replaces with the version's digest, and
             /// finally with `ended`.
             SKIP_WINDOWS = "windlass.dev/skip-windows", Annotation(Text);
@@ -52,6 +50,8 @@ entries! {
             SKIP_DEPENDENCIES = "windlass.dev/skip-dependencies", Annotation(Text);
         }
         on "a placement or a run" by "a command" {
+            /// [The request for a rollback](#the-request). A placement has it only for a rolling update.
+            ROLLBACK_TO = "windlass.dev/rollback-to", Annotation(Json);
             /// Who has skipped the windows. On a run, this alone skips them.
             SKIP_WINDOWS_BY = "windlass.dev/skip-windows-by", Annotation(Name);
             /// Who has skipped the dependencies. On a run, this alone skips them.
@@ -71,8 +71,6 @@ entries! {
             STATE_BY = "windlass.dev/state-by", Annotation(Text);
             /// The rollback asks for the approval `RUN-now`.
             NOW = "windlass.dev/now", Annotation(Boolean);
-            /// The run skips clusters with an earlier version, or in a new stage. `rollback` sets it without `--to`.
-            ONLY_BACK = "windlass.dev/only-back", Annotation(Boolean);
         }
     }
     "settings": Setting {
@@ -170,11 +168,6 @@ entries! {
         on "a Namespace on the hub" by "you" {
             /// `true` or `false`: whether [Pods run there](../operations/security.md#where-pods-run).
             ALLOW_WORKLOADS = "windlass.dev/allow-workloads", Label(Boolean);
-        }
-        on "an update run with `resourceSnapshotIndex`" by "`rollback`" {
-            /// The name of this or another run of the placement. Each cluster gets the overrides that it last ran with
-            /// that version before the named run. [`windlass rollback`](update-runs.md#overrides-in-a-rollback) sets it.
-            OVERRIDES_BEFORE = "windlass.dev/overrides-before", Annotation(Name);
         }
         on "a Cluster of Cluster API, or a cluster Secret of Argo CD" by "you" {
             /// [Its name in the fleet](discovery.md#names).
@@ -342,8 +335,8 @@ entries! {
             OVERRIDES_MAY = "windlass.dev/overrides-may", Annotation(Digest);
             /// UID of the last run that changed it.
             UPDATE_RUN = "windlass.dev/update-run", Annotation(Uid);
-            /// With strategy External: since when runs may have passed over its cluster, because that was paused. It
-            /// ends when the cluster has caught up.
+            /// With update runs: since when they may have passed over its cluster, because that was paused or has
+            /// joined during one. It ends when the cluster has caught up.
             PAUSED_SINCE = "windlass.dev/paused-since", Annotation(Time);
             /// Its version before its last run, for `onExceeded: Rollback`.
             PREVIOUS_VERSION = "windlass.dev/previous-version", Annotation(Json);
@@ -356,19 +349,12 @@ entries! {
             /// Short digests of up to 16 earlier versions that were available on its cluster, separated by commas. A
             /// rollback to one of them [passes the gates](classes.md#what-passes-a-gate).
             AVAILABLE_DIGESTS = "windlass.dev/available-digests", Annotation(List);
-            /// In a rolling update with gates: digest of the last version that was available before the current one, or
-            /// `none` if the current one is the first or is itself a return. A return [needs no
-            /// window](classes.md#windows-and-freezes).
-            PREVIOUS_DIGEST = "windlass.dev/previous-digest", Annotation(Digest);
             /// The cluster's count of each [divided workload](replicas.md), and a serial number. Both are part of the
             /// digest; the count before a move, and the total, are not.
             REPLICAS = "windlass.dev/replicas", Annotation(Json);
-            /// With windows: the resource snapshot of the evicted or lost binding that this one replaces. It needs no
-            /// window.
-            REPLACES_SNAPSHOT = "windlass.dev/replaces-snapshot", Annotation(Name);
-            /// The UID of that binding, so that it has only one replacement.
+            /// UID of the evicted or lost binding that this one replaces. That has only one replacement.
             REPLACES_UID = "windlass.dev/replaces-uid", Annotation(Uid);
-            /// With automatic runs: the version that served on that binding's cluster, with the overrides for this one.
+            /// The version that served on that binding's cluster, with the overrides for this one.
             REPLACES_VERSION = "windlass.dev/replaces-version", Annotation(Json);
             /// The cluster whose copy it [replaces](failover.md). The last copy loses it.
             REPLACES = "windlass.dev/replaces", Annotation(Name);
@@ -494,9 +480,10 @@ entries! {
         on "a placement, with a copy on its latest policy snapshot" by "the hub" {
             /// `versions`: oldest first, each with its snapshots, its `outcome`, and the verdicts of `stages` by the
             /// digest of their selector. `running`, `previous`: digests of the versions that a rollback leaves, and goes
-            /// to. `rollback`: the target of a rolling update. `started`: digest of the last version that has had its
-            /// run, or needed none. `run`: UID of the last automatic run. `catchUp`: digest of the last catch-up run's
-            /// work, until that is done.
+            /// to. `target`: where the last run or rollback has taken the clusters. `rollback`: the last request of a
+            /// rolling update. `relabelledBy`: UID of a run that has changed only labels. `started`: digest of the last
+            /// version that has had its run, or needed none. `run`: UID of the last automatic run. `catchUp`: digest of
+            /// the last catch-up run's work, until that is done.
             LEDGER = "windlass.dev/ledger", Annotation(Json);
         }
     }

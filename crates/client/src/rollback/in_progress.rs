@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::RunState;
@@ -67,8 +68,7 @@ pub(super) fn find<'a>(
             false => Ok(None),
         };
     }
-    let has = |key| run.annotations().contains_key(key);
-    if has(keys::ABORT_BY) || has_started_rollback(run) {
+    if run.annotations().contains_key(keys::ABORT_BY) || has_started_rollback(run) {
         return Ok(None);
     }
     let is_stopped = run.spec.state != Some(RunState::Run);
@@ -81,7 +81,9 @@ pub(super) fn find<'a>(
         ))
         .into());
     }
-    match is_stopped || request.current_overrides && has(keys::OVERRIDES_BEFORE) {
+    let has_earlier_overrides =
+        RollbackRequest::of_run(run).is_some_and(|it| !it.current_overrides);
+    match is_stopped || request.current_overrides && has_earlier_overrides {
         true => Ok(Some(InProgress::NeedsSuccessor(run, index))),
         false => continues,
     }
@@ -108,7 +110,7 @@ fn goes_back(run: &UpdateRun, index: u64, bindings: &[Binding], running: &BTreeS
     let had = BTreeSet::from_iter(previous_indexes(run).chain(running.iter().copied()));
     let goes_forward = had.last() <= Some(&index)
         && had.first() < Some(&index)
-        && !run.annotations().contains_key(keys::ONLY_BACK);
+        && !RollbackRequest::of_run(run).is_some_and(|it| it.only_back);
     let bindings = Vec::from_iter(bindings.iter().cloned().map(Arc::new));
     !goes_forward && is_users_rollback(run, &bindings)
 }
@@ -143,11 +145,11 @@ mod tests {
         }))
         .unwrap();
         for (is_set, key) in [
-            (!has("rollout"), keys::OVERRIDES_BEFORE),
+            (!has("rollout"), keys::ROLLBACK_TO),
             (has("aborted"), keys::ABORT_BY),
         ] {
             run.annotations_mut()
-                .extend(is_set.then(|| (key.to_owned(), "x".to_owned())));
+                .extend(is_set.then(|| (key.to_owned(), r#"{"index":3}"#.to_owned())));
         }
         run
     }

@@ -1,92 +1,77 @@
-//! Checks that a rollback can restore the earlier overrides.
+//! Checks that a rollback can restore the earlier overrides. One that was deleted with its snapshots doesn't return.
 
 use std::collections::BTreeSet;
 
 use kube::Api;
+use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingState;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
-use windlass_api::scoped::Binding;
-use windlass_api::text::some_of;
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::owner::named_by;
-use windlass_plan::planner::history::History;
+use windlass_plan::owner::{override_kind, parent_of_named};
+use windlass_plan::planner::ledger::Version;
 
+use super::{NeedsIndex, Request};
 use crate::{Failure, api_failure};
 
-/// The maximum number of cluster names in a warning.
-const NAMED: usize = 5;
-
-/// Checks that the overrides that ran with `index` can be restored. `before` is the run that replaced them, if there is
-/// one. Returns a warning if some clusters get the current overrides.
-pub(crate) async fn check_restorable(
+/// Fails if `target` needs a snapshot that has expired, or if it differs from the version that the clusters have
+/// `left` only in what can't come back.
+pub(super) async fn require_restorable(
     hub: &Writer,
-    history: &History<'_>,
-    bindings: &[Binding],
-    index: u64,
-    before: Option<&str>,
-) -> Result<Option<String>, Failure> {
-    let ran = history.before(index, before).unwrap_or_default();
-    let (mut needed, mut unknown) = (BTreeSet::new(), Vec::new());
-    for binding in bindings
-        .iter()
-        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
-    {
-        let cluster = binding.spec.target_cluster.as_str();
-        match ran.get(cluster) {
-            Some(ran) => {
-                let has = named_by(&binding.spec);
-                needed.extend(ran.snapshots().into_iter().filter(|key| !has.contains(key)));
-            }
-            None => unknown.push(cluster),
-        }
-    }
-    require_snapshots(hub, needed, index).await?;
-    Ok(current_overrides_warning(unknown, index).filter(|_| history.has_overrides()))
-}
-
-/// Fails if one of these override snapshots is gone.
-pub(crate) async fn require_snapshots(
-    hub: &Writer,
-    needed: BTreeSet<ObjectKey>,
-    index: u64,
+    request: &Request,
+    target: &Version,
+    left: &Version,
 ) -> Result<(), Failure> {
-    for key in needed {
-        if is_gone(hub, &key).await? {
+    let [wanted, has] = [target, left].map(|it| BTreeSet::from_iter(it.override_keys()));
+    let namespace = &request.placement.namespace;
+    let (mut obstacle, mut changes_something) = (None, target.hash != left.hash);
+    for key in wanted.symmetric_difference(&has) {
+        let parent = parent_of_named(key).unwrap_or_else(|| key.clone());
+        if !namespace.is_empty() && *namespace != key.namespace {
+            obstacle = Some(format!(
+                "the last change came from ClusterResourceOverride {parent}, which the rollback of a ResourcePlacement \
+                 can't undo; ask an administrator to revert it"
+            ));
+        } else if has.contains(key) || !is_gone(hub, &snapshot_kind(key), key).await? {
+            changes_something = true;
+        } else if is_gone(hub, &override_kind(&parent), &parent).await? {
+            obstacle = Some(format!(
+                "the last change has removed override {parent} from clusters, which a rollback can't undo; apply the \
+                 override as it was"
+            ));
+        } else {
             return Err(format!(
-                "the clusters can't get back what they ran with version {index}, because override snapshot {key} no \
-                 longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
+                "the clusters can't get back what they ran with version {}, because override snapshot {key} no longer \
+                 exists; nothing was changed; to go back with the current overrides, add --current-overrides",
+                target.index
             )
             .into());
         }
     }
-    Ok(())
+    match obstacle.filter(|_| !changes_something && request.to.is_none()) {
+        Some(why) => {
+            Err(NeedsIndex(format!("{why}, or choose an earlier version with --to")).into())
+        }
+        None => Ok(()),
+    }
 }
 
-fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
-    clusters.sort_unstable();
-    clusters.dedup();
-    (!clusters.is_empty()).then(|| {
-        format!(
-            "No update run records that version {index} ran on {}, so the overrides that it had on other clusters apply there, or else the current overrides",
-            some_of(&clusters, NAMED)
-        )
-    })
+fn snapshot_kind(key: &ObjectKey) -> ApiResource {
+    match key.namespace.is_empty() {
+        true => ApiResource::erase::<ClusterResourceOverrideSnapshot>(&()),
+        false => ApiResource::erase::<ResourceOverrideSnapshot>(&()),
+    }
 }
 
-/// If the user can't read a snapshot, the hub checks it before it changes a cluster.
-async fn is_gone(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
+/// If the user can't read an object, the hub checks it before it changes a cluster.
+async fn is_gone(hub: &Writer, kind: &ApiResource, key: &ObjectKey) -> Result<bool, Failure> {
     let client = hub.client().clone();
-    let is_gone = if key.namespace.is_empty() {
-        let api = Api::<ClusterResourceOverrideSnapshot>::all(client);
-        api.get_opt(&key.name).await.map(|it| it.is_none())
-    } else {
-        let api = Api::<ResourceOverrideSnapshot>::namespaced(client, &key.namespace);
-        api.get_opt(&key.name).await.map(|it| it.is_none())
+    let api: Api<DynamicObject> = match key.namespace.is_empty() {
+        true => Api::all_with(client, kind),
+        false => Api::namespaced_with(client, &key.namespace, kind),
     };
-    match is_gone.map_err(ApiError::from_kube) {
-        Ok(is_gone) => Ok(is_gone),
+    match api.get_opt(&key.name).await.map_err(ApiError::from_kube) {
+        Ok(found) => Ok(found.is_none()),
         Err(ApiError::Rejected(_)) => Ok(false),
-        Err(error) => Err(api_failure("reading the override snapshots", &error)),
+        Err(error) => Err(api_failure("reading the overrides", &error)),
     }
 }

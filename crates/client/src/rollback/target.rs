@@ -4,19 +4,60 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::ResourceExt;
 use kube::api::PartialObjectMeta;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::labels;
-use windlass_api::scoped::Snapshot;
+use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_api::version::{CHANGED, DIRTY, VersionName};
+use windlass_cluster::Writer;
 use windlass_plan::planner::ledger::Ledger;
 
-use super::{NeedsIndex, Request};
+use super::{
+    NeedsIndex, Request, list_snapshot_metadata, may_run_any_version, overrides, running_indexes,
+};
 use crate::Failure;
 
 /// The shortest part of a commit that Git accepts.
 const SHORTEST_COMMIT: usize = 4;
 
+/// The request for the hub. Fails if its target can't come back.
+pub(super) async fn choose(
+    hub: &Writer,
+    placement: &Placement,
+    request: &Request,
+    bindings: &[Binding],
+) -> Result<RollbackRequest, Failure> {
+    let key = &request.placement;
+    let snapshots = list_snapshot_metadata(hub, key).await?;
+    let (versions, ledger) = (
+        StoredVersions::of(&key.name, &snapshots),
+        Ledger::of(placement),
+    );
+    let running = running_indexes(&key.name, bindings);
+    let index = match request.to.filter(|it| running.contains(it)) {
+        Some(index) if placement.uses_runs() && bindings.iter().any(may_run_any_version) => index,
+        _ => versions.choose(request, &running, &ledger)?,
+    };
+    let hash = versions.all.get(&index).map_or("", |it| &it.hash);
+    let entry = match request.to {
+        _ if request.current_overrides => None,
+        None => ledger.previous(),
+        Some(_) => ledger.with_resources(hash),
+    };
+    let left = ledger.running().map(|it| &it.version);
+    if let Some((entry, left)) = entry.zip(left) {
+        overrides::require_restorable(hub, request, &entry.version, left).await?;
+    }
+    Ok(RollbackRequest {
+        index,
+        hash: hash.to_owned(),
+        version: entry.map(|it| it.version.digest.clone()),
+        leaves: left.map(|it| it.digest.clone()),
+        current_overrides: entry.is_none(),
+        only_back: request.to.is_none(),
+    })
+}
+
 /// A version whose snapshots all exist.
-#[derive(Default)]
 struct StoredVersion {
     hash: String,
     revision: String,
@@ -49,10 +90,6 @@ impl<'a> StoredVersions<'a> {
             placement,
             all: complete.collect(),
         }
-    }
-
-    pub(super) fn hash(&self, index: u64) -> Option<&str> {
-        Some(&self.all.get(&index)?.hash)
     }
 
     /// The version with this number, or else with this revision. A part of a commit is enough.
@@ -91,7 +128,7 @@ impl<'a> StoredVersions<'a> {
     }
 
     /// The index that the user has named, or else that of the version before. `running` are those of the clusters.
-    pub(super) fn choose(
+    fn choose(
         &self,
         request: &Request,
         running: &BTreeSet<u64>,

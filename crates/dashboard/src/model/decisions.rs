@@ -103,10 +103,6 @@ pub(crate) fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> 
     let mut question = Confirmation::new(placement, "Roll back", &what, effects);
     question.asks_for_reason = true;
     question.terms.push(format!("{:?}", plan.target));
-    let leaves = Ledger::of(placement)
-        .running()
-        .map(|it| it.version.digest.clone());
-    question.terms.extend(leaves);
     question.terms.extend(pause_terms(placement));
     question
 }
@@ -116,7 +112,7 @@ mod tests {
     use std::sync::Arc;
 
     use serde_json::{Value, json};
-    use windlass_api::decisions::RollbackTarget;
+    use windlass_api::decisions::RollbackRequest;
     use windlass_api::registry::keys;
 
     use super::*;
@@ -170,24 +166,34 @@ mod tests {
 
     #[test]
     fn roll_back_is_bound_to_the_version_that_it_leaves_and_the_pause_that_it_replaces() {
-        let plan = RollingUpdateRollback {
-            target: RollbackTarget::default(),
+        let plan = |leaves: &str| RollingUpdateRollback {
+            target: RollbackRequest {
+                leaves: Some(leaves.to_owned()),
+                ..RollbackRequest::default()
+            },
             from: vec![1],
             clusters: Vec::new(),
             is_under_way: false,
         };
         let paused = |reason| [(keys::PAUSE, "true"), (keys::PAUSE_REASON, reason)];
         let rows = [
-            (web("", &[]), None),
-            (web("", &[(keys::LEDGER, &ledger("a", ""))]), None),
-            (web("", &[(keys::LEDGER, &ledger("b", ""))]), None),
-            (web("", &paused("")), Some("The placement is paused")),
-            (web("Paused", &paused("a freeze")), Some("about Paused")),
-            (web("Paused", &paused("an audit")), Some("about Paused")),
+            (web("", &[]), "a", None),
+            (web("", &[]), "b", None),
+            (web("", &paused("")), "a", Some("The placement is paused")),
+            (
+                web("Paused", &paused("a freeze")),
+                "a",
+                Some("about Paused"),
+            ),
+            (
+                web("Paused", &paused("an audit")),
+                "a",
+                Some("about Paused"),
+            ),
         ];
         let mut digests = Vec::new();
-        for (placement, pause) in rows {
-            let question = roll_back(&placement, &plan);
+        for (placement, leaves, pause) in rows {
+            let question = roll_back(&placement, &plan(leaves));
             let expected =
                 pause.map(|it| format!("{it}. The rollback replaces this pause and its reason."));
             assert_eq!(question.effects.get(2), expected.as_ref());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
+use windlass_api::registry::keys::ROLLBACK_TO;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::text::{self, agree, count};
 use windlass_client::decisions::is_paused;
@@ -230,12 +231,9 @@ impl Confirmation {
 
     pub(crate) fn rollback(about: &impl ResourceExt, plan: &Rollback) -> Self {
         let spec = &plan.run.spec;
-        let way = match &plan.undoes {
-            Some(undone) => format!(
-                "back to the overrides that version {} had before run {undone}",
-                plan.to
-            ),
-            None => format!(
+        let way = match plan.from == [plan.to] {
+            true => format!("back to the overrides that version {} had before", plan.to),
+            false => format!(
                 "from version {} to version {}",
                 text::list(&plan.from),
                 plan.to
@@ -251,13 +249,8 @@ impl Confirmation {
         let mut question =
             Self::new(about, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
         question.asks_for_reason = true;
-        question.terms.extend(
-            plan.undoes
-                .iter()
-                .chain(&plan.warning)
-                .chain(&plan.leaves)
-                .cloned(),
-        );
+        let request = plan.run.annotations().get(ROLLBACK_TO);
+        question.terms.extend(request.cloned());
         question
     }
 

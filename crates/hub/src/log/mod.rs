@@ -19,7 +19,7 @@ use windlass_api::scoped::{Placement, PlacementLog, Scope};
 use windlass_cluster::worker::{Next, work};
 use windlass_cluster::{ApiError, Cache, CacheSet, Writer, clock};
 use windlass_plan::log::{self, Fact, Sighting, placement, renamed, run};
-use windlass_plan::planner::history::is_run_of;
+use windlass_plan::planner::runs::is_run_of;
 use windlass_status::conditions;
 
 use crate::caches::{BY_PLACEMENT, unindexed_options};

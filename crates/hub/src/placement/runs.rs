@@ -12,9 +12,9 @@ use windlass_api::scoped::{UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
-use windlass_plan::planner::history::overrides_for;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{RunStep, sooner};
+use windlass_plan::planner::runs::overrides_for;
 use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
 use windlass_rollout::run::{available_since, is_initialized};
 use windlass_status::conditions::NewCondition;
@@ -54,9 +54,9 @@ impl Actor {
                 let name = master_snapshot(&observed.key().name, index);
                 let current = self.resolve_overrides(observed, None, Some(&name)).await?;
                 let runs = self.world.runs.of(&observed.key());
-                let runs = runs.iter().map(|run| &**run).collect();
+                let runs = Vec::from_iter(runs.iter().map(|run| &**run));
                 let find = |key: &ObjectKey| self.world.overrides.version(key);
-                Some(overrides_for(observed, run, runs, current, &find))
+                Some(overrides_for(observed, run, &runs, current, &find))
             }
             None => None,
         };

@@ -17,11 +17,11 @@ use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::planner::empty_policy::held_policy_message;
-use windlass_plan::planner::history::overrides_for;
 use windlass_plan::planner::observed_state::{HeldEdit, ObservedState};
 use windlass_plan::planner::protection::{Protected, is_protected};
 use windlass_plan::planner::reader;
 use windlass_plan::planner::runs::named_index;
+use windlass_plan::planner::runs::overrides_for;
 use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{LeftOut, Reason, note};
@@ -124,10 +124,10 @@ pub async fn read(
             for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
                 let current =
                     overrides_for_run(client, &live, &open.run, overrides, selected).await?;
-                let all = source.runs.iter().map(|run| &**run).collect();
+                let all = Vec::from_iter(source.runs.iter().map(|run| &**run));
                 let find = |key: &ObjectKey| overrides.version(key);
                 open.overrides =
-                    current.map(|it| overrides_for(&live.picture, &open.run, all, it, &find));
+                    current.map(|it| overrides_for(&live.picture, &open.run, &all, it, &find));
             }
             live.picture.runs = runs;
         }

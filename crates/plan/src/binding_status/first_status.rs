@@ -78,6 +78,7 @@ impl Report<'_> {
             "{what}. It counts as ready after {seconds} s (unavailablePeriodSeconds), at {until:.0}"
         );
         self.status.state.awaits_status_since = Some(since);
+        self.status.state.lacks_status = status == Status::True;
         self.add_condition(STATUS_PENDING, status, STATUS_PENDING, message);
         Some(
             until

@@ -27,8 +27,7 @@ use crate::identifier::placed_identifier;
 /// Whether the status of a binding depends on health rules.
 #[must_use]
 pub fn has_used_rules(binding: &Binding) -> bool {
-    condition(binding, condition_types::HEALTH_RULES_APPLIED)
-        .is_some_and(|it| status(it) != Status::False)
+    binding.state().uses_rules
 }
 
 /// Keeps the record that rules were used while nothing is sent to the cluster.
@@ -39,6 +38,7 @@ pub(super) fn keep_health_rules_record(binding: &Binding, new: &mut BindingStatu
         && find(list, condition_types::HEALTH_RULES_APPLIED).is_none()
     {
         list.extend(condition(binding, condition_types::HEALTH_RULES_APPLIED).cloned());
+        new.state.uses_rules = true;
     }
 }
 
@@ -89,6 +89,7 @@ impl Report<'_> {
             return;
         }
         let message = format!("The health rules of PlacementClass {class} apply");
+        self.status.state.uses_rules = true;
         self.add_condition(
             condition_types::HEALTH_RULES_APPLIED,
             Status::True,
@@ -122,6 +123,7 @@ impl Report<'_> {
         if let Some(old) = condition(self.binding, condition_types::HEALTH_RULES_APPLIED)
             .filter(|_| has_used_rules(self.binding))
         {
+            self.status.state.uses_rules = true;
             self.add_condition(
                 condition_types::HEALTH_RULES_APPLIED,
                 status(old),
@@ -134,6 +136,7 @@ impl Report<'_> {
     /// Reports that the hub does not know the rules of `class`.
     pub fn rules_unknown(&mut self, class: &str) {
         if self.tracks_availability() {
+            self.status.state.uses_rules = true;
             let message = format!(
                 "The hub can't use PlacementClass {class}, so no object becomes available; see the placement's \
                  condition ClassReady"

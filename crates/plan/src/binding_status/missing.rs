@@ -49,6 +49,7 @@ impl Report<'_> {
 
     pub fn set_outdated_pods(&mut self, workloads: &[OutdatedPods]) {
         if !workloads.is_empty() {
+            self.status.state.has_outdated_pods = true;
             self.add_condition(
                 condition_types::PODS_OUTDATED,
                 Status::True,

@@ -101,6 +101,7 @@ impl Report<'_> {
         if passed(Stage::Applied) {
             let reason = BindingReason::AllWorkHaveBeenApplied;
             self.add_stage_condition(Stage::Applied, Status::True, reason, reached.applied);
+            self.status.state.applied_since = Some(self.since(self.before.applied_since));
         }
         self.set_progress(reached.progress, reached.message);
     }
@@ -224,6 +225,7 @@ impl Report<'_> {
         self.record_omitted_differences(found);
         self.leftovers(stuck);
         if leftovers.len() > stuck.len() {
+            self.status.state.is_pruning = true;
             let message = "Objects that are no longer placed have not been deleted yet";
             self.add_condition(
                 condition_types::PRUNING,

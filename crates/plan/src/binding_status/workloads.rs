@@ -20,15 +20,13 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingStatus, EarlierVersion, RunningStatus, RunningVersion};
 use windlass_api::conditions::Stage;
-use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
 use windlass_render::deletion::is_workload;
-use windlass_status::conditions::{find, is_true, time};
+use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 
 use super::report::Report;
-use crate::conditions::conditions_in;
 use crate::identifier::id_of;
 use crate::record::LAST_AVAILABLE;
 
@@ -63,17 +61,12 @@ fn has_started(status: &BindingStatus) -> bool {
         // A Job is available even if only some of its Pods can run.
         && status.state.failing.is_none()
         && status.state.awaits_status_since.is_none();
-    is_available && !has_outdated_pods(status)
-}
-
-fn has_outdated_pods(status: &BindingStatus) -> bool {
-    find(conditions_in(status), condition_types::PODS_OUTDATED).is_some()
+    is_available && !status.state.has_outdated_pods
 }
 
 fn may_have_dropped_workloads(status: &BindingStatus) -> bool {
     let mut leftovers = status.leftover_placements.iter().flatten();
-    is_true(conditions_in(status), condition_types::PRUNING)
-        || leftovers.any(|it| is_workload(&id_of(&it.identifier)))
+    status.state.is_pruning || leftovers.any(|it| is_workload(&id_of(&it.identifier)))
 }
 
 const fn without_images(index: u64) -> RunningVersion {
@@ -121,7 +114,7 @@ pub fn may_run_more(binding: &Binding) -> bool {
         let is_sent = status.state.progress.has_passed(Stage::WorkSynchronized);
         let is_arriving = is_sent && !only_compares(binding) && !status.state.has_result();
         let mut earlier = status.running.iter().flat_map(|it| &it.earlier);
-        let has_foreign_pods = has_outdated_pods(status) && !earlier.any(|it| it.started);
+        let has_foreign_pods = status.state.has_outdated_pods && !earlier.any(|it| it.started);
         status.kept_version.is_some() || is_arriving || has_foreign_pods
     })
 }
@@ -178,7 +171,7 @@ fn next_running(
         }
     };
     if is_applied {
-        running.started = has_started(status) || running.started && !has_outdated_pods(status);
+        running.started = has_started(status) || running.started && !status.state.has_outdated_pods;
         if running.started && !may_have_dropped_workloads(status) {
             running.earlier.clear();
         }

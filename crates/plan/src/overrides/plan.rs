@@ -19,7 +19,7 @@ pub struct Facts {
     pub is_labelled: bool,
     /// Whether the override owns the snapshot.
     pub is_owned: bool,
-    /// Whether a binding or an update run refers to the snapshot.
+    /// Whether a binding, an update run or a ledger refers to the snapshot.
     pub in_use: bool,
 }
 

@@ -7,8 +7,8 @@
 //! | the latest version has not had its run | a run for it, unless the placement is paused |
 //! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
 //!
-//! A cluster without any version doesn't wait for a run if the last success has passed its stage. Nor does one that has
-//! that content under another index.
+//! A cluster without the app needs no run for a version that has passed its stage. Nor does one that has the content of
+//! the last success under another index.
 
 mod progress;
 
@@ -25,19 +25,19 @@ use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
 use windlass_gates::{Class, SETTLE_TIME};
 use windlass_rollout::run::{Init, is_initialized};
+use windlass_status::conditions::time;
 use windlass_status::duration;
 use windlass_status::runs::{clusters, clusters_in, find, has_started_rollback, index_used};
 
 use self::progress::AutoRunProgress;
-use super::cluster::admission::Admission;
-use super::cluster::{ClusterPlans, VersionOrigin};
+use super::cluster::ClusterPlans;
 use super::context::PlanContext;
+use super::desired::{Turn, VersionRules};
 use super::draft::PlanDraft;
 use super::gates::automatic::AutoRunIntent;
 use super::gates::hold::RolloutChange;
 use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
-use super::inherited_version::without_held_overrides;
 use super::last_copy::LastCopy;
 use super::ledger::{Entry, Ledger, Outcome, Version, digest};
 use super::observed_state::{Due, Writes};
@@ -94,7 +94,7 @@ fn wait_for_ledger(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
         .map(run_not_started_note);
 }
 
-/// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
+/// Decides about the next automatic run, and gives clusters their turn between runs.
 pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
     let is_admitting = draft.ledger.iter().any(|it| it.run != context.ledger.run);
@@ -144,10 +144,16 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
     draft.plan.report.newer = next.newer.or(draft.plan.report.newer.take());
     draft.plan.recheck_at = sooner(draft.plan.recheck_at, next.starts_at);
     (draft.plan.due, draft.plan.auto_run) = (next.due, next.run);
-    if let Some(succeeded) = &auto.succeeded {
-        start_new_clusters(context, succeeded, &draft.plan.runs, &mut draft.clusters);
-        if auto.progress.active_run().is_none() {
-            adopt_succeeded_snapshots(context, succeeded, &mut draft.clusters);
+    let rules = VersionRules::new(context);
+    start_new_clusters(&rules, &draft.plan.runs, &mut draft.clusters);
+    let idle = auto
+        .succeeded
+        .iter()
+        .filter(|_| auto.progress.active_run().is_none());
+    for stored in idle.flat_map(LastSucceededVersion::bindings_for_runs) {
+        let cluster = draft.clusters.get_mut(stored.cluster);
+        if let Some(cluster) = cluster.filter(|it| it.update.is_none() && it.has_app()) {
+            rules.apply(cluster, Turn::BetweenRuns);
         }
     }
 }
@@ -163,7 +169,7 @@ fn accept_without_run<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledger) {
     {
         return;
     }
-    let mut all = bindings_with_version(context).peekable();
+    let mut all = context.bindings_with_version().peekable();
     let running = context.ledger.running().filter(|_| all.peek().is_some());
     let is_good = running.is_none_or(Entry::has_succeeded);
     let changes_nothing = running.is_some() && all.all(|it| context.has_latest_content(it));
@@ -187,41 +193,9 @@ fn accept_without_run<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledger) {
     }
 }
 
-/// The selected bindings that have a version.
-fn bindings_with_version<'a, 'b>(
-    context: &'b PlanContext<'a>,
-) -> impl Iterator<Item = &'b StoredBinding<'a>> {
-    let all = context.selected_bindings();
-    all.filter(|it| it.version.is_some())
-}
-
-/// Gives clusters the snapshots of the last version that succeeded if they already have its content, as after a revert.
-fn adopt_succeeded_snapshots(
-    context: &PlanContext<'_>,
-    succeeded: &LastSucceededVersion<'_>,
-    all: &mut ClusterPlans<'_>,
-) {
-    let admission = Admission::new(context);
-    for stored in succeeded.bindings_needing_snapshot_swap() {
-        let version = succeeded.version_for_cluster(&stored.binding.spec);
-        let cluster = all.get_mut(stored.cluster).filter(|it| it.update.is_none());
-        if let Some(cluster) = cluster.filter(|it| it.version_before_plan() != Some(&version))
-            && let Some(permit) =
-                cluster.request_version(&admission, version, RolloutChange::Settings)
-        {
-            cluster.assign_version(permit, VersionOrigin::Inherited);
-        }
-    }
-}
-
-/// Where the last version that succeeded has passed its approvals and checks, a cluster without any version doesn't wait
-/// for a run, which may be days away.
-fn start_new_clusters(
-    context: &PlanContext<'_>,
-    succeeded: &LastSucceededVersion<'_>,
-    runs: &RunsPlan,
-    all: &mut ClusterPlans<'_>,
-) {
+/// A cluster without the app doesn't wait for a run, which may be days away.
+fn start_new_clusters(rules: &VersionRules<'_>, runs: &RunsPlan, all: &mut ClusterPlans<'_>) {
+    let (evidence, context) = (rules.evidence(), rules.evidence().context);
     let stored = context
         .observed
         .runs
@@ -241,30 +215,19 @@ fn start_new_clusters(
             .filter(|it| it.is_deleting())
             .map(|it| it.cluster),
     );
-    let admission = Admission::new(context);
     for cluster in all
         .iter_mut()
-        .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
+        .filter(|it| it.role.is_selected() && !it.has_app())
     {
-        let (version, change) = match cluster
-            .stored
-            .and_then(|it| succeeded.version_for_replacement(it))
-        {
-            Some(own) => (
-                without_held_overrides(context, &cluster.name, &own),
-                RolloutChange::Replacement,
-            ),
-            None => (
-                succeeded.version_for_cluster(&cluster.spec()),
-                RolloutChange::CatchUp,
-            ),
-        };
-        let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
-        if was_selected
+        if cluster.stored.is_some_and(|it| is_selected(it.binding))
             && !busy.contains(&*cluster.name)
-            && let Some(permit) = cluster.request_version(&admission, version, change)
         {
-            cluster.assign_version(permit, VersionOrigin::Inherited);
+            rules.apply(cluster, Turn::BetweenRuns);
+        }
+        // The run of that version goes on without the cluster, and may still take it back.
+        let given = cluster.version_after_plan();
+        if given.is_some_and(|it| evidence.is_unverified(&cluster.name, it)) {
+            cluster.record.paused_since = Some(time(context.observed.now).0);
         }
     }
 }
@@ -393,7 +356,7 @@ impl AutoRunPlanner<'_> {
         let observed = self.context.observed;
         self.context.selected_bindings().next().is_some()
             && (!observed.manifests.is_empty()
-                || bindings_with_version(self.context).next().is_some())
+                || self.context.bindings_with_version().next().is_some())
     }
 
     /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
@@ -404,7 +367,7 @@ impl AutoRunPlanner<'_> {
         }
         let is_restored = self.context.ledger.last_success().is_some()
             && self.succeeded.is_none()
-            && bindings_with_version(self.context).next().is_none();
+            && self.context.bindings_with_version().next().is_none();
         let settle_time = self
             .context
             .observed

@@ -12,7 +12,7 @@ use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_status::digest::Digest;
 
-use self::admission::{Admission, Permit};
+use self::admission::Permit;
 use super::bindings::on;
 use super::context::PlanContext;
 use super::gates::hold::{RolloutChange, RolloutHold};
@@ -37,8 +37,8 @@ pub(super) struct ClusterPlan<'a> {
     pub update: Option<VersionUpdate>,
     /// The version of the copy that was found on it, if the hub has that.
     pub found_version: Option<ResolvedVersion>,
-    /// The version that it has missed during its pause, if a run gives it a later one. That run's rollback goes there.
-    pub missed_version: Option<ResolvedVersion>,
+    /// The version that it runs, if its binding has lost that, and is to get it back.
+    pub recovered_version: Option<ResolvedVersion>,
     /// Its part in moves and evictions, and its counts. What depends on its version follows from `update`.
     pub record: BindingRecord,
     /// What would hold back a change.
@@ -96,7 +96,7 @@ pub(super) struct VersionUpdate {
 pub(super) enum VersionOrigin {
     RollingUpdate(RolloutChange),
     Run(RunOrigin),
-    /// From another binding of its scheduled copy, or from the last run that succeeded.
+    /// From another binding of its scheduled copy, or from the ledger.
     Inherited,
     /// The cluster has it from an earlier binding.
     Adopted,
@@ -192,16 +192,8 @@ impl<'a> ClusterPlan<'a> {
             .or(self.version_before_plan())
     }
 
-    /// The evicted or deleted binding that it follows, as long as that exists.
-    pub(crate) fn lost_binding<'c, 's>(
-        &self,
-        context: &'c PlanContext<'s>,
-    ) -> Option<&'c StoredBinding<'s>> {
-        let uid = self.record.lost_uid.as_ref()?;
-        context
-            .stored
-            .iter()
-            .find(|it| it.binding.metadata.uid.as_ref() == Some(uid))
+    pub(crate) fn has_app(&self) -> bool {
+        self.version_after_plan().is_some() || self.has_found_copy()
     }
 
     /// Whether it runs a copy for which its binding has no version.
@@ -220,26 +212,6 @@ impl<'a> ClusterPlan<'a> {
     /// The pause that also keeps the app on the cluster.
     pub(super) fn pause_against_removal(&self) -> Option<&Pause> {
         self.pause().filter(|it| !it.is_for_labels())
-    }
-
-    pub(crate) fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
-        self.update = Some(VersionUpdate { permit, origin });
-    }
-
-    /// Asks [`Admission::admit`]. If something holds the version back, the cluster now waits for it.
-    pub(crate) fn request_version(
-        &mut self,
-        admission: &Admission<'_>,
-        version: ResolvedVersion,
-        asked: RolloutChange,
-    ) -> Option<Permit> {
-        match admission.admit(self, version, asked) {
-            Ok(permit) => Some(permit),
-            Err(holds) => {
-                self.waits_for.extend(holds);
-                None
-            }
-        }
     }
 
     /// Whether nothing holds back a change that needs no permit. If something does, the cluster now waits for it.

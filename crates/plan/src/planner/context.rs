@@ -191,6 +191,17 @@ impl<'a> PlanContext<'a> {
         self.stored.iter().filter(|it| is_selected(it.binding))
     }
 
+    /// Those of them that have a version.
+    pub(super) fn bindings_with_version(&self) -> impl Iterator<Item = &StoredBinding<'a>> + Clone {
+        self.selected_bindings().filter(|it| it.version.is_some())
+    }
+
+    pub(super) fn selected_by_cluster(&self) -> HashMap<&'a str, &StoredBinding<'a>> {
+        self.selected_bindings()
+            .map(|it| (it.cluster, it))
+            .collect()
+    }
+
     /// Whether a binding asks for the latest snapshot, with the current overrides, labels and apply strategy.
     pub(super) fn is_up_to_date(&self, stored: &StoredBinding<'_>) -> bool {
         stored.version == Some(self.versions.latest(&stored.binding.spec))

@@ -18,12 +18,13 @@ use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::parent_of_named;
+use crate::record::BindingRecord;
 use crate::snapshots::Group;
 
 /// A version with its snapshots.
 pub(super) struct LoadedVersion<'a> {
     context: &'a PlanContext<'a>,
-    version: &'a Version,
+    pub version: Version,
     /// The newest resource snapshot with its content.
     snapshot: Option<String>,
     /// In order.
@@ -33,7 +34,7 @@ pub(super) struct LoadedVersion<'a> {
 }
 
 impl<'a> LoadedVersion<'a> {
-    pub(super) fn new(context: &'a PlanContext<'a>, version: &'a Version) -> Self {
+    pub(super) fn new(context: &'a PlanContext<'a>, version: &Version) -> Self {
         let (observed, latest) = (context.observed, context.latest_version());
         let version = match version.digest == latest.digest {
             true => latest,
@@ -53,7 +54,7 @@ impl<'a> LoadedVersion<'a> {
         let is_latest = version.has_resources(&context.latest.hash);
         Self {
             context,
-            version,
+            version: version.clone(),
             snapshot: match is_latest {
                 true => Some(context.latest.name.clone()),
                 false => same.filter_map(Group::name).last(),
@@ -73,6 +74,43 @@ impl<'a> LoadedVersion<'a> {
         let (snapshot, apply) = (self.snapshot.as_ref()?, self.version.apply.as_ref());
         let assignment = Assignment::new(snapshot, lists.as_snapshots(), apply);
         Some(self.context.versions.with_labels(name, assignment, labels))
+    }
+
+    /// What a cluster gets with it, from this resource snapshot. An override whose snapshot has expired is the current
+    /// one. If the cluster goes back from a version that it `has`, it keeps what the placement doesn't decide about.
+    pub(super) fn for_cluster(
+        &self,
+        snapshot: &str,
+        name: &str,
+        has: Option<&ResolvedVersion>,
+    ) -> ResolvedVersion {
+        let (observed, labels) = (
+            self.context.observed,
+            &*self.context.labels_and_values(name),
+        );
+        let kept = has.map(|it| it.overrides.keys().into_iter());
+        let kept =
+            kept.map(|keys| Vec::from_iter(keys.filter_map(|it| observed.override_snapshot(&it))));
+        let others = kept
+            .as_deref()
+            .unwrap_or(observed.overrides.current_versions())
+            .iter();
+        let own = self
+            .overrides
+            .iter()
+            .chain(self.gone.iter().flatten().copied());
+        let own = own.filter(|it| observed.decides_about(&it.key()));
+        let all = own.chain(others.filter(|it| !observed.decides_about(&it.key())));
+        let mut all =
+            Vec::from_iter(all.filter(|it| it.as_override().matches(Cluster { name, labels })));
+        all.stable_sort_by_key(|it| it.precedence());
+        let lists = Lists::from_versions(all);
+        let mut assignment =
+            Assignment::new(snapshot, lists.as_snapshots(), self.version.apply.as_ref());
+        if let Some(has) = has {
+            assignment.apply = self.version.apply_for_rollback(has.apply);
+        }
+        self.context.versions.with_labels(name, assignment, labels)
     }
 
     /// Whether a cluster that has `version` has this one. A changed label may still wait for its rollout.
@@ -107,7 +145,7 @@ impl<'a> LoadedVersion<'a> {
 
 /// Loads the versions when they are first needed. An ordinary update needs none.
 pub(super) struct Evidence<'a> {
-    context: &'a PlanContext<'a>,
+    pub context: &'a PlanContext<'a>,
     /// The run that asks. Without automatic runs, its strategy says which stage a cluster is in.
     run: Option<&'a UpdateRun>,
     selectors: OnceCell<StageSelectors<'a>>,
@@ -134,7 +172,7 @@ impl<'a> Evidence<'a> {
     pub(super) fn selectors(&self) -> &StageSelectors<'a> {
         self.selectors.get_or_init(|| match self.run {
             Some(run) => StageSelectors::for_run(self.context, run),
-            None => StageSelectors::of_class(self.context),
+            None => StageSelectors::of_placement(self.context),
         })
     }
 
@@ -161,18 +199,54 @@ impl<'a> Evidence<'a> {
         stored: &StoredBinding<'_>,
         version: &ResolvedVersion,
     ) -> bool {
-        let history = stored.earlier_content(&self.context.versions);
-        version.content.is_some_and(|it| history.contains(it)) || self.has_passed(stored, version)
+        stored.had_available(&self.context.versions, version) || self.has_passed(stored, version)
+    }
+
+    /// The last version that has passed the stage of a cluster, and is not rejected. One from before the last success
+    /// must have the same overrides there, because the cluster may not work without those.
+    pub(super) fn last_passed(&self, stored: &StoredBinding<'_>) -> Option<ResolvedVersion> {
+        let (stage, mut success) = (self.selectors().stage_of(stored)?, None);
+        for (entry, loaded) in self.entries().rev().filter(|(it, _)| !it.is_rejected()) {
+            let has_verdict = entry.verdict(stage) == Some(Verdict::Passed);
+            if !entry.has_succeeded() && (!has_verdict || success.is_some()) {
+                continue;
+            }
+            let snapshot = self.context.observed.snapshot_of(&entry.version)?;
+            let version = loaded.for_cluster(&snapshot, stored.cluster, None);
+            if *success.get_or_insert_with(|| version.overrides.clone()) != version.overrides {
+                return None;
+            } else if has_verdict || self.has_passed(stored, &version) {
+                return Some(version);
+            }
+        }
+        None
+    }
+
+    /// The version that a replacement has recorded for itself, if that still exists and is not rejected.
+    pub(super) fn served_in_place(
+        &self,
+        record: &BindingRecord,
+        cluster: &str,
+    ) -> Option<ResolvedVersion> {
+        let (context, served) = (self.context, record.lost_version.as_ref()?);
+        let served = context.versions.resolve_record(cluster, served)?;
+        let exists = |key| context.observed.override_snapshot(&key).is_some();
+        let is_fit = served.content.is_some()
+            && served.overrides.keys().into_iter().all(exists)
+            && !self.is_rejected(cluster, &served);
+        is_fit.then_some(served)
+    }
+
+    /// The position of the newest version that gives a cluster this one.
+    pub(super) fn position_of(&self, cluster: &str, version: &ResolvedVersion) -> Option<usize> {
+        let (entry, _) = self.entries().rfind(|(_, it)| it.is(cluster, version))?;
+        self.context.ledger.position(&entry.version.digest)
     }
 
     /// The entry of a cluster's version. If several give it that content, one that has succeeded comes first.
     fn entry_of(&self, cluster: &str, version: &ResolvedVersion) -> Option<&'a Entry> {
         let own = self.entries().filter(|(_, it)| it.is(cluster, version));
         own.map(|(it, _)| it).max_by_key(|it| it.has_succeeded())
-    }
-
-    pub(super) fn is_known(&self, cluster: &str, version: &ResolvedVersion) -> bool {
-        self.entries().rev().any(|(_, it)| it.is(cluster, version))
     }
 
     pub(super) fn is_rejected(&self, cluster: &str, version: &ResolvedVersion) -> bool {

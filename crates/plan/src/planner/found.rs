@@ -15,11 +15,10 @@ use windlass_render::revision::Revision;
 use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::runs::{clusters, index_used};
 
-use super::cluster::admission::Admission;
-use super::cluster::{ClusterPlan, VersionOrigin};
+use super::cluster::ClusterPlan;
 use super::context::PlanContext;
+use super::desired::{Turn, VersionRules};
 use super::draft::PlanDraft;
-use super::gates::hold::RolloutChange;
 use super::inherited_version::translate_version;
 use super::stored::StoredBinding;
 use super::summary::is_in_progress;
@@ -29,21 +28,17 @@ use crate::overrides::resolved::Lists;
 use crate::record::{BindingRecord, Provisional};
 
 pub(super) fn restore_records<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (admission, known) = (
-        Admission::new(context),
+    let (rules, known) = (
+        VersionRules::new(context),
         LazyCell::new(|| distinct_versions(context)),
     );
     for cluster in draft.clusters.iter_mut().filter(|it| it.update.is_none()) {
-        let version = match cluster.stored {
+        cluster.recovered_version = match cluster.stored {
             None => inherit_record(context, cluster),
             Some(stored) if stored.found.is_some() => recover_version(context, cluster, &known),
             Some(_) => follow_renumbered_snapshot(context, cluster),
         };
-        if let Some(permit) =
-            version.and_then(|it| cluster.request_version(&admission, it, RolloutChange::Adopt))
-        {
-            cluster.assign_version(permit, VersionOrigin::Adopted);
-        }
+        rules.apply(cluster, Turn::None);
     }
 }
 

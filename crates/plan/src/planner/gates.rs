@@ -48,6 +48,14 @@ impl ObservedState {
             .is_some_and(|class| !class.windows().is_empty())
     }
 
+    /// Whether the replacement of a lost binding may get another version than the latest.
+    pub(super) fn fills_vacancies(&self) -> bool {
+        match self.uses_runs() {
+            true => self.auto_run_settings().is_some(),
+            false => self.has_windows() || !self.allows_change(RolloutChange::NewTarget),
+        }
+    }
+
     pub(super) fn class_problem(&self) -> Option<&Problem> {
         self.class.as_ref()?.as_ref().err()
     }

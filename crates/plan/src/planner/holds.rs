@@ -11,15 +11,15 @@ use windlass_status::decisions::paused_condition;
 
 use super::cluster::{ClusterPlan, ClusterPlans};
 use super::context::PlanContext;
+use super::desired::version_for_vacancy;
 use super::draft::PlanDraft;
+use super::evidence::Evidence;
 use super::gates::hold::{BlockingGates, RolloutHold};
 use super::gates::report::GateNote;
-use super::moves::version_for_vacancy;
 use super::observed_state::Due;
 use super::output::{Missing, sooner};
 use super::scheduled_copies;
 use super::stored::StoredBinding;
-use crate::overrides::resolved::Lists;
 
 pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
@@ -47,7 +47,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
-    if observed.has_windows() || observed.auto_run_settings().is_some() {
+    if observed.fills_vacancies() {
         mark_lost_binding_successors(context, &mut draft.clusters);
     }
 }
@@ -155,24 +155,17 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
             && old.version.is_some()
             && !uid.is_some_and(|uid| followed.contains(uid))
     };
-    let mut lost = Vec::from_iter(stored.filter(is_lost));
+    let (mut lost, evidence) = (
+        Vec::from_iter(stored.filter(is_lost)),
+        Evidence::new(context),
+    );
     for cluster in new {
         let fits = |old: &&StoredBinding<'_>| {
             scheduled_copies::is_pick_n(observed) || old.cluster == cluster.name
         };
         if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {
-            // Once the lost binding is gone, a rolling update adds the current overrides to this snapshot. They may be
-            // waiting for a window.
-            let spec = &old.binding.spec;
-            let has_overrides =
-                observed.uses_runs() || Lists::of(spec) == observed.overrides.lists(spec);
-            cluster.record.lost_snapshot = old
-                .version
-                .as_ref()
-                .filter(|_| has_overrides)
-                .map(|it| it.snapshot.clone());
-            cluster.record.lost_version =
-                version_for_vacancy(context, old, &cluster.name).map(|it| it.to_record());
+            let served = version_for_vacancy(&evidence, old, &cluster.name);
+            cluster.record.lost_version = served.map(|it| it.to_record());
             cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());
         }
     }

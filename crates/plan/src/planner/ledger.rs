@@ -1,21 +1,23 @@
 //! The versions of an app that clusters have had, and how each has fared (docs/reference/ledger.md).
 //!
-//! The hub writes a verdict before the step that it follows from. So no decision needs a run that has ended.
+//! The hub writes a verdict before the step that it follows from. So deleting a run changes none.
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::RollbackTarget;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys;
 use windlass_api::run::StageConfig;
 use windlass_api::scoped::Placement;
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 /// Maximum number of entries.
@@ -44,6 +46,19 @@ pub struct Version {
 impl Version {
     pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
         self.overrides.iter().map(|text| key_of(text))
+    }
+
+    pub(crate) fn has_override(&self, snapshot: &ObjectKey) -> bool {
+        self.override_keys().any(|it| it == *snapshot)
+    }
+
+    /// The apply strategy of a rollback to it. Whether the hub changes clusters at all is no part of a rollback.
+    pub(crate) fn apply_for_rollback(&self, current: EffectiveApply) -> EffectiveApply {
+        let own = EffectiveApply::of(self.apply.as_ref());
+        match own.reports_diff() || current.reports_diff() {
+            true => current,
+            false => own,
+        }
     }
 
     /// Whether it has the resources of a snapshot with this hash.
@@ -121,6 +136,26 @@ impl Entry {
     }
 }
 
+/// Where the last run or rollback has taken the clusters.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Target {
+    /// Digest of the version.
+    pub version: String,
+    /// UID of the run; none for the rollback of a rolling update.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    /// When the run has set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<Timestamp>,
+    /// Whether the run has taken clusters back.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_back: bool,
+    /// The run's stages without their tasks, unless a class has the stages.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stages: Vec<StageConfig>,
+}
+
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Ledger {
@@ -132,9 +167,14 @@ pub struct Ledger {
     /// Digest of the version that the clusters ran before that one. A rollback goes there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) previous: Option<String>,
-    /// The rollback of a rolling update. It outlasts the pause, until a new version replaces it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub rollback: Option<RollbackTarget>,
+    pub(crate) target: Option<Target>,
+    /// The last request of a rolling update. It outlasts the pause, until a new version replaces it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<RollbackRequest>,
+    /// UID of a user's run that has given clusters the running version again, with other labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) relabelled_by: Option<String>,
     /// Digest of the last version on the hub that has had its run, or needed none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) started: Option<String>,
@@ -177,11 +217,52 @@ impl Ledger {
     /// The version that `--to` means by these resources: the newest one, if possible one that is not rejected.
     #[must_use]
     pub fn with_resources(&self, hash: &str) -> Option<&Entry> {
-        let same = self
-            .versions
-            .iter()
-            .filter(|it| it.version.has_resources(hash));
+        let all = self.versions.iter();
+        let same = all.filter(|it| it.version.has_resources(hash));
         same.max_by_key(|it| !it.is_rejected())
+    }
+
+    /// The version that a request asks for, if the ledger has it. `hash` is that of its resources, and `latest` the
+    /// digest of the version on the hub, which is no target unless the request names it.
+    pub(crate) fn requested(
+        &self,
+        request: &RollbackRequest,
+        hash: &str,
+        latest: &str,
+    ) -> Option<&Version> {
+        let all = self.versions.iter();
+        let same = all.filter(|it| it.version.has_resources(hash) && !request.current_overrides);
+        let named = same.filter(|it| match &request.version {
+            Some(digest) => it.version.digest == *digest,
+            None => it.version.digest != latest,
+        });
+        let is_previous = |it: &Entry| self.previous.as_ref() == Some(&it.version.digest);
+        let best = named.max_by_key(|it| (is_previous(it), !it.is_rejected()));
+        best.map(|it| &it.version)
+    }
+
+    /// Why a request is refused, if a cluster has got a newer version than the one that it leaves.
+    pub(crate) fn refusal_of(&self, request: &RollbackRequest) -> Option<String> {
+        let (leaves, running) = (request.leaves.as_ref()?, &self.running()?.version);
+        (self.position(leaves) < self.position(&running.digest)).then(|| {
+            format!(
+                "the clusters have moved on to version {} since the rollback was requested, so it changes nothing",
+                running.index
+            )
+        })
+    }
+
+    /// The override snapshots that must not expire. A rolling update keeps none.
+    #[must_use]
+    pub fn kept_overrides(placement: &Placement) -> BTreeSet<ObjectKey> {
+        // This is asked after each write of a status, and most apps have no override.
+        let text = placement.annotations().get(keys::LEDGER);
+        if !placement.uses_runs() || !text.is_some_and(|it| it.contains("\"overrides\"")) {
+            return BTreeSet::new();
+        }
+        let all = Self::of(placement).versions;
+        let keys = all.iter().flat_map(|it| it.version.override_keys());
+        keys.collect()
     }
 
     pub(crate) fn entry(&self, digest: &str) -> Option<&Entry> {
@@ -198,7 +279,6 @@ impl Ledger {
         all.position(|it| it.version.digest == digest)
     }
 
-    /// The version that a cluster without the app gets.
     pub(crate) fn last_success(&self) -> Option<&Entry> {
         self.versions.iter().rfind(|it| it.has_succeeded())
     }
@@ -249,10 +329,10 @@ impl Ledger {
         self.add(version)
     }
 
-    /// Rejects the versions that a person goes back from, or past. `is_target` finds the one that they have asked for.
-    /// If the ledger lacks it, its `index` says which are later.
-    pub(crate) fn go_back(&mut self, index: u64, is_target: impl Fn(&Version) -> bool) {
-        let at = self.versions.iter().rposition(|it| is_target(&it.version));
+    /// Rejects the versions that a person goes back from, or past. If the ledger lacks the target, its index says which
+    /// are later.
+    pub(crate) fn go_back(&mut self, target: &Version) {
+        let (at, index) = (self.position(&target.digest), target.index);
         for (position, entry) in self.versions.iter_mut().enumerate() {
             let is_left = match at {
                 Some(at) => position > at,
@@ -277,6 +357,7 @@ impl Ledger {
                 [&self.running, &self.previous, &self.started]
                     .iter()
                     .any(|it| it.as_ref() == Some(digest))
+                    || self.target.as_ref().is_some_and(|it| it.version == *digest)
                     || self.is_last_success(digest)
             };
             let older = self.versions.iter().enumerate().rev().skip(1);

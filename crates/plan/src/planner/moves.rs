@@ -5,7 +5,7 @@
 //!
 //! | step | module |
 //! |---|---|
-//! | an unhealthy binding is lost, and gets a replacement | `timers`, `failover`, `additions`, `working` |
+//! | an unhealthy binding is lost, and gets a replacement | `timers`, `failover`, `additions` |
 //! | a replacement does not work, and the next cluster is tried | `attempts` |
 //! | other clusters take over its replicas instead, and give them back | `sharing` |
 //! | a user requests other clusters | `rebalance` |
@@ -27,7 +27,6 @@ mod scheduled_copy;
 mod sharing;
 mod timers;
 mod volumes;
-mod working;
 
 use std::cell::OnceCell;
 
@@ -48,7 +47,6 @@ use windlass_status::runs::index_used;
 pub(super) use self::result::verify_failovers;
 use self::scheduled_copy::{ClusterCopy, ScheduledCopy};
 pub(super) use self::volumes::manifests_have_volumes;
-pub(super) use self::working::version_for_vacancy;
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;

@@ -6,7 +6,8 @@
 //! | a stage of a run ends | has that stage's verdict |
 //! | a run succeeds; in a rolling update, a version that was available is replaced | says that it has succeeded |
 //! | a run fails or is aborted before its version has succeeded | rejects that version |
-//! | a person goes back | rejects the versions after the target |
+//! | a run succeeds, or takes its clusters back | has their version as the target |
+//! | a person goes back | has the target, and rejects the versions after it |
 //! | a person asks for a rejected version | no longer rejects it |
 
 mod adoption;
@@ -15,18 +16,18 @@ mod runs;
 
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::decisions::RollbackTarget;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::registry::keys;
 
 pub(super) use self::adoption::read_context;
 pub(super) use self::runs::is_for_latest;
 use super::cluster::ClusterPlan;
 use super::context::PlanContext;
+use super::desired::version_of_request;
 use super::draft::PlanDraft;
 use super::evidence::{Evidence, LoadedVersion};
-use super::ledger::{Entry, Ledger, Outcome, Version, key_of};
+use super::ledger::{Entry, Ledger, Outcome, Target};
 use super::stored::StoredBinding;
-use crate::owner::parent_of_named;
 
 pub(super) fn record_versions<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let (observed, latest) = (context.observed, context.latest_version());
@@ -41,17 +42,14 @@ pub(super) fn record_versions<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         ledger.make_newest(latest);
     }
     match observed.decided.requested_rollback() {
-        Some(target) if ledger.rollback.as_ref() != Some(&target) => {
-            ledger.go_back(target.index, |it| is_target(&target, it));
-            ledger.rollback = Some(target);
-        }
+        Some(request) => record_request(context, request, &mut ledger),
         None if context.is_latest_known() && !ledger.is_rejected(&latest.digest) => {
             ledger.rollback = None;
+            ledger.target.take_if(|it| it.run.is_none());
         }
-        _ => {}
+        None => {}
     }
     reject_latest_with_running(context, &mut ledger);
-    add_unknown_target(context, draft, &mut ledger);
     record_retry(context, draft, &mut ledger);
     running::note_running_versions(context, &draft.clusters, &mut ledger);
     draft.ledger = Some(ledger);
@@ -73,7 +71,8 @@ fn is_latest_arriving<'a>(context: &'a PlanContext<'a>, draft: &PlanDraft<'a>) -
         let is_changed = cluster
             .version_before_plan()
             .is_some_and(|had| !had.has_content_of(has));
-        is_changed && !context.observed.uses_runs() || !evidence.is_known(&cluster.name, has)
+        is_changed && !context.observed.uses_runs()
+            || evidence.position_of(&cluster.name, has).is_none()
     };
     draft.clusters.iter().any(arrives)
 }
@@ -130,8 +129,9 @@ fn reject_latest_with_running<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
     // A rollback may be older than the ledger.
     let reported = context.observed.placement.rollback();
     let undone = reported.and_then(|it| it.undoes.as_ref());
-    let was_undone =
-        ledger.rollback.is_some() && undone.is_some_and(|it| it.digest == latest.digest);
+    let was_undone = ledger.rollback.is_some()
+        && ledger.target.is_some()
+        && undone.is_some_and(|it| it.digest == latest.digest);
     if ledger.entry(&latest.digest).is_none()
         && (was_undone || before.running().is_some_and(is_same_as_left))
     {
@@ -139,40 +139,21 @@ fn reject_latest_with_running<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
     }
 }
 
-/// `--to` can take a rolling update to a version that the ledger lacks.
-fn add_unknown_target(
-    context: &PlanContext<'_>,
-    draft: &PlanDraft<'_>,
-    ledger: &mut Ledger,
-) -> Option<()> {
-    let (observed, target) = (context.observed, ledger.rollback.as_ref()?);
-    if ledger.with_resources(&target.hash).is_some() {
-        return None;
+/// Makes the version that a person asks for the target of a rolling update.
+fn record_request(context: &PlanContext<'_>, request: RollbackRequest, ledger: &mut Ledger) {
+    if ledger.rollback.as_ref() == Some(&request) && ledger.target.is_some() {
+        return;
     }
-    let all = draft.clusters.iter();
-    let all = all.filter_map(|it| Some((&*it.name, it.version_after_plan()?)));
-    let back = all.filter(|(_, it)| observed.groups.hash_of(&it.snapshot) == Some(&target.hash));
-    let (_, first) = back.clone().next()?;
-    let (index, apply) = (
-        observed.groups.index_of(&first.snapshot)?,
-        first.apply.to_strategy(),
-    );
-    let each = back.map(|(name, it)| (name, it.overrides.as_snapshots()));
-    ledger.add(&observed.version_on_clusters(index, Some(&apply), each)?);
-    Some(())
-}
-
-/// Whether the rollback of a rolling update asks for a version.
-fn is_target(target: &RollbackTarget, version: &Version) -> bool {
-    let is_dropped = |text: &String| {
-        parent_of_named(&key_of(text)).is_some_and(|it| target.without.contains(&it.to_string()))
-    };
-    version.has_resources(&target.hash)
-        && target
-            .overrides
-            .iter()
-            .all(|it| version.overrides.contains(it))
-        && !version.overrides.iter().any(is_dropped)
+    ledger.target = version_of_request(context, &request).ok().map(|version| {
+        ledger.go_back(&version);
+        ledger.add(&version);
+        Target {
+            version: version.digest,
+            is_back: true,
+            ..Target::default()
+        }
+    });
+    ledger.rollback = Some(request);
 }
 
 /// A rolling update has no run that could stand for `windlass run retry`, so the request is on the placement. The same
@@ -189,7 +170,8 @@ fn record_retry(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>, ledger: &m
     draft.plan.annotations.push((keys::RETRY_OF, String::new()));
 }
 
-/// The last step of the ledger. One that says no more than the bindings do is not stored.
+/// Stores the ledger if it has changed. A rolling update needs none before its second version, because the bindings have
+/// the first.
 pub(super) fn store_ledger<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let Some(mut ledger) = draft.ledger.take() else {
         return;

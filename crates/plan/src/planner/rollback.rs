@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Stage};
-use windlass_api::decisions::{RollbackTarget, is_pausing_value};
+use windlass_api::decisions::{RollbackRequest, is_pausing_value};
+use windlass_api::labels;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::placement::UndoneVersion;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Binding, Placement, SnapshotMeta, UpdateRun};
-use windlass_api::{ObjectKey, labels};
 use windlass_rollout::run::{holder, is_initialized, is_over};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{self, index_used};
@@ -24,9 +24,9 @@ use super::observed_state::ObservedState;
 use crate::owner::placement_of;
 use crate::snapshots::LatestSnapshot;
 
-/// The version that a rolling update goes back to, according to the placement's own annotations.
+/// The rollback of a rolling update, according to the placement's own annotations.
 #[must_use]
-pub fn rollback_target_of(placement: &Placement) -> Option<RollbackTarget> {
+pub fn rollback_target_of(placement: &Placement) -> Option<RollbackRequest> {
     let all = placement.annotations();
     let is_paused = is_pausing_value(all.get(keys::PAUSE)?);
     serde_json::from_str(all.get(keys::ROLLBACK_TO).filter(|_| is_paused)?).ok()
@@ -34,7 +34,7 @@ pub fn rollback_target_of(placement: &Placement) -> Option<RollbackTarget> {
 
 /// As [`rollback_target_of`], but also after the pause, until a new version replaces the target.
 #[must_use]
-pub fn rollback_in_force(placement: &Placement) -> Option<RollbackTarget> {
+pub fn rollback_in_force(placement: &Placement) -> Option<RollbackRequest> {
     rollback_target_of(placement).or_else(|| Ledger::of(placement).rollback)
 }
 
@@ -46,8 +46,7 @@ pub fn is_version_running(placement: &Placement, run: &UpdateRun) -> bool {
         Some(intent) => intent.version.digest == running.digest,
         None => {
             let mut given = runs::clusters(run).flat_map(|it| OverrideSnapshots::from(it).keys());
-            index_used(run) == Some(running.index)
-                && given.all(|key| running.override_keys().any(|it| it == key))
+            index_used(run) == Some(running.index) && given.all(|key| running.has_override(&key))
         }
     };
     !runs::has_started_rollback(run) && ledger.running().is_some_and(|it| is_of_run(&it.version))
@@ -55,7 +54,7 @@ pub fn is_version_running(placement: &Placement, run: &UpdateRun) -> bool {
 
 /// The id of a rolling update's rollback in the status.
 #[must_use]
-pub fn rolling_rollback_id(target: &RollbackTarget) -> String {
+pub fn rolling_rollback_id(target: &RollbackRequest) -> String {
     digest(&serde_json::json!(target))
 }
 
@@ -114,12 +113,7 @@ pub fn is_users_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     let has = |key| run.annotations().contains_key(key);
     !is_automatic(run)
         && !has(keys::RETRY_OF)
-        && (has(keys::OVERRIDES_BEFORE) || has(keys::ONLY_BACK) || is_rollback(run, bindings))
-}
-
-/// Orders the snapshots of one override.
-pub(super) fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
-    (key.name.len(), key.name.clone())
+        && (has(keys::ROLLBACK_TO) || is_rollback(run, bindings))
 }
 
 /// The index that a binding's cluster runs. The spec alone proves nothing: a binding from a backup may name a snapshot

@@ -1,8 +1,4 @@
 //! The step of a rolling update. [`plan_rolling`] has its budgets.
-//!
-//! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
-//! follows a lost one. While the placement is paused or its version is rejected, [`PausedRollout`] chooses
-//! the versions.
 
 use std::collections::HashSet;
 
@@ -16,16 +12,14 @@ use windlass_status::freshness::lag;
 use windlass_status::ready;
 
 use super::bake::{BakeCandidate, hold_for_bake_time};
-use super::cluster::admission::{Admission, Permit};
-use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin};
+use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin, VersionUpdate};
 use super::context::PlanContext;
+use super::desired::{Choice, Turn, VersionRules};
 use super::division;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
 use super::gates::report::TurnWait;
-use super::inherited_version::{inherited_version, without_held_overrides};
 use super::output::sooner;
-use super::paused::PausedRollout;
 use super::pending_changes::PendingChanges;
 use super::protection::is_kept_if_deselected;
 use super::stored::StoredBinding;
@@ -34,7 +28,7 @@ use super::version::ResolvedVersion;
 use crate::binding_status::found::found_copy_state;
 use crate::binding_status::kept;
 use crate::binding_status::refused::is_refused;
-use crate::record::{LastGoodVersion, Provisional};
+use crate::record::Provisional;
 
 pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
@@ -51,10 +45,8 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     let last_copy = last_copy.map(|it| it.cluster.clone());
     let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
-    let (paused, admission) = (PausedRollout::of(context), Admission::new(context));
-    let turns = Vec::from_iter(
-        clusters.map(|cluster| UpdateCandidate::of(context, &admission, paused.as_ref(), cluster)),
-    );
+    let rules = VersionRules::new(context);
+    let turns = Vec::from_iter(clusters.map(|it| UpdateCandidate::of(context, &rules, it)));
     let mut plan = plan_within_budget(context, &turns, &draining.bindings);
     if draining.is_stalled && plan.bind.is_empty() {
         // The replicas need more clusters than `maxSurge` allows. They must not stop, so that budget gives way.
@@ -71,10 +63,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         (plan.remove.iter().collect(), plan.held.iter().collect());
     for turn in turns {
         let (cluster, name) = (&*turn.cluster, &turn.cluster.binding_name);
-        if let Some(permit) = turn.permit.filter(|_| updated.contains(name)) {
+        if turn.update.is_some() && updated.contains(name) {
             turn.cluster.record.bake = bake.records.remove(name);
-            turn.cluster
-                .assign_version(permit, VersionOrigin::RollingUpdate(turn.change));
+            turn.cluster.update = turn.update;
         } else if held.contains(name)
             || cluster.role.is_set_aside() && turn.gap != VersionDifference::None
         {
@@ -147,8 +138,7 @@ fn is_kept(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
 /// A cluster, and what its turn would give it.
 struct UpdateCandidate<'a, 'b> {
     cluster: &'b mut ClusterPlan<'a>,
-    permit: Option<Permit>,
-    change: RolloutChange,
+    update: Option<VersionUpdate>,
     gap: VersionDifference,
     waits: UpdateWaitReason,
 }
@@ -173,39 +163,30 @@ enum UpdateWaitReason {
 impl<'a, 'b> UpdateCandidate<'a, 'b> {
     fn of(
         context: &PlanContext<'_>,
-        admission: &Admission<'_>,
-        paused: Option<&PausedRollout<'_>>,
+        rules: &VersionRules<'_>,
         cluster: &'b mut ClusterPlan<'a>,
     ) -> Self {
-        let latest = context.versions.latest(&cluster.spec());
-        let is_revert = is_revert(context, cluster, &latest);
-        let instead = paused.and_then(|it| it.version_for_cluster(cluster, &latest, is_revert));
-        let gap = version_difference(
-            cluster,
-            instead.as_ref().map_or(&latest, |(version, _)| version),
+        let observed = context.observed;
+        let (mut choice, mut gap) = (
+            rules.choose(cluster, Turn::Rolling),
+            VersionDifference::None,
         );
-        if instead
-            .as_ref()
-            .is_some_and(|(version, _)| *version != latest)
-        {
-            // The status must say that the cluster lacks the version on the hub.
-            let holds = context.observed.placement_holds();
-            let holds = holds.filter(|it| it.blocks_change(RolloutChange::NewTarget));
-            cluster.waits_for.extend(holds.chain([RolloutHold::Turn]));
+        if let Some(version) = choice.as_ref().map(Choice::version) {
+            gap = version_difference(cluster, version);
+            if !observed.allows_change(RolloutChange::NewTarget)
+                && *version != context.versions.latest(&cluster.spec())
+            {
+                // The status must say that the cluster lacks the version on the hub.
+                let holds = observed.placement_holds();
+                let holds = holds.filter(|it| it.blocks_change(RolloutChange::NewTarget));
+                cluster.waits_for.extend(holds.chain([RolloutHold::Turn]));
+            }
+            // A report of differences changes nothing on a cluster.
+            if gap != VersionDifference::Objects || version.apply.reports_diff() {
+                choice = choice.map(Choice::without_objects);
+            }
         }
-        let lost = version_of_lost_binding(context, cluster)
-            .map(|version| (version, RolloutChange::Replacement));
-        let (version, change) = match lost.or(instead) {
-            Some(chosen) => chosen,
-            None if is_revert && paused.is_none() => (latest, RolloutChange::Revert),
-            None => (latest, RolloutChange::Update),
-        };
-        // A report of differences changes nothing on a cluster.
-        let asked = match gap == VersionDifference::Objects && !version.apply.reports_diff() {
-            true => change,
-            false => RolloutChange::Settings,
-        };
-        let (permit, waits) = if awaits_first_report(context, cluster)
+        let (update, waits) = if awaits_first_report(context, cluster)
             || !cluster.request_change(RolloutChange::Settings)
         {
             (None, UpdateWaitReason::ForHub)
@@ -214,18 +195,22 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             RoleInPlacement::Selected | RoleInPlacement::Extra
         ) {
             (None, UpdateWaitReason::No)
-        } else if let Some(permit) = cluster.request_version(admission, version, asked) {
-            (Some(permit), UpdateWaitReason::No)
+        } else if let Some(update) = choice.and_then(|it| rules.admit(cluster, it)) {
+            (Some(update), UpdateWaitReason::No)
         } else {
             (None, UpdateWaitReason::ForGate)
         };
         Self {
             cluster,
-            permit,
-            change,
+            update,
             gap,
             waits,
         }
+    }
+
+    /// The version that it gets in its turn, unless something holds that back.
+    fn next_version(&self) -> Option<&ResolvedVersion> {
+        Some(self.update.as_ref()?.permit.version())
     }
 
     /// A cluster whose only failures are old counts as ready with its version. It gets the next one before ready clusters.
@@ -247,7 +232,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
     fn to_bake_candidate(&self) -> BakeCandidate<'_> {
         BakeCandidate {
             cluster: &*self.cluster,
-            next: self.permit.as_ref().map(Permit::version),
+            next: self.next_version(),
             is_updated: self.gap != VersionDifference::Objects,
         }
     }
@@ -257,7 +242,7 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         TurnCandidate {
             name: &self.cluster.name,
             readiness: self.readiness(),
-            is_due: self.permit.is_some() && self.gap == VersionDifference::Objects,
+            is_due: self.update.is_some() && self.gap == VersionDifference::Objects,
             waits_for: &self.cluster.waits_for,
             conditions: stored.map(StoredBinding::conditions).unwrap_or_default(),
         }
@@ -280,13 +265,9 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             readiness: self.readiness(),
             is_down: cluster.stored.is_some_and(StoredBinding::is_down),
             is_left_alone: !changes.are_tried_by(cluster),
-            previously_bound: has_app(cluster),
+            previously_bound: cluster.has_app(),
         }
     }
-}
-
-fn has_app(cluster: &ClusterPlan<'_>) -> bool {
-    cluster.version_after_plan().is_some() || cluster.has_found_copy()
 }
 
 /// Whether a binding has adopted a running copy, and is about to learn whether that is available.
@@ -336,65 +317,6 @@ fn version_difference(cluster: &ClusterPlan<'_>, latest: &ResolvedVersion) -> Ve
     }
 }
 
-/// The version that a new binding gets instead of the latest one, because it follows a lost one outside a window.
-fn version_of_lost_binding(
-    context: &PlanContext<'_>,
-    cluster: &ClusterPlan<'_>,
-) -> Option<ResolvedVersion> {
-    if has_app(cluster) || !cluster.holds.iter().any(RolloutHold::is_window) {
-        return None;
-    }
-    if let Some(lost) = cluster.lost_binding(context) {
-        return inherited_version(context, lost, &cluster.name, None);
-    }
-    let snapshot = cluster.record.lost_snapshot.as_ref()?;
-    let (_, group) = context.observed.groups.by_name(snapshot)?;
-    let version = || {
-        let current = context
-            .versions
-            .with_current_settings(snapshot, &cluster.spec());
-        let mut assignment = current.assignment();
-        // The current apply strategy may be waiting for the window.
-        let mut running = context.stored.iter().filter_map(|it| it.version.as_ref());
-        if let Some(running) = running.find(|it| it.snapshot == *snapshot) {
-            assignment.apply = running.apply;
-        }
-        let version = context
-            .versions
-            .with_current_labels(&cluster.name, assignment);
-        without_held_overrides(context, &cluster.name, &version)
-    };
-    group.is_complete().then(version)
-}
-
-/// Whether the latest version is the one that a cluster had before. Only gates need to know.
-fn is_revert(
-    context: &PlanContext<'_>,
-    cluster: &ClusterPlan<'_>,
-    latest: &ResolvedVersion,
-) -> bool {
-    let Some(has) = cluster
-        .version_after_plan()
-        .filter(|_| context.observed.has_gates())
-    else {
-        return false;
-    };
-    match cluster.record.last_good_version {
-        Some(LastGoodVersion::To(content)) => latest.content == Some(content),
-        Some(LastGoodVersion::Closed) => false,
-        // The binding got its version before the class had windows.
-        None => {
-            let groups = &context.observed.groups;
-            let index = groups.index_of(&has.snapshot);
-            let earlier = groups
-                .iter()
-                .filter(|(at, _)| index.is_some_and(|it| **at < it));
-            earlier.last().and_then(|(_, group)| group.hash()) == Some(&context.latest.hash)
-                && has.overrides == latest.overrides
-        }
-    }
-}
-
 /// How a cluster counts with the version that it has.
 fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
     let Some(stored) = cluster.stored else {
@@ -440,7 +362,7 @@ fn plan_within_budget(
         .filter(|it| it.gap == VersionDifference::Objects);
     let changes = PendingChanges::of(
         &context.latest_version().digest,
-        due.filter_map(|it| Some((&*it.cluster, it.permit.as_ref()?.version()))),
+        due.filter_map(|it| Some((&*it.cluster, it.next_version()?))),
     );
     let mut bindings = Vec::from_iter(counted.clone().map(|it| it.to_rollout_binding(&changes)));
     let policy = context.observed.policy();
@@ -450,7 +372,7 @@ fn plan_within_budget(
         Some(PlacementType::PickN | PlacementType::PickFixed) => with_role(RoleInPlacement::Absent),
     };
     // A cluster whose first version waits for a gate must not use up the budget of the others, unless it replaces one.
-    let gated = count(&|turn| turn.waits == UpdateWaitReason::ForGate && !has_app(turn.cluster));
+    let gated = count(&|turn| turn.waits == UpdateWaitReason::ForGate && !turn.cluster.has_app());
     let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
     // PickN may keep more copies than it asks for, and must not update them all at once.
     let wanted = target_count(policy, &bindings).max(with_role(RoleInPlacement::Selected));
@@ -459,7 +381,7 @@ fn plan_within_budget(
     let max_unavailable = config.and_then(|config| config.max_unavailable.as_ref());
     // A bad version must not reach the only copy that can serve. But the rollout doesn't wait for a cluster
     // whose labels no longer match, because that may never serve this app again.
-    let has_spare = count(&|turn| turn.cluster.pause().is_none() && has_app(turn.cluster)) > 1;
+    let has_spare = count(&|turn| turn.cluster.pause().is_none() && turn.cluster.has_app()) > 1;
     let paused = bindings.iter_mut().zip(counted).filter(|(_, it)| {
         let pause = it.cluster.pause();
         pause.is_some_and(|it| has_spare || it.is_for_labels())

@@ -9,10 +9,12 @@ mod input;
 pub mod measured;
 mod notes;
 mod only_back;
+mod overrides;
 pub(super) mod pass_over;
 mod planner;
 mod replacements;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -24,20 +26,22 @@ use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
-use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::runs::{clusters_in, find, find_custom_condition};
 
 use self::facts::needs_user_action;
 pub(crate) use self::facts::{RunFacts, is_initialized_by, unresolved};
-pub use self::facts::{ended, grace, named_index, wants_latest};
+pub use self::facts::{ended, grace, is_run_of, named_index, wants_latest};
 use self::gates::GatedRun;
 pub(super) use self::only_back::is_only_back;
+pub use self::overrides::overrides_for;
+pub(super) use self::overrides::version_of_rollback;
 pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::to_run_binding;
-use super::cluster::admission::{Admission, asked_change};
-use super::cluster::{ClusterPlans, RoleInPlacement, RunDirection, RunOrigin, VersionOrigin};
+use super::cluster::admission::asked_change;
+use super::cluster::{ClusterPlans, RoleInPlacement, RunDirection, RunOrigin};
 use super::context::PlanContext;
 use super::decisions::{gates_skipped_by_run, needs_pause};
+use super::desired::{Turn, VersionRules};
 use super::draft::PlanDraft;
 use super::gates::automatic::RunAdmission;
 use super::gates::hold::RolloutChange;
@@ -155,15 +159,12 @@ fn apply_step_to_clusters(
         }
     }
     let mut recorded = pinned::run_pinned_labels(&step.run);
-    let (direction, asked) = match asked_change(context, &step.run) {
-        _ if step.plan.status.rollback_status.is_some() => {
-            (RunDirection::Undoing, RolloutChange::Undo)
-        }
-        RolloutChange::Rollback => (RunDirection::Back, RolloutChange::Rollback),
-        asked => (RunDirection::Forward, asked),
+    let direction = match asked_change(context, &step.run) {
+        _ if step.plan.status.rollback_status.is_some() => RunDirection::Undoing,
+        RolloutChange::Rollback => RunDirection::Back,
+        _ => RunDirection::Forward,
     };
-    let admission =
-        Admission::for_run(context, &step.run, gates_skipped_by_run(context, &step.run));
+    let rules = VersionRules::for_run(context, &step.run, gates_skipped_by_run(context, &step.run));
     for change in &step.plan.moves {
         let Some(cluster) = by_binding.get_mut(&*change.binding) else {
             continue;
@@ -174,17 +175,7 @@ fn apply_step_to_clusters(
             direction,
             labels: labels.unwrap_or_else(|| context.labels_and_values(&cluster.name).into_owned()),
         };
-        let to = &change.target;
-        let overrides =
-            OverrideSnapshots::new(to.cluster_overrides.as_deref(), to.overrides.as_deref());
-        let assignment = Assignment::new(&to.snapshot, overrides, Some(&to.apply));
-        let version =
-            context
-                .versions
-                .with_labels(&cluster.name, assignment, cluster.labels_for_run(&run));
-        if let Some(permit) = cluster.request_version(&admission, version, asked) {
-            cluster.assign_version(permit, VersionOrigin::Run(run));
-        }
+        rules.apply(cluster, Turn::Run(&step.run, &change.target, run));
     }
 }
 
@@ -336,18 +327,12 @@ fn pinned_labels_record(
 }
 
 /// The runs that are unfinished after the steps of a plan.
-fn unfinished_runs_after_plan(observed: &ObservedState, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
-    let mut runs: Vec<Arc<UpdateRun>> = observed.runs.iter().map(|open| open.run.clone()).collect();
-    for step in &plan.steps {
-        let is_it = |run: &&mut Arc<UpdateRun>| run.metadata.name == step.run.metadata.name;
-        if step.run.status.as_ref() != Some(&step.plan.status)
-            && let Some(run) = runs.iter_mut().find(is_it)
-        {
-            Arc::make_mut(run).status = Some(step.plan.status.clone());
-        }
-    }
-    runs.retain(|run| !is_over(run));
-    runs
+fn unfinished_runs_after_plan<'a>(
+    observed: &'a ObservedState,
+    plan: &RunsPlan,
+) -> Vec<Cow<'a, UpdateRun>> {
+    let all = observed.runs.iter().map(|it| plan.after_step(&it.run));
+    all.filter(|run| !is_over(run)).collect()
 }
 
 fn controlling_run_name(observed: &ObservedState, plan: &RunsPlan) -> Option<String> {

@@ -12,14 +12,14 @@ use super::stored::StoredBinding;
 /// The stages of a strategy.
 pub(super) struct StageSelectors<'a> {
     context: &'a PlanContext<'a>,
-    all: Vec<(StageId, Selector<'a>)>,
+    all: Vec<(StageId, Selector<'a>, &'a StageConfig)>,
 }
 
 impl<'a> StageSelectors<'a> {
     fn new(context: &'a PlanContext<'a>, stages: impl Iterator<Item = &'a StageConfig>) -> Self {
         let all = stages.filter_map(|stage| {
             let selector = Selector::new(stage.label_selector.as_ref()?).ok()?;
-            Some((StageId::of(stage), selector))
+            Some((StageId::of(stage), selector, stage))
         });
         Self {
             context,
@@ -27,23 +27,32 @@ impl<'a> StageSelectors<'a> {
         }
     }
 
-    /// Those of automatic runs.
-    pub(crate) fn of_class(context: &'a PlanContext<'a>) -> Self {
-        let strategy = context.observed.auto_run_strategy.iter();
-        Self::new(context, strategy.flat_map(|it| &it.spec.stages))
+    /// Those of automatic runs, or else of the last run that has set the target.
+    pub(crate) fn of_placement(context: &'a PlanContext<'a>) -> Self {
+        let observed = context.observed;
+        let of_class = observed
+            .auto_run_strategy
+            .iter()
+            .flat_map(|it| &it.spec.stages);
+        let target = context
+            .ledger
+            .target
+            .iter()
+            .filter(|_| observed.auto_run_settings().is_none());
+        Self::new(context, of_class.chain(target.flat_map(|it| &it.stages)))
     }
 
     /// Those that decide for which clusters a run's success counts. A tenant may write the strategy of a run, so that
     /// of the class comes first.
     pub(crate) fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
         match context.observed.auto_run_settings() {
-            Some(_) => Self::of_class(context),
+            Some(_) => Self::of_placement(context),
             None => Self::new(context, configured_stages(run).map(|(config, _)| config)),
         }
     }
 
-    pub(super) fn contains(&self, stage: &StageId) -> bool {
-        self.all.iter().any(|(id, _)| id == stage)
+    pub(super) fn config(&self, stage: &StageId) -> Option<&'a StageConfig> {
+        Some(self.all.iter().find(|it| it.0 == *stage)?.2)
     }
 
     /// None unless the cluster is in exactly one stage. After a failover, it has that of the cluster that it replaces.
@@ -55,8 +64,8 @@ impl<'a> StageSelectors<'a> {
             }
             None => self.context.labels(stored.cluster),
         };
-        let mut matching = self.all.iter().filter(|(_, it)| it.matches(labels));
-        let (id, _) = matching.next()?;
+        let mut matching = self.all.iter().filter(|(_, it, _)| it.matches(labels));
+        let (id, ..) = matching.next()?;
         matching.next().is_none().then_some(id)
     }
 }

@@ -17,7 +17,7 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     &[
         // Selects and deselects clusters.
         scheduling::assign_roles,
-        // Notes what would hold a change back. Later steps ask `ClusterPlan::request_version` or `request_change`.
+        // Notes what would hold a change back. Later steps ask `VersionRules`, or `ClusterPlan::request_change`.
         holds::add_cluster_holds,
         // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
         moves::plan_moves,
@@ -31,11 +31,11 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     &[
         // Does the same for the next step of each update run.
         runs::advance_runs,
-        // Gives resumed clusters the version of the run that has passed over them.
+        // Gives clusters the target that they have missed.
         paused_clusters::catch_up_after_pause,
         // Writes down what these steps have done to versions.
         recording::record_versions,
-        // Asks for automatic runs, and gives new clusters the last version that succeeded.
+        // Asks for automatic runs, and gives new clusters the last version that has passed their stage.
         auto_run::plan_auto_run,
         // Asks for the write of the ledger.
         recording::store_ledger,

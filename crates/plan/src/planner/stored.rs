@@ -24,7 +24,7 @@ use crate::binding_status::found::waiting_copy;
 use crate::binding_status::replicas::Reported;
 use crate::binding_status::{old_failures, proven, refused};
 use crate::overrides::resolved::Lists;
-use crate::record::{BindingRecord, ContentHistory, LastGoodVersion, PinnedLabels};
+use crate::record::{BindingRecord, ContentHistory, PinnedLabels};
 use crate::shares;
 
 pub(crate) struct StoredBinding<'a> {
@@ -124,50 +124,28 @@ impl<'a> StoredBinding<'a> {
         if let Some(history) = &self.record.available_digests {
             return history.clone();
         }
-        // The history begins with the versions that the binding's other records prove.
-        let mut history = ContentHistory::default();
-        let last = self.record.last_available.as_ref();
-        if let Some(last) = last.and_then(|it| versions.resolve_record(self.cluster, it)) {
-            let carried =
-                versions.content_with_apply(&last, Assignment::of(&self.binding.spec).apply);
-            for content in last.content.into_iter().chain(carried) {
-                history.add(content);
-            }
-        }
-        if let Some(LastGoodVersion::To(content)) = self.record.last_good_version {
+        // The history begins with the version that the binding's other record proves.
+        let (mut history, last) = (
+            ContentHistory::default(),
+            self.record.last_available.as_ref(),
+        );
+        if let Some(content) =
+            last.and_then(|it| versions.resolve_record(self.cluster, it)?.content)
+        {
             history.add(content);
         }
         history
     }
 
-    /// A rollback keeps the apply strategy. So when the cluster gets another one, what was available counts with that, too.
-    pub(crate) fn carry_to_apply_strategy(
+    /// Whether this content is among those.
+    pub(crate) fn had_available(
         &self,
-        observed: &ObservedState,
         versions: &VersionResolver<'_>,
-        next: &ResolvedVersion,
-        history: &mut ContentHistory,
-    ) {
-        let Some(has) = self.version.as_ref().filter(|it| it.apply != next.apply) else {
-            return;
-        };
-        let snapshots = observed.groups.iter().filter_map(|(_, it)| it.name());
-        let others = snapshots.map(|snapshot| ResolvedVersion {
-            snapshot,
-            ..has.clone()
-        });
-        let last = self.record.last_available.as_ref();
-        let last = last.and_then(|it| versions.resolve_record(self.cluster, it));
-        let available = others.chain(last).filter(|it| {
-            versions
-                .content_with_apply(it, has.apply)
-                .is_some_and(|it| history.contains(it))
-        });
-        let carried = available.filter_map(|it| versions.content_with_apply(&it, next.apply));
-        // The next version must not prove itself.
-        for content in Vec::from_iter(carried.filter(|it| Some(*it) != next.content)) {
-            history.add(content);
-        }
+        version: &ResolvedVersion,
+    ) -> bool {
+        version
+            .content
+            .is_some_and(|it| self.earlier_content(versions).contains(it))
     }
 
     /// Whether its cluster has the app, as far as the hub knows.

@@ -3,22 +3,16 @@
 use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
-use windlass_api::binding::BindingSpec;
-use windlass_api::collections::StableSort;
 use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
-use windlass_render::Cluster;
-use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
 
 use super::context::PlanContext;
-use super::evidence::Evidence;
+use super::evidence::{Evidence, LoadedVersion};
 use super::ledger::{Entry, StageId, Verdict, Version};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
-use crate::overrides::version::Version as OverrideVersion;
-use crate::owner::parent_of_named;
 
 /// The last version that succeeded.
 pub(super) struct LastSucceededVersion<'a> {
@@ -27,8 +21,7 @@ pub(super) struct LastSucceededVersion<'a> {
     pub version: &'a Version,
     /// Name of its resource snapshot.
     pub snapshot: String,
-    /// Its overrides in order; none if it is the latest version.
-    overrides: Option<Vec<OverrideVersion>>,
+    loaded: LoadedVersion<'a>,
     evidence: Evidence<'a>,
 }
 
@@ -38,13 +31,12 @@ impl<'a> LastSucceededVersion<'a> {
         let entry = context.ledger.last_success();
         let entry = entry.filter(|_| context.observed.uses_runs())?;
         let version = &entry.version;
-        let is_latest = version == context.latest_version();
         Some(Self {
             context,
             entry,
             version,
             snapshot: context.observed.snapshot_of(version)?,
-            overrides: (!is_latest).then(|| earlier_overrides(context, version)),
+            loaded: LoadedVersion::new(context, version),
             evidence: Evidence::new(context),
         })
     }
@@ -53,12 +45,12 @@ impl<'a> LastSucceededVersion<'a> {
         self.evidence.selectors().stage_of(stored)
     }
 
-    /// Whether it has passed the stage of a cluster, or another version has that gives the cluster the same.
+    /// Whether it has passed the stage of a cluster, or gives the cluster content that has.
     pub(crate) fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
         self.stage_of(stored).and_then(|it| self.entry.verdict(it)) == Some(Verdict::Passed)
             || self
                 .evidence
-                .has_passed(stored, &self.version_for_cluster(&stored.binding.spec))
+                .has_passed(stored, &self.version_for_cluster(stored.cluster))
     }
 
     /// Whether a catch-up run would be an ordinary update for a cluster: it runs other content, and this version has
@@ -77,50 +69,16 @@ impl<'a> LastSucceededVersion<'a> {
                 && self.has_same_content(stored)
         };
         let waits = match stored.version {
-            None => self.version_for_replacement(stored).is_none(),
+            None => {
+                self.evidence.last_passed(stored).is_none()
+                    && self
+                        .evidence
+                        .served_in_place(record, stored.cluster)
+                        .is_none()
+            }
             Some(_) => is_on_trial(),
         };
         waits && !self.has_passed_stage_of(stored)
-    }
-
-    /// The version for a cluster that fills a vacancy; none if it needs a run. A run also succeeds if the clusters of a
-    /// stage leave before their turn, so the success alone proves nothing. The first of these applies:
-    ///
-    /// 1. This version, if it has passed the cluster's stage with these very overrides.
-    /// 2. The one that served on the lost cluster, if it still exists and is not later than this one.
-    /// 3. This version, if it has passed the stage, or the lost cluster had its index or a later one.
-    pub(crate) fn version_for_replacement(
-        &self,
-        stored: &StoredBinding<'_>,
-    ) -> Option<ResolvedVersion> {
-        let (context, lost) = (self.context, stored.record.lost_snapshot.as_ref()?);
-        let (versions, placement) = (&context.versions, context.observed.placement.name_any());
-        let index = |snapshot: &str| names::master_snapshot_index(&placement, snapshot);
-        let has_passed = self.has_passed_stage_of(stored);
-        let record = stored.record.lost_version.as_ref();
-        let record = record.filter(|_| !(has_passed && self.has_recorded_overrides()));
-        let served = record.and_then(|it| versions.resolve_record(stored.cluster, it));
-        let served = served.filter(|it| {
-            it.content.is_some()
-                && index(&it.snapshot) <= Some(self.version.index)
-                && it
-                    .overrides
-                    .keys()
-                    .iter()
-                    .all(|key| context.observed.override_snapshot(key).is_some())
-        });
-        served.or_else(|| {
-            (has_passed || index(lost) >= Some(self.version.index))
-                .then(|| self.version_for_cluster(&stored.binding.spec))
-        })
-    }
-
-    /// Whether [`earlier_overrides`] has replaced none of its overrides by the current ones.
-    fn has_recorded_overrides(&self) -> bool {
-        self.overrides.as_ref().is_none_or(|all| {
-            BTreeSet::from_iter(all.iter().map(OverrideVersion::key))
-                == BTreeSet::from_iter(self.version.override_keys())
-        })
     }
 
     /// Its apply strategy, with the defaults filled in.
@@ -128,32 +86,8 @@ impl<'a> LastSucceededVersion<'a> {
         EffectiveApply::of(self.version.apply.as_ref()).written()
     }
 
-    /// The override snapshots for a cluster.
-    pub(super) fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
-        match &self.overrides {
-            None => self.context.observed.overrides.lists(spec),
-            Some(earlier) => {
-                let name = &spec.target_cluster;
-                let labels = &*self.context.labels_and_values(name);
-                let applies =
-                    |it: &&OverrideVersion| it.as_override().matches(Cluster { name, labels });
-                Lists::from_versions(earlier.iter().filter(applies))
-            }
-        }
-    }
-
-    /// The version for a cluster.
-    pub(crate) fn version_for_cluster(&self, spec: &BindingSpec) -> ResolvedVersion {
-        let lists = self.override_snapshots(spec);
-        let assignment = Assignment::new(
-            &self.snapshot,
-            lists.as_snapshots(),
-            self.version.apply.as_ref(),
-        );
-        let (context, cluster) = (self.context, &spec.target_cluster);
-        context
-            .versions
-            .with_labels(cluster, assignment, &context.labels_and_values(cluster))
+    pub(crate) fn version_for_cluster(&self, cluster: &str) -> ResolvedVersion {
+        self.loaded.for_cluster(&self.snapshot, cluster, None)
     }
 
     /// The clusters of a catch-up run: those that have other content, and the first ones of a stage. A cluster
@@ -194,21 +128,26 @@ impl<'a> LastSucceededVersion<'a> {
         failed.map(|(stage, _)| stage).filter(has_update).collect()
     }
 
-    /// The clusters that have this content under the names of other snapshots. They need no run.
-    pub(crate) fn bindings_needing_snapshot_swap(
+    /// This version, for a cluster that has its content under the names of other snapshots, as after a revert.
+    pub(crate) fn version_with_same_content(
         &self,
-    ) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.bindings_for_runs()
-            .filter(|it| self.is_outdated(it) && self.has_same_content(it))
+        stored: &StoredBinding<'_>,
+    ) -> Option<ResolvedVersion> {
+        let has = stored
+            .version
+            .as_ref()
+            .filter(|_| self.is_outdated(stored))?;
+        Some(self.version_for_cluster(stored.cluster))
+            .filter(|it| it.has_content_of(has) && it != has)
     }
 
     pub(crate) fn has_same_content(&self, stored: &StoredBinding<'_>) -> bool {
         let has = stored.version.as_ref();
-        has.is_some_and(|it| it.has_content_of(&self.version_for_cluster(&stored.binding.spec)))
+        has.is_some_and(|it| it.has_content_of(&self.version_for_cluster(stored.cluster)))
     }
 
     /// Runs skip a cluster that has failed over. It catches up during the failback.
-    fn bindings_for_runs(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+    pub(crate) fn bindings_for_runs(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let replaced = self.context.replacements_by_cluster();
         self.context.selected_bindings().filter(move |stored| {
             !replaced.contains_key(stored.cluster)
@@ -226,41 +165,12 @@ impl<'a> LastSucceededVersion<'a> {
         let Some(index) = names::master_snapshot_index(&name, &spec.resource_snapshot_name) else {
             return false;
         };
-        if self.overrides.is_none() {
+        if self.version == self.context.latest_version() {
             return !self.context.is_up_to_date(stored);
         }
         index < self.version.index
             || index == self.version.index
                 && stored.record.update_run.is_none()
-                && Lists::of(spec) != self.override_snapshots(spec)
+                && Lists::of(spec) != self.version_for_cluster(stored.cluster).overrides
     }
-}
-
-/// The overrides of an earlier version. If no cluster used a snapshot, it may be gone, and the override's current one
-/// applies. A tenant's ledger never decides about an administrator's overrides.
-fn earlier_overrides(context: &PlanContext<'_>, version: &Version) -> Vec<OverrideVersion> {
-    let (current, namespace) = (
-        context.observed.overrides.current_versions(),
-        context.observed.key().namespace,
-    );
-    let is_recorded = |of: &str| namespace.is_empty() || namespace == of;
-    let keys = version
-        .override_keys()
-        .filter(|key| is_recorded(&key.namespace));
-    let recorded = keys.filter_map(|key| {
-        let parent = parent_of_named(&key);
-        let newer = || {
-            current
-                .iter()
-                .find(|it| Some(it.parent()) == parent)
-                .cloned()
-        };
-        context.observed.override_snapshot(&key).or_else(newer)
-    });
-    let others = current
-        .iter()
-        .filter(|it| !is_recorded(&it.key().namespace));
-    let mut all: Vec<OverrideVersion> = recorded.chain(others.cloned()).collect();
-    all.stable_sort_by_key(OverrideVersion::precedence);
-    all
 }

@@ -14,13 +14,11 @@ use std::collections::BTreeMap;
 use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
-use windlass_api::conditions::{Stage, Status};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_render::data::{AffectedVolumes, DataRecord};
 use windlass_render::deletion::is_container;
 use windlass_scheduler::{ExistingBinding, Schedule};
-use windlass_status::conditions::{find, status};
 
 use super::choice::{ChosenUnder, CurrentPolicy};
 use super::observed_state::ObservedState;
@@ -43,16 +41,12 @@ enum Seniority {
 
 impl Seniority {
     fn of(binding: &Binding, current: &Choice) -> Self {
-        let since = |stage: Stage| {
-            let found = find(binding.conditions(), stage.as_str())?;
-            (status(found) == Status::True).then_some(found.last_transition_time.0)
-        };
+        let state = binding.state();
+        let available = state.since.filter(|_| state.progress.is_available());
         let is_restored = CHOSEN_BY.get(binding).and_then(|it| it.placement) != current.placement;
         if is_restored && has_version(binding) || has_unknown_version(binding) {
             Self::Proven
-        } else if let Some((applied, available)) =
-            since(Stage::Applied).zip(since(Stage::Available))
-        {
+        } else if let Some((applied, available)) = state.applied_since.zip(available) {
             Self::Available(Reverse(available.duration_since(applied)))
         } else {
             Self::None

@@ -167,18 +167,6 @@ impl<'a> VersionResolver<'a> {
         self.with_effect(assignment, (!is_plain).then(effect).flatten())
     }
 
-    /// The content of a version's objects with any apply strategy; none if the version only reports differences.
-    pub(crate) fn content_with_apply(
-        &self,
-        version: &ResolvedVersion,
-        apply: EffectiveApply,
-    ) -> Option<Digest> {
-        let mut assignment = version.assignment();
-        assignment.apply = apply;
-        let content = self.with_effect(assignment, version.effect).content;
-        content.filter(|_| !version.apply.reports_diff())
-    }
-
     fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> ResolvedVersion {
         let mut digests = self.digests.borrow_mut();
         ResolvedVersion {

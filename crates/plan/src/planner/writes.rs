@@ -8,7 +8,6 @@ use windlass_api::binding::BindingSpec;
 use windlass_api::scoped::Binding;
 use windlass_api::{finalizers, labels};
 use windlass_status::assignment::Assignment;
-use windlass_status::ready::Readiness;
 
 use super::bindings::{BindingPlan, apply_strategy, on};
 use super::checksums;
@@ -24,8 +23,7 @@ use super::stored::StoredBinding;
 use crate::binding_status::found::{has_delivered, is_provisional};
 use crate::overrides::copies;
 use crate::record::{
-    AbandonMarker, BindingRecord, Labels, LastGoodVersion, PinnedLabels, Provisional,
-    RollbackMarker,
+    AbandonMarker, BindingRecord, Labels, PinnedLabels, Provisional, RollbackMarker,
 };
 use crate::removal::wants_abandon;
 use crate::replaced::reporter_of;
@@ -98,7 +96,7 @@ impl<'a> NextBinding<'a> {
             next.clear_declined_version();
         }
         if let Some(update) = &cluster.update {
-            next.assign_version(update);
+            next.write_version(update);
         }
         let is_decided = cluster.role.is_decided();
         if is_decided {
@@ -121,7 +119,7 @@ impl<'a> NextBinding<'a> {
         if self.record.update_run.take().is_some() {
             (self.record.previous_version, self.record.rolled_back) = (None, None);
         }
-        self.record.lost_snapshot = None;
+        self.record.lost_version = None;
         self.record.config_checksums = None;
     }
 
@@ -147,7 +145,7 @@ impl<'a> NextBinding<'a> {
     }
 
     /// Gives the binding a version, and records where it came from.
-    fn assign_version(&mut self, update: &VersionUpdate) {
+    fn write_version(&mut self, update: &VersionUpdate) {
         let version = update.permit.version();
         if self.spec.resource_snapshot_name != version.snapshot {
             self.record.snapshot_hash = self.context.versions.snapshot_hash(&version.snapshot);
@@ -200,22 +198,9 @@ impl<'a> NextBinding<'a> {
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
         match &update.origin {
-            VersionOrigin::RollingUpdate(_) if !self.context.observed.has_gates() => {
-                self.record.last_good_version = None;
-            }
-            // If only the names of the snapshots change, the cluster keeps the version that it can return to.
-            VersionOrigin::RollingUpdate(_) if !is_new => {}
-            VersionOrigin::RollingUpdate(change) => self.record_last_good_version(*change),
+            VersionOrigin::RollingUpdate(_) => {}
             VersionOrigin::Run(run) => self.record_run(run),
-            VersionOrigin::Inherited | VersionOrigin::Adopted => {
-                self.record.update_run = None;
-                if is_rolling
-                    && self.cluster.version_before_plan().is_none()
-                    && self.context.observed.has_gates()
-                {
-                    self.record_last_good_version(RolloutChange::Replacement);
-                }
-            }
+            VersionOrigin::Inherited | VersionOrigin::Adopted => self.record.update_run = None,
         }
     }
 
@@ -236,12 +221,6 @@ impl<'a> NextBinding<'a> {
         for content in returning.into_iter().chain(left) {
             history.add(content);
         }
-        stored.carry_to_apply_strategy(
-            self.context.observed,
-            &self.context.versions,
-            update.permit.version(),
-            &mut history,
-        );
         // A rollback always gets the record, because only then does delivery delete what the bad version has added.
         self.record.available_digests =
             Some(history).filter(|it| !it.is_empty() || self.is_rollback(update));
@@ -275,24 +254,6 @@ impl<'a> NextBinding<'a> {
         }
     }
 
-    fn record_last_good_version(&mut self, change: RolloutChange) {
-        let is_available = |it: &&StoredBinding<'_>| {
-            matches!(
-                it.served.readiness,
-                Readiness::Ready | Readiness::ReadyAt(_)
-            )
-        };
-        let last_good_version = match self.cluster.version_before_plan() {
-            Some(had) if !matches!(change, RolloutChange::Revert | RolloutChange::Rollback) => {
-                let available = self.cluster.stored.filter(is_available);
-                available.and(had.content).map(LastGoodVersion::To)
-            }
-            // Without a record, the snapshot before a first version would count as a return.
-            _ => Some(LastGoodVersion::Closed),
-        };
-        self.record.last_good_version = last_good_version.or(self.record.last_good_version);
-    }
-
     /// Records a run, and what its rollback needs.
     fn record_run(&mut self, run: &RunOrigin) {
         let Some(stored) = self.cluster.stored else {
@@ -306,8 +267,7 @@ impl<'a> NextBinding<'a> {
             pinned.and_then(|it| it.before.as_ref()).or(old)
         } else {
             let apply = self.spec.apply_strategy.clone().unwrap_or_default();
-            let (missed, found) = (&self.cluster.missed_version, &self.cluster.found_version);
-            let ran = match missed.as_ref().or(found.as_ref()) {
+            let ran = match &self.cluster.found_version {
                 Some(version) => version.assignment(),
                 None => Assignment::of(&stored.binding.spec),
             };

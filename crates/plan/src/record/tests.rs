@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 33] = [
+const STORED: [(&str, &str); 31] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -35,7 +35,6 @@ const STORED: [(&str, &str); 33] = [
         "windlass.dev/available-digests",
         "0123456789abcdef,fedcba9876543210",
     ),
-    ("windlass.dev/previous-digest", DIGEST),
     ("windlass.dev/bake", "Canary/5feceb66ffc86f38"),
     ("windlass.dev/rolled-back", "true"),
     ("windlass.dev/config-checksums", "true"),
@@ -45,7 +44,6 @@ const STORED: [(&str, &str); 33] = [
         "web-2-snapshot/5feceb66ffc86f38",
     ),
     ("windlass.dev/replace-version", "d/u/5/h"),
-    ("windlass.dev/replaces-snapshot", "web-1-snapshot"),
     ("windlass.dev/replaces-uid", "lost-uid"),
     (
         "windlass.dev/replaces-version",
@@ -123,7 +121,6 @@ fn an_unreadable_value_has_its_safest_meaning() {
     assert!(record.failed_over.is_some());
     assert!(record.replacement.unwrap().was_available);
     assert!(record.replicas.unwrap().is_err());
-    assert_eq!(record.last_good_version, Some(LastGoodVersion::Closed));
     assert_eq!(record.evicted, Some(EvictionTaintState::Tainted));
     assert_eq!(record.delete_strategy, None);
 }

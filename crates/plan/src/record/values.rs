@@ -106,28 +106,6 @@ impl AnnotationValue for Effect {
     }
 }
 
-/// The version that a cluster can return to outside a window.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LastGoodVersion {
-    /// The content of the last version that was available before the current one.
-    To(Digest),
-    /// The current version is the first one, or is itself a return.
-    Closed,
-}
-
-impl AnnotationValue for LastGoodVersion {
-    fn parse(text: &str) -> Option<Self> {
-        Some(text.parse().map_or(Self::Closed, Self::To))
-    }
-
-    fn text(&self) -> String {
-        match self {
-            Self::To(digest) => digest.to_string(),
-            Self::Closed => NONE.to_owned(),
-        }
-    }
-}
-
 /// A resource snapshot's name, and the start of its hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotHash {
@@ -176,6 +154,10 @@ impl ContentHistory {
 
     pub(crate) fn contains(&self, content: Digest) -> bool {
         self.0.contains(&Self::entry(content))
+    }
+
+    pub(crate) fn is_last(&self, content: Digest) -> bool {
+        self.0.first() == Some(&Self::entry(content))
     }
 
     pub(crate) const fn is_empty(&self) -> bool {

@@ -18,8 +18,7 @@ use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile};
 use super::room;
 use super::threshold::{
-    SETTLES, counts_failure_kind, default_failure, is_terminal_failure, pending_message,
-    unavailability_timeout,
+    SETTLES, counts_failure_kind, default_failure, pending_message, unavailability_timeout,
 };
 use super::view::{RunBinding, RunPlan, is_bound_to};
 use super::walk;
@@ -135,7 +134,7 @@ fn failure_time_and_reason(
         return None;
     }
     let (length, why) = (unavailability_timeout(threshold), pending_message(binding));
-    let (length, message) = match binding.why.is_some_and(is_terminal_failure) {
+    let (length, message) = match binding.final_failure_since().is_some() {
         true => (SETTLES, why.to_owned()),
         false => (
             length,

@@ -2,9 +2,8 @@
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use windlass_api::Condition;
-use windlass_api::conditions::{BindingReason, RunCondition, Status};
-use windlass_api::registry::{condition_types, reasons};
+use windlass_api::binding::Progress;
+use windlass_api::conditions::RunCondition;
 use windlass_api::run::{ClusterStatus, FailureKind, FailureThreshold};
 use windlass_status::defaults::Amount;
 use windlass_status::duration;
@@ -31,18 +30,24 @@ pub(crate) enum ClusterUpdateState {
     Going(Option<Timestamp>),
 }
 
-/// Whether a custom resource is known to lack its first status.
-fn is_status_missing(why: &Condition) -> bool {
-    why.type_ == condition_types::STATUS_PENDING && why.status == Status::True.as_str()
-}
-
 impl RunBinding<'_> {
     /// Whether a run takes the cluster for ready. Of the objects that can't be tracked, it waits only for those that
     /// lack their first status.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         matches!(self.readiness, Readiness::Ready | Readiness::ReadyAt(_))
-            && !self.why.is_some_and(is_status_missing)
+            && !self.state.lacks_status
+    }
+
+    /// Since when a health rule has reported a failure from which the object will not recover.
+    pub(crate) fn final_failure_since(&self) -> Option<Timestamp> {
+        let is_cause = self.state.progress == Progress::Applied && !self.state.timed_out;
+        Some(
+            self.state
+                .failed_rule
+                .filter(|it| it.is_final && is_cause)?
+                .since,
+        )
     }
 }
 
@@ -62,10 +67,7 @@ pub(crate) fn assess_cluster_update(
         }
         Readiness::InProgress => FailureKind::Unavailable,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => {
-            if binding
-                .why
-                .is_some_and(|why| why.reason == BindingReason::Timeout.as_str())
-            {
+            if binding.state.timed_out {
                 FailureKind::Timeout
             } else {
                 FailureKind::ApplyFailed
@@ -88,12 +90,11 @@ pub(crate) fn assess_cluster_update(
         return ClusterUpdateState::Going(None);
     }
     // Most rules report a failure for states that pass, such as a start. Only the author knows if this one doesn't.
-    let failure = binding.why.filter(|why| is_terminal_failure(why));
-    if let Some(failure) = failure {
-        let began = failure.last_transition_time.0.max(since);
+    if let Some(failed) = binding.final_failure_since() {
+        let began = failed.max(since);
         return match saturating_add(began, SETTLES) {
             settled if settled > now => ClusterUpdateState::Going(Some(settled)),
-            _ => ClusterUpdateState::Failed(failure.message.clone()),
+            _ => ClusterUpdateState::Failed(pending_message(binding).to_owned()),
         };
     }
     let after = unavailability_timeout(threshold);
@@ -136,20 +137,18 @@ pub(crate) fn unavailability_timeout(threshold: &FailureThreshold) -> SignedDura
     text.and_then(duration::parse).unwrap_or(UNAVAILABLE_AFTER)
 }
 
-/// Whether a health rule reports a failure from which the object will not recover.
-pub(crate) fn is_terminal_failure(why: &Condition) -> bool {
-    why.type_ == condition_types::HEALTH_RULE_FAILED && why.reason == reasons::FINAL_FAILURE
-}
-
 /// When a failure starts to count. After a single lost answer, the hub retries within a second or two. This must not
 /// end a run or a rollback. If the cluster had already failed with the previous version, the failure has lasted for
 /// long, so it counts from when the run started with the cluster.
 fn failure_grace_end(binding: &RunBinding<'_>, kind: FailureKind, begun: Timestamp) -> Timestamp {
-    let Some(why) = binding.why.filter(|_| kind == FailureKind::ApplyFailed) else {
+    let Some(failed) = binding
+        .state
+        .since
+        .filter(|_| kind == FailureKind::ApplyFailed)
+    else {
         return Timestamp::MIN;
     };
-    let since = why.last_transition_time.0.max(begun);
-    saturating_add(since, SETTLES)
+    saturating_add(failed.max(begun), SETTLES)
 }
 
 /// A failure that ends a slow delivery must last as long as any other. A time in the future comes from an agent's clock.

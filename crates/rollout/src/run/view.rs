@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
-use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::binding::{BindingSpec, BindingState, ClusterState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{
     ClusterStatus, ClusterVersion, FailureThreshold, OnExceeded, UpdateRunStatus,
@@ -200,7 +200,9 @@ pub struct RunBinding<'a> {
     /// The hub has just started and has no report from the cluster yet, but the cluster was healthy before. It is
     /// neither assessed nor treated as unreachable.
     pub unheard: bool,
-    /// The first condition about this spec that is not True, or the failure that a health rule reports.
+    /// The last report about this spec.
+    pub state: ClusterState,
+    /// The condition whose message says why the cluster is not ready.
     pub why: Option<&'a Condition>,
 }
 

@@ -9,7 +9,6 @@ use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 use windlass_status::duration::saturating_add;
-use windlass_status::processing::is_timeout;
 use windlass_status::ready::Readiness;
 use windlass_status::runs;
 
@@ -321,15 +320,15 @@ fn judge_cluster(
         return ClusterUpdateState::Going(None);
     }
     // The binding's own clock has kept running during the wait.
-    let binding = &match binding.why {
-        Some(why) if is_timeout(why) && has_waited_for_hand_over(cluster) => RunBinding {
+    let binding = &match binding.state.timed_out && has_waited_for_hand_over(cluster) {
+        true => RunBinding {
             readiness: match binding.readiness {
                 Readiness::Failed(_) => Readiness::InProgress,
                 other => other,
             },
             ..*binding
         },
-        _ => *binding,
+        false => *binding,
     };
     let failure = default_failure(own, cluster, since)
         .filter(|_| walk.is_forward && walk.threshold.is_none());

@@ -142,10 +142,7 @@ async fn create_run(
         ));
     }
     let name = run.name_any();
-    let way = match rollback.undoes {
-        Some(undone) => format!("to the overrides that version {to} had before {undone}"),
-        None => describe_way(&rollback.from, to, &rollback.clusters),
-    };
+    let way = describe_way(&rollback.from, to, &rollback.clusters);
     print_line(&format!(
         "{} {name} rolls placement {placement} back {way}, with strategy {}",
         run.kind_text(),
@@ -158,7 +155,7 @@ async fn create_run(
 /// `from version 4 to 3 on member-7`.
 fn describe_way(from: &[u64], to: u64, clusters: &[String]) -> String {
     match clusters {
-        [] => format!("to version {to}"),
+        [] => format!("to the overrides that version {to} had before"),
         _ => format!(
             "from version {} to {to} on {}",
             text::list(from),
@@ -287,10 +284,7 @@ async fn roll_back_rolling_update(
         return Ok(());
     }
     decisions::roll_back(hub, placement, &rolling.target, why.unwrap_or_default()).await?;
-    let way = match rolling.from == [to] {
-        true => format!("to the overrides that version {to} had before"),
-        false => describe_way(&rolling.from, to, &rolling.clusters),
-    };
+    let way = describe_way(&rolling.from, to, &rolling.clusters);
     let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!("placement {key} rolls back {way}"));
     print_version_names(hub, key, &[&rolling.from[..], &[to]].concat()).await;

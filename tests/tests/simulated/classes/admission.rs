@@ -238,7 +238,7 @@ pub(super) fn annotation_alone_makes_no_run_a_rollback(fleet: &Fleet) {
     let app = App::new(fleet, "posing").place("windlass.dev/class: posing", EXTERNAL);
     app.wait_for("ClassReady", "ClassValid");
     let run = format!("{{{API}, kind: ClusterStagedUpdateRun,
-        metadata: {{name: posing-rollback-0, annotations: {{windlass.dev/overrides-before: posing-rollback-0}}}},
+        metadata: {{name: posing-rollback-0, annotations: {{windlass.dev/rollback-to: '{{\"index\":0}}'}}}},
         spec: {{placementName: posing, stagedRolloutStrategyName: plain, resourceSnapshotIndex: '0', state: Run}}}}");
     fleet.apply("hub", &run);
     assert!(waiting(app, "0/Open").contains(END));

@@ -1,8 +1,10 @@
 //! The rules of the ledger (docs/reference/ledger.md).
 
+use serde_json::{Value, json};
 use windlass_tests::checks::{FakePrometheus, Sample};
 use windlass_tests::{Fleet, eventually};
 
+use super::windows::freeze;
 use super::{App, BAD, EXTERNAL, class, strategy};
 
 const ROLLING: &str = "strategy: {rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 1}}";
@@ -112,12 +114,192 @@ pub(super) fn rollback_restores_overrides_although_all_runs_are_deleted(fleet: &
             app.wait_until_ready(&[version; 3].join(" "));
         }
         for expected in ["a", "2", "1"] {
-            for (run, _) in app.runs() {
-                fleet.kubectl("hub", &format!("delete csur {run}"));
-            }
+            delete_runs(app);
             roll_back(app, &[], expected);
         }
     }
+}
+
+fn delete_runs(app: App<'_>) {
+    for (run, _) in app.runs() {
+        app.fleet.kubectl("hub", &format!("delete csur {run}"));
+    }
+}
+
+fn ledger(app: App<'_>) -> Value {
+    let path = r"{.metadata.annotations.windlass\.dev/ledger}";
+    serde_json::from_str(&app.fleet.get("hub", &format!("crp {}", app.name), path)).unwrap()
+}
+
+/// Creates a run of the strategy `plain`, and returns its kind and name.
+fn start_run(app: App<'_>, index: u64, annotations: &str) -> String {
+    let name = app.name;
+    app.fleet.apply("hub", &format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateRun,
+          metadata: {{name: {name}-by-hand-{index}, annotations: {{{annotations}}}}},
+          spec: {{placementName: {name}, stagedRolloutStrategyName: plain, resourceSnapshotIndex: '{index}', state: Run}}}}"
+    ));
+    format!("csur {name}-by-hand-{index}")
+}
+
+pub(super) fn deleted_override_returns_although_all_runs_are_deleted(fleet: &Fleet) {
+    let app = app_after(
+        fleet,
+        "undeleted",
+        ["windlass.dev/class: auto", EXTERNAL],
+        &[],
+    );
+    app.override_with("a");
+    app.wait_until_ready("a a a");
+    fleet.kubectl("hub", "delete resourceoverride version -n undeleted");
+    app.wait_until_ready("1 1 1");
+    delete_runs(app);
+    roll_back(app, &[], "a");
+    // Without the ledger, nothing needs the snapshot.
+    delete_runs(app);
+    fleet.kubectl("hub", "delete crp undeleted");
+    eventually("the snapshot is gone", || {
+        let all = "resourceoverridesnapshots -n undeleted";
+        fleet
+            .get("hub", all, "{.items[*].metadata.name}")
+            .is_empty()
+    });
+}
+
+pub(super) fn rollback_restores_the_apply_strategy_during_a_freeze(fleet: &Fleet) {
+    for (name, gates, kind) in [
+        (
+            "applied-rolling",
+            "",
+            "rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 1}",
+        ),
+        (
+            "applied-runs",
+            "autoRun: {strategyName: plain},",
+            "type: External",
+        ),
+    ] {
+        let annotations = &format!("windlass.dev/class: {name}");
+        class(fleet, name, &format!("{gates} {}", freeze("2001-01-01")));
+        let app = app_after(
+            fleet,
+            name,
+            [annotations, &format!("strategy: {{{kind}}}")],
+            &[],
+        );
+        app.windlass(&["pause", name]);
+        app.push("2");
+        app.place(
+            annotations,
+            &format!("strategy: {{{kind}, applyStrategy: {{type: ServerSideApply}}}}"),
+        );
+        app.windlass(&["resume", name]);
+        app.wait_until_ready("2 2 2");
+        let strategies = || {
+            let all = format!("clusterresourcebindings -l kubernetes-fleet.io/parent-CRP={name}");
+            fleet.get("hub", &all, "{.items[*].spec.applyStrategy.type}")
+        };
+        assert_eq!(strategies(), ["ServerSideApply"; 3].join(" "));
+        class(fleet, name, &format!("{gates} {}", freeze("2999-01-01")));
+        roll_back(app, &[], "1");
+        assert_eq!(strategies(), ["ClientSideApply"; 3].join(" "));
+        // This version is later, but has run on all clusters.
+        roll_back(app, &["--to", "1"], "2");
+        assert_eq!(strategies(), ["ServerSideApply"; 3].join(" "));
+    }
+}
+
+pub(super) fn hub_refuses_a_request_if_the_clusters_have_moved_on(fleet: &Fleet) {
+    for (name, annotations, spec) in BOTH {
+        let name = &format!("stale-{name}");
+        let app = app_after(fleet, name, [annotations, spec], &["2"]);
+        let (seen, path) = (
+            ledger(app),
+            r"{.metadata.annotations.kubernetes-fleet\.io/resource-hash}",
+        );
+        let hash = fleet.get(
+            "hub",
+            &format!("clusterresourcesnapshot {name}-0-snapshot"),
+            path,
+        );
+        let request = json!({"index": 0, "hash": hash, "version": seen["previous"], "leaves": seen["running"]});
+        roll_out(app, "3");
+        let message = if annotations.is_empty() {
+            fleet.kubectl(
+                "hub",
+                &format!(
+                    "annotate crp {name} windlass.dev/pause=true windlass.dev/rollback-to={request}"
+                ),
+            );
+            app.wait_for("RollbackComplete", "RollbackFailed")
+        } else {
+            let run = start_run(app, 0, &format!("windlass.dev/rollback-to: '{request}'"));
+            app.wait_for("RollbackComplete", "RollbackFailed");
+            fleet.condition(&run, "Initialized", "message")
+        };
+        assert!(message.contains("moved on to version 2"), "{message}");
+        assert_eq!(app.versions(), "3 3 3");
+        roll_back(app, &[], "2");
+    }
+}
+
+pub(super) fn new_cluster_gets_what_has_passed_its_stage_and_goes_back_with_it(fleet: &Fleet) {
+    let stages = "[{name: many, labelSelector: {matchLabels: {stage: prod}}},
+        {name: prod, labelSelector: {matchLabels: {stage: canary}}, beforeStageTasks: [{type: Approval}]}]";
+    strategy(fleet, "reversed", stages);
+    class(fleet, "reversed", "autoRun: {strategyName: reversed}");
+    for (name, decision, expected) in [
+        ("early-good", "approve", "2 2 2"),
+        ("early-bad", "abort", "1 1 1"),
+    ] {
+        let app = App::new(fleet, name);
+        let select = |on| app.place_on(on, "windlass.dev/class: reversed", EXTERNAL);
+        select(&[1, 2]).approve("0");
+        app.settle("1 1 -");
+        app.push("2");
+        let run = app.run("1/Open");
+        fleet.wait_for_reason(&format!("csur {run}"), "Progressing", "UpdateRunWaiting");
+        select(&[1, 2, 3]).wait_for_versions("1 2 2");
+        app.windlass(&["run", decision, &run]);
+        app.wait_for_versions(expected);
+    }
+}
+
+pub(super) fn new_cluster_gets_an_earlier_version_if_only_that_has_passed_its_stage(fleet: &Fleet) {
+    let app = App::new(fleet, "returning");
+    let select = |on| app.place_on(on, "windlass.dev/class: approved", EXTERNAL);
+    select(&[1, 2]).approve("0");
+    app.settle("1 1 -");
+    fleet.kubectl("hub", "label cluster member-2 stage=canary --overwrite");
+    app.push("2");
+    app.settle("2 2 -");
+    select(&[1, 2, 3]).wait_for_versions("2 2 1");
+    app.approve("+1");
+    app.wait_until_ready("2 2 2");
+    fleet.kubectl("hub", "label cluster member-2 stage=prod --overwrite");
+}
+
+pub(super) fn resumed_cluster_catches_up_although_all_runs_are_deleted(fleet: &Fleet) {
+    let app = App::new(fleet, "missed").place("", EXTERNAL);
+    let roll_out = |index: u64| {
+        eventually("the version is stored", || {
+            let snapshot = format!("clusterresourcesnapshot missed-{index}-snapshot");
+            !fleet.get("hub", &snapshot, "{.kind}").is_empty()
+        });
+        fleet.wait_for_reason(
+            &start_run(app, index, ""),
+            "Succeeded",
+            "UpdateRunSucceeded",
+        );
+    };
+    roll_out(0);
+    app.windlass(&["pause", "cluster/member-2"]);
+    app.push("2");
+    roll_out(1);
+    assert_eq!(app.versions(), "2 1 2");
+    delete_runs(app);
+    app.windlass(&["resume", "cluster/member-2"]);
+    app.wait_until_ready("2 2 2");
 }
 
 pub(super) fn failed_version_gets_no_run_if_it_is_applied_again(fleet: &Fleet) {

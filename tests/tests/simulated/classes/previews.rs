@@ -177,7 +177,7 @@ pub(super) fn plan_resolves_the_earlier_overrides_that_a_new_run_asks_for(fleet:
     let predicted = first_step(
         fleet,
         "new-rollback",
-        "windlass.dev/overrides-before: absent",
+        r#"windlass.dev/rollback-to: '{"index":0,"version":"absent"}'"#,
     );
-    assert!(predicted.contains("names absent"), "{predicted}");
+    assert!(predicted.contains("ledger lacks"), "{predicted}");
 }

@@ -1,5 +1,6 @@
 //! Tests that a rollback restores the earlier version together with its overrides.
 
+use serde_json::{Value, json};
 use windlass_api::scoped::Scope;
 
 use super::Fixture;
@@ -158,7 +159,7 @@ pub(super) fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &
     };
     assert_eq!(runs(), "lost-0 lost-1");
     let run = app.start_run(
-        ", annotations: {windlass.dev/overrides-before: lost-1}",
+        r#", annotations: {windlass.dev/rollback-to: '{"index":0}'}"#,
         "resourceSnapshotIndex: '0'",
     );
     app.until_run(&run, "Initialized", "False");
@@ -168,18 +169,18 @@ pub(super) fn rollback_fails_early_if_an_override_snapshot_is_missing(fixture: &
         "hub",
         &format!("delete stagedupdateruns -n lost {}", runs()),
     );
-    let output = roll_back(&app, &["--to", "1", "--strategy", "lost"], "1/second");
-    assert!(
-        output.starts_with("No update run records that version 1 ran on member-1, member-2"),
-        "{output}"
-    );
+    roll_back(&app, &["--to", "1", "--strategy", "lost"], "1/second");
 }
 
 pub(super) fn run_cannot_use_the_overrides_of_another_placement(fixture: &Fixture) {
     placed(fixture, "theirs", Scope::Cluster, Some("theirs"));
+    let path = r"{.metadata.annotations.windlass\.dev/ledger}";
+    let ledger: Value =
+        serde_json::from_str(&fixture.fleet.get("hub", "crp theirs", path)).unwrap();
+    let request = json!({"index": 0, "version": ledger["running"].as_str().unwrap()});
     let app = placed(fixture, "ours", Scope::Namespaced, Some("ours"));
     let run = app.start_run(
-        ", annotations: {windlass.dev/overrides-before: theirs-0}",
+        &format!(", annotations: {{windlass.dev/rollback-to: '{request}'}}"),
         "resourceSnapshotIndex: '0'",
     );
     app.until_run(&run, "Initialized", "False");

@@ -1,6 +1,5 @@
 use windlass_api::binding::Progress;
 use windlass_api::cause::Cause;
-use windlass_api::conditions::Status;
 use windlass_render::report::Reached;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
@@ -15,8 +14,14 @@ const AVAILABLE: Fill = |it| it.set_desired_state_reached();
 const UNAVAILABLE: Fill = |it| it.reach(Reached::new(Progress::Applied, String::new()));
 const UNANSWERED: Fill = |it| it.reach(Reached::new(Progress::Applying, String::new()));
 const REFUSED: Fill = |it| it.refused(&Refusal::Override(String::new()));
-const OLD_PODS: Fill = |it| available_with(it, condition_types::PODS_OUTDATED);
-const PRUNING: Fill = |it| available_with(it, condition_types::PRUNING);
+const OLD_PODS: Fill = |it| {
+    it.set_desired_state_reached();
+    it.status.state.has_outdated_pods = true;
+};
+const PRUNING: Fill = |it| {
+    it.set_desired_state_reached();
+    it.status.state.is_pruning = true;
+};
 const FAILING_JOB: Fill = |it| {
     it.set_desired_state_reached();
     it.set_failing(Cause::CrashLoop, String::new());
@@ -31,11 +36,6 @@ const KEPT: Fill = |it| {
         String::new(),
     );
 };
-
-fn available_with(report: &mut Report<'_>, type_: &str) {
-    report.set_desired_state_reached();
-    report.add_condition(type_, Status::True, "Reason", String::new());
-}
 
 #[derive(Default)]
 struct Cluster {

@@ -1,7 +1,7 @@
 //! The one decision whether a cluster may get some content (docs/development/design.md#gates).
 
 use std::cell::OnceCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
@@ -20,10 +20,6 @@ use crate::planner::evidence::Evidence;
 use crate::planner::gates::automatic::is_catch_up;
 use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::is_rollback;
-use crate::planner::inherited_version::{
-    inherited_version, is_held_by_window, without_held_overrides,
-};
-use crate::planner::stored::StoredBinding;
 use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
 
@@ -39,7 +35,7 @@ impl Permit {
 /// Decides for the clusters of one step, or of one update run.
 pub(in crate::planner) struct Admission<'a> {
     context: &'a PlanContext<'a>,
-    evidence: Evidence<'a>,
+    pub evidence: Evidence<'a>,
     last_success: OnceCell<Option<LastSucceededVersion<'a>>>,
     run: Option<&'a UpdateRun>,
     /// The gates that a user lets that run pass.
@@ -71,25 +67,16 @@ impl<'a> Admission<'a> {
         }
     }
 
-    /// Whether a cluster may get a version now. The caller asks for a kind of change, and the hub's records must prove
-    /// that it is one. [`RolloutHold::blocks_change`] then says which holds stop it.
+    /// Whether a cluster may get a version now. [`RolloutHold::blocks_change`] says which holds stop a kind of change.
+    /// Users can ask for these kinds, so the hub's records must prove them:
     ///
-    /// | asked for | proof | still waits for |
+    /// | asked for | proof | without it |
     /// |---|---|---|
-    /// | `Settings` | no object on the cluster changes | no gate |
-    /// | `Rollback` | the content was available on the cluster, or has succeeded in its stage | no gate |
-    /// | `Revert` | the same | a usable class |
-    /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
-    /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
-    /// | `Adopt` | its deleted binding has the version, or the cluster or its restored binding records it | nothing |
-    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success of its stage | the class, dependencies; a window that holds one of its overrides |
-    /// | `Follow` | another cluster has the version, with its overrides | the class, dependencies, windows |
-    /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks for an empty cluster | all gates but a pause |
-    /// | `Update` | none | all gates |
+    /// | `Settings` | no object on the cluster changes | all gates apply |
+    /// | `Rollback`, `Revert` | the content was available on the cluster, or has passed its stage | all gates apply, except the rollback's own pause |
+    /// | `CatchUp`, by a run | the cluster is empty, or the version has passed its stage | all gates apply |
     ///
-    /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run. A cluster on
-    /// which a copy was found gets none of the shortcuts of an empty one. A paused cluster gets only what changes no
-    /// object there.
+    /// With update runs, a change without its proof needs one. A paused cluster gets only what changes no object there.
     ///
     /// # Errors
     /// What the cluster waits for.
@@ -99,20 +86,9 @@ impl<'a> Admission<'a> {
         version: ResolvedVersion,
         asked: RolloutChange,
     ) -> Result<Permit, Vec<RolloutHold>> {
-        let is_held =
-            |key: &_| is_held_by_window(self.context, key, &version.snapshot, &cluster.name);
-        let is_update = || {
-            let known = self.last_success().zip(cluster.stored);
-            known.is_some_and(|(last, stored)| last.is_update_for(stored))
-        };
         let change = match self.run {
-            _ if self.is_proven(cluster, &version, asked) => match asked {
-                RolloutChange::Replacement if version.overrides.keys().iter().any(is_held) => {
-                    RolloutChange::CatchUp
-                }
-                _ => asked,
-            },
-            Some(_) if asked == RolloutChange::CatchUp && is_update() => RolloutChange::Update,
+            _ if self.is_proven(cluster, &version, asked) => asked,
+            Some(_) if asked == RolloutChange::CatchUp => RolloutChange::Update,
             Some(run) => gated_change(self.context, run, asked),
             None if self.context.observed.uses_runs() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.
@@ -143,26 +119,9 @@ impl<'a> Admission<'a> {
         }
     }
 
-    fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
+    pub(crate) fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
         let read = || LastSucceededVersion::of(self.context);
         self.last_success.get_or_init(read).as_ref()
-    }
-
-    /// Whether a cluster follows a lost binding, and this is the version for its replacement.
-    fn fills_vacancy(&self, cluster: &ClusterPlan<'_>, version: &ResolvedVersion) -> bool {
-        let context = self.context;
-        let Some(lost) = &cluster.record.lost_snapshot else {
-            return cluster
-                .lost_binding(context)
-                .is_some_and(|it| it.binding.spec.resource_snapshot_name == version.snapshot);
-        };
-        if !context.observed.uses_runs() {
-            return *lost == version.snapshot;
-        }
-        let known = self.last_success().zip(cluster.stored);
-        known
-            .and_then(|(last, stored)| last.version_for_replacement(stored))
-            .is_some_and(|it| without_held_overrides(context, &cluster.name, &it) == *version)
     }
 
     fn is_proven(
@@ -171,63 +130,21 @@ impl<'a> Admission<'a> {
         version: &ResolvedVersion,
         asked: RolloutChange,
     ) -> bool {
-        let (evidence, stored, record) = (&self.evidence, cluster.stored, &cluster.record);
-        let (has, is_rolling) = (
-            cluster.version_after_plan(),
-            !self.context.observed.uses_runs(),
-        );
+        let (has, stored) = (cluster.version_after_plan(), cluster.stored);
         match asked {
             RolloutChange::Settings => {
                 has.is_some_and(|it| changes_no_object(it, version))
-                    || is_rolling && version.apply.reports_diff()
+                    || !self.context.observed.uses_runs() && version.apply.reports_diff()
             }
             RolloutChange::Rollback | RolloutChange::Revert => {
                 has.is_some_and(|it| it.has_content_of(version))
-                    || stored.is_some_and(|it| evidence.proves_rollback(it, version))
+                    || stored.is_some_and(|it| self.evidence.proves_rollback(it, version))
             }
-            RolloutChange::Adopt => match stored {
-                Some(stored) => {
-                    let (observed, versions) = (self.context.observed, &self.context.versions);
-                    stored.may_run(observed, version)
-                        || stored.renumbered_version(versions).as_ref() == Some(version)
-                }
-                None => self
-                    .context
-                    .predecessor(&cluster.name)
-                    .is_some_and(|it| it.version.as_ref() == Some(version)),
-            },
-            RolloutChange::Replacement | RolloutChange::CatchUp if cluster.has_found_copy() => {
-                false
+            RolloutChange::CatchUp if self.run.is_some() => {
+                let known = self.last_success().zip(stored);
+                known.is_none_or(|(last, stored)| !last.is_update_for(stored))
             }
-            RolloutChange::Undo => self.run.is_some(),
-            RolloutChange::NewCopy => has.is_none() && record.replaces.is_some(),
-            RolloutChange::Replacement => has.is_none() && self.fills_vacancy(cluster, version),
-            RolloutChange::Follow => {
-                let mut all = self.context.stored.iter();
-                all.any(|it| {
-                    it.cluster != cluster.name
-                        && it.binding.spec.resource_snapshot_name == version.snapshot
-                        && inherited_version(
-                            self.context,
-                            it,
-                            &cluster.name,
-                            cluster.version_before_plan(),
-                        )
-                        .as_ref()
-                            == Some(version)
-                })
-            }
-            RolloutChange::CatchUp => {
-                is_rolling
-                    || self
-                        .last_success()
-                        .zip(stored)
-                        .is_some_and(|(last, stored)| {
-                            last.has_passed_stage_of(stored)
-                                && last.version_for_cluster(&stored.binding.spec) == *version
-                        })
-            }
-            RolloutChange::Update | RolloutChange::NewTarget | RolloutChange::Removal => false,
+            _ => true,
         }
     }
 }
@@ -309,10 +226,7 @@ pub(in crate::planner) fn unproven_clusters<'r>(
         Evidence::for_run(context, run),
         pinned::run_pinned_labels(run),
     );
-    let bindings: HashMap<&str, &StoredBinding<'_>> = context
-        .selected_bindings()
-        .map(|it| (it.cluster, it))
-        .collect();
+    let bindings = context.selected_by_cluster();
     let is_unproven = |entry: &&ClusterStatus| {
         let stored = bindings.get(&*entry.cluster_name);
         // A paused cluster gets the version later, so the gates of its stage must apply now.

@@ -25,13 +25,14 @@ use windlass_status::runs::{
 use crate::overrides::pinned::run_pinned_labels;
 use crate::planner::cluster::ClusterPlan;
 use crate::planner::context::PlanContext;
+use crate::planner::desired::{RollingTarget, version_of_request};
 use crate::planner::draft::PlanDraft;
+use crate::planner::gates::hold::RolloutChange;
 use crate::planner::gates::report::target::{
     CurrentTarget, RollbackDriver, RollbackInForce, TargetKind,
 };
 use crate::planner::observed_state::Writes;
 use crate::planner::output::RunsPlan;
-use crate::planner::paused::PausedRollout;
 use crate::planner::rollback::{
     deciding_run, is_users_rollback, rolling_rollback_id, undone_version,
 };
@@ -111,11 +112,14 @@ impl<'a> TargetFinder<'a, '_> {
     }
 
     fn of_rolling_update(&self) -> Option<CurrentTarget> {
-        let target = self.context.observed.rollback_target()?;
-        let paused = PausedRollout::of(self.context)?;
-        let driver = match paused.has_rollback_target() {
-            true => RollbackDriver::RollingUpdate,
-            false => RollbackDriver::Failed(format!("Version {} no longer exists", target.index)),
+        let observed = self.context.observed;
+        let target = observed
+            .rollback_target()
+            .filter(|_| !observed.allows_change(RolloutChange::NewTarget))?;
+        let rolling = RollingTarget::of(self.context);
+        let driver = match version_of_request(self.context, &target) {
+            Ok(_) => RollbackDriver::RollingUpdate,
+            Err(why) => RollbackDriver::Failed(why),
         };
         let rollback = self.rollback(
             rolling_rollback_id(&target),
@@ -124,7 +128,7 @@ impl<'a> TargetFinder<'a, '_> {
             None,
         );
         Some(CurrentTarget {
-            outdated: self.outdated(&|it, has| paused.is_rolled_back(&it.name, has) == Some(true)),
+            outdated: self.outdated(&|it, has| rolling.is_rolled_back(&it.name, has)),
             kind: TargetKind::Rollback(rollback),
         })
     }

@@ -10,7 +10,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, dependencies_of};
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys::{LEDGER, REBALANCE};
-use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{Binding, Placement, UpdateStrategy};
 use windlass_gates::Problem;
 use windlass_gates::dependencies::resolve;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
@@ -23,13 +23,11 @@ use crate::cluster::is_cordoned;
 use crate::overrides::plan::HISTORY;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
-use crate::planner::ledger::{Ledger, key_of};
+use crate::planner::ledger::Ledger;
 use crate::planner::observed_state::decided::Decided;
 use crate::planner::observed_state::{Dependency, ObservedState};
 use crate::planner::scheduled_copies;
-use crate::record::{
-    EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PAUSED_SINCE, PREVIOUS_VERSION, REPLACES,
-};
+use crate::record::{EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 
 impl ObservedState {
@@ -75,10 +73,8 @@ impl ObservedState {
         let has_failover = self.class().is_some_and(|it| it.failover().is_some());
         let mut open = self.runs.iter();
         let goes_back = open.any(|it| is_rollback(&it.run, &self.bindings));
-        let was_paused = self.bindings.iter().any(|it| PAUSED_SINCE.is_set(it));
         let needs_runs = self.uses_runs()
             && (self.has_dependents
-                || was_paused
                 || goes_back
                 || has_rolled_back(self)
                 || has_auto_runs
@@ -89,14 +85,14 @@ impl ObservedState {
             false => Vec::new(),
         };
         let mut earlier = rollback_override_keys(self);
-        if has_failover || self.bindings.iter().any(|it| EVICTING.is_set(it)) {
+        if has_failover
+            || self.fills_vacancies()
+            || self.bindings.iter().any(|it| EVICTING.is_set(it))
+        {
             earlier.extend(failover_override_keys(self));
         }
-        if has_auto_runs || self.has_windows() {
+        if self.fills_vacancies() {
             earlier.extend(replacement_override_keys(self));
-        }
-        if was_paused {
-            earlier.extend(missed_override_keys(&self.all_runs));
         }
         self.earlier_overrides = existing_override_snapshots(earlier, source);
     }
@@ -152,10 +148,9 @@ fn is_moving(observed: &ObservedState) -> bool {
             .any(|it| REPLACES.is_set(it) || EVICTING.is_set(it))
 }
 
-/// The override snapshots that a rollback, the open runs and the ledger name.
+/// The override snapshots that the open runs and the ledger name.
 fn rollback_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
-    let target = observed.rollback_target().unwrap_or_default();
-    let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
+    let mut keys = BTreeSet::new();
     let runs = observed.runs.iter();
     for entry in runs.flat_map(|open| windlass_status::runs::clusters(&open.run)) {
         let previous = entry.previous.iter().map(OverrideSnapshots::from);
@@ -175,18 +170,6 @@ fn rollback_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
     }
     keys.retain(|key| observed.overrides.version(key.clone()).is_err());
     keys
-}
-
-/// The override snapshots that runs would have given paused clusters.
-fn missed_override_keys(runs: &[Arc<UpdateRun>]) -> BTreeSet<ObjectKey> {
-    let statuses = runs.iter().flat_map(|run| &run.status);
-    let stages =
-        statuses.flat_map(|it| it.stages_status.iter().chain(&it.rollback_status).flatten());
-    let entries = stages.flat_map(|it| &it.clusters);
-    let missed = entries.filter(|it| windlass_status::runs::is_skipped_for_pause(it));
-    missed
-        .flat_map(|it| OverrideSnapshots::from(it).keys())
-        .collect()
 }
 
 /// The override snapshots of the earlier versions that a replacement may get.

@@ -8,6 +8,7 @@ use serde_json::json;
 use windlass_api::binding::BindingSpec;
 use windlass_api::class::CheckPhase;
 use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
@@ -22,8 +23,8 @@ use crate::planner::ledger::digest;
 use crate::removal::selected;
 
 /// Whether a run asks to take clusters back. It passes gates only where the hub's records prove that. An automatic run
-/// asks if it returns to a version that has succeeded. A user's run doesn't if it gives a cluster a later index or the
-/// current overrides.
+/// asks if it returns to a version that has succeeded. A user's run asks if it names a version of the ledger. Otherwise
+/// it must give no cluster a later index or the current overrides.
 #[must_use]
 pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if is_automatic(run) {
@@ -38,28 +39,54 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if named.is_none_or(str::is_empty) {
         return false;
     }
-    let has_earlier_overrides = run.annotations().contains_key(keys::OVERRIDES_BEFORE);
+    let request = RollbackRequest::of_run(run).filter(|it| !it.current_overrides);
+    if request.as_ref().is_some_and(|it| it.version.is_some()) {
+        return true;
+    }
+    let mut goes_back = request.is_some();
+    for before in changes(run, bindings) {
+        let is_new = before.index.is_none() || before.has_other_overrides;
+        if before.index.is_some_and(|had| had < index) || is_new && request.is_none() {
+            return false;
+        }
+        goes_back |= before.index > Some(index);
+    }
+    goes_back
+}
+
+/// Whether a run gives a cluster a later index than it had.
+pub(crate) fn gives_later_index(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
+    changes(run, bindings).any(|it| it.index.is_some() && it.index < index_used(run))
+}
+
+/// What a cluster had before a run.
+struct BeforeRun {
+    index: Option<u64>,
+    has_other_overrides: bool,
+}
+
+fn changes<'a>(
+    run: &'a UpdateRun,
+    bindings: &'a [Arc<Binding>],
+) -> impl Iterator<Item = BeforeRun> + 'a {
     let specs = selected(bindings).map(|it| (&*it.spec.target_cluster, &it.spec));
     let specs: HashMap<&str, &BindingSpec> = specs.collect();
-    let mut goes_back = false;
-    for cluster in clusters(run).filter(|it| !has_nothing_to_go_back_to(it)) {
+    let entries = clusters(run).filter(|it| !has_nothing_to_go_back_to(it));
+    entries.filter_map(move |cluster| {
         let (snapshot, overrides) = match (&cluster.previous, specs.get(&*cluster.cluster_name)) {
             (Some(it), _) => (
                 it.resource_snapshot_name.as_deref(),
                 OverrideSnapshots::from(it),
             ),
             (None, Some(&it)) => (Some(&*it.resource_snapshot_name), it.into()),
-            (None, None) => continue,
+            (None, None) => return None,
         };
-        let had =
-            snapshot.and_then(|it| names::master_snapshot_index(&run.spec.placement_name, it));
-        let is_new = had.is_none() || overrides != cluster.into();
-        if had.is_some_and(|had| had < index) || is_new && !has_earlier_overrides {
-            return false;
-        }
-        goes_back |= had > Some(index);
-    }
-    goes_back || has_earlier_overrides
+        Some(BeforeRun {
+            index: snapshot
+                .and_then(|it| names::master_snapshot_index(&run.spec.placement_name, it)),
+            has_other_overrides: overrides != cluster.into(),
+        })
+    })
 }
 
 /// Whether a run is a rollback without gates. It adds nothing to what was proven before.
@@ -142,28 +169,33 @@ mod tests {
 
     #[test]
     fn only_a_run_that_brings_nothing_new_is_a_rollback() {
-        // Columns: whether a run of index 1 has the annotation of a rollback, what its clusters had, and the result.
-        for (is_annotated, had, expected) in [
-            (false, ["2 new", "1 new"], true),
-            (false, ["1 new", "1 new"], false),
-            (false, ["2 new", "0 new"], false),
-            (false, ["2 new", "1 old"], false),
-            (false, ["2 new", "- new"], false),
-            (true, ["2 old", "1 old"], true),
-            (true, ["1 old", "1 new"], true),
-            (true, ["2 new", "- new"], true),
-            (true, ["2 new", "0 new"], false),
+        let (earlier, named) = (r#"{"index":1}"#, r#"{"index":1,"version":"d"}"#);
+        let current = r#"{"index":1,"currentOverrides":true}"#;
+        // Columns: the request of a run of index 1, what its clusters had, and the result.
+        for (request, had, expected) in [
+            ("", ["2 new", "1 new"], true),
+            ("", ["1 new", "1 new"], false),
+            ("", ["2 new", "0 new"], false),
+            ("", ["2 new", "1 old"], false),
+            ("", ["2 new", "- new"], false),
+            (current, ["2 new", "1 new"], true),
+            (current, ["2 new", "1 old"], false),
+            (earlier, ["2 old", "1 old"], true),
+            (earlier, ["1 old", "1 new"], true),
+            (earlier, ["2 new", "- new"], true),
+            (earlier, ["2 new", "0 new"], false),
+            (named, ["2 new", "0 new"], true),
         ] {
-            let annotations = is_annotated.then(|| json!({keys::OVERRIDES_BEFORE: "r"}));
+            let annotations = json!({keys::ROLLBACK_TO: request});
             let stages = json!([{"stageName": "a", "clusters": had.map(cluster)}]);
             let run = json!({"metadata": {"annotations": annotations},
                 "spec": {"placementName": "p", "stagedRolloutStrategyName": "s", "resourceSnapshotIndex": "1"},
                 "status": {"resourceSnapshotIndexUsed": "1", "stagesStatus": stages}});
             let mut run: UpdateRun = serde_json::from_value(run).unwrap();
-            assert_eq!(is_rollback(&run, &[]), expected, "{is_annotated} {had:?}");
+            assert_eq!(is_rollback(&run, &[]), expected, "{request} {had:?}");
             for latest in [None, Some(String::new())] {
                 run.spec.resource_snapshot_index = latest;
-                assert!(!is_rollback(&run, &[]), "{is_annotated} {had:?}");
+                assert!(!is_rollback(&run, &[]), "{request} {had:?}");
             }
         }
     }

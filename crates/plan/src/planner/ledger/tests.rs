@@ -58,7 +58,11 @@ fn going_back_rejects_the_versions_that_it_leaves_or_passes() {
     ] {
         let mut found = ledger(before);
         found.running = Some("2".to_owned());
-        found.go_back(index, |it| is_known && it.index == index);
+        found.go_back(&Version {
+            digest: format!("{index}{}", if is_known { "" } else { "x" }),
+            index,
+            ..Version::default()
+        });
         assert_eq!(found.versions, ledger(after).versions, "{before} {index}");
     }
 }

@@ -15,14 +15,13 @@ use windlass_scheduler::{ClusterView, Schedule, Unselected};
 
 use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
-use super::working::version_for_new_copy;
 use crate::cluster::has_untolerated_taint;
 use crate::move_plan::{Phase, Step};
-use crate::planner::cluster::admission::Admission;
-use crate::planner::cluster::{ClusterPlan, VersionOrigin};
+use crate::planner::cluster::ClusterPlan;
 use crate::planner::context::PlanContext;
+use crate::planner::desired::{Turn, VersionRules};
 use crate::planner::found::inherit_record;
-use crate::planner::gates::hold::{RolloutChange, RolloutHold};
+use crate::planner::gates::hold::RolloutHold;
 use crate::planner::replicas;
 use crate::planner::scheduling::{
     cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
@@ -259,7 +258,7 @@ pub(super) fn add_new_copy(
             message,
         )
     });
-    let running = inherit_record(context, &mut new);
+    new.recovered_version = inherit_record(context, &mut new);
     new.record.replaces = Some(scheduled_copy.original.clone());
     let reason = addition.record.reason;
     if reason == MoveReason::Failover {
@@ -281,20 +280,8 @@ pub(super) fn add_new_copy(
     let history = source.stored.earlier_content(&context.versions);
     new.record.available_digests =
         Some(history).filter(|it| !it.is_empty() && !context.observed.uses_runs());
-    if let Some(permit) = running
-        .and_then(|it| new.request_version(&Admission::new(context), it, RolloutChange::Adopt))
-    {
-        new.assign_version(permit, VersionOrigin::Adopted);
-    } else if let Some(version) = version_for_new_copy(
-        context,
-        &scheduled_copy.lineage(source.name),
-        reason,
-        &new.name,
-    ) && let Some(permit) =
-        new.request_version(&Admission::new(context), version, RolloutChange::NewCopy)
-    {
-        new.assign_version(permit, VersionOrigin::Inherited);
-    }
+    let copies = scheduled_copy.lineage(source.name);
+    VersionRules::new(context).apply(&mut new, Turn::NewCopy(&copies, reason));
     new.holds.push(RolloutHold::Move);
     select_new_copy(scheduled_copy, new, schedule);
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
 use windlass_api::decisions::{
-    OF_PLACEMENT, Pause, RollbackTarget, SkippableGate, is_pausing_value,
+    OF_PLACEMENT, Pause, RollbackRequest, SkippableGate, is_pausing_value,
 };
 use windlass_api::registry::keys;
 
@@ -76,7 +76,7 @@ impl Decided {
     }
 
     /// The version that a person has asked a rolling update to go back to, while its pause lasts.
-    pub(crate) fn requested_rollback(&self) -> Option<RollbackTarget> {
+    pub(crate) fn requested_rollback(&self) -> Option<RollbackRequest> {
         serde_json::from_str(self.get(keys::ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
     }
 
@@ -88,7 +88,7 @@ impl Decided {
 
 impl ObservedState {
     /// The version that a rolling update goes back to. That outlasts the pause while the hub has a rejected version.
-    pub(crate) fn rollback_target(&self) -> Option<RollbackTarget> {
+    pub(crate) fn rollback_target(&self) -> Option<RollbackRequest> {
         let lasting = || {
             self.ledger
                 .rollback
@@ -102,7 +102,7 @@ impl ObservedState {
 /// The name of the snapshot that a rollback names, if that exists.
 pub(crate) fn rollback_snapshot_name(
     observed: &ObservedState,
-    target: &RollbackTarget,
+    target: &RollbackRequest,
 ) -> Option<String> {
     let groups = observed
         .groups

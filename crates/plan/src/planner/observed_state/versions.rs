@@ -70,6 +70,13 @@ impl ObservedState {
         }
     }
 
+    /// Whether the placement's records may say which snapshot of an override applies. Those of a tenant never decide
+    /// about an administrator's.
+    pub(crate) fn decides_about(&self, snapshot: &ObjectKey) -> bool {
+        let own = self.placement.metadata.namespace.as_ref();
+        own.is_none_or(|it| it.is_empty() || *it == snapshot.namespace)
+    }
+
     pub(crate) fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
         let known = self.overrides.version(key.clone()).ok();
         known.or_else(|| self.earlier_overrides.get(key).cloned())

@@ -167,7 +167,7 @@ fn add_stages_of_last_success<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
         has.any(|it| loaded.has_resources_of(it))
             || content.is_some_and(|it| stored.earlier_content(&context.versions).contains(it))
     };
-    let selectors = StageSelectors::of_class(context);
+    let selectors = StageSelectors::of_placement(context);
     let running = context.stored.iter().filter(has_run_it);
     let passed = running.filter_map(|it| Some((selectors.stage_of(it)?.clone(), Verdict::Passed)));
     entry.stages = Some(BTreeMap::from_iter(passed)).filter(|it| !it.is_empty());

@@ -2,9 +2,8 @@
 //! because a tenant may not read all overrides.
 
 use std::cell::LazyCell;
-use std::collections::HashMap;
 
-use crate::planner::cluster::ClusterPlans;
+use crate::planner::cluster::{ClusterPlans, RunDirection, VersionOrigin};
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::LoadedVersion;
 use crate::planner::ledger::{Entry, Ledger};
@@ -13,7 +12,7 @@ use crate::planner::version::ResolvedVersion;
 use crate::removal::is_selected;
 
 /// A cluster, and a version that it has before or after the plan.
-type Copy<'a> = (&'a str, &'a ResolvedVersion);
+type ClusterWith<'a> = (&'a str, &'a ResolvedVersion);
 
 pub(super) fn note_running_versions<'a>(
     context: &'a PlanContext<'a>,
@@ -34,8 +33,24 @@ pub(super) fn note_running_versions<'a>(
     };
     let digest = |it: &Entry| it.version.digest.clone();
     let (earlier, running) = (&ledger.versions[..at], &ledger.versions[at]);
-    let previous = previous(context, earlier, running, &copies).map(digest);
-    (ledger.running, ledger.previous) = (Some(digest(running)), previous);
+    // With automatic runs, a catch-up run brings changed labels, and no rollback undoes that alone.
+    let is_settled = ledger.running.as_ref() == Some(&running.version.digest)
+        && running.has_succeeded()
+        && context.observed.auto_run_settings().is_none();
+    let lasts = |uid: &String| {
+        context
+            .selected_bindings()
+            .any(|it| it.record.update_run.as_ref() == Some(uid))
+    };
+    let relabelled_by =
+        relabelling_run(clusters).or_else(|| ledger.relabelled_by.clone().filter(lasts));
+    let relabelled_by = relabelled_by.filter(|uid| is_settled && running.run.as_ref() != Some(uid));
+    let previous = match relabelled_by {
+        Some(_) => Some(running),
+        None => previous(context, earlier, running, &copies),
+    };
+    (ledger.running, ledger.previous) = (Some(digest(running)), previous.map(digest));
+    ledger.relabelled_by = relabelled_by;
 }
 
 /// The newest version that a cluster has. One that has not succeeded counts only where it differs from the last success
@@ -43,7 +58,7 @@ pub(super) fn note_running_versions<'a>(
 fn position_of_running<'a>(
     context: &'a PlanContext<'a>,
     all: &'a [Entry],
-    copies: &[Copy<'_>],
+    copies: &[ClusterWith<'_>],
 ) -> Option<usize> {
     let load = |it: &'a Entry| LoadedVersion::new(context, &it.version);
     let is_running = |at: &usize| {
@@ -69,7 +84,7 @@ fn previous<'a>(
     context: &'a PlanContext<'a>,
     earlier: &'a [Entry],
     running: &'a Entry,
-    copies: &[Copy<'_>],
+    copies: &[ClusterWith<'_>],
 ) -> Option<&'a Entry> {
     let left = LoadedVersion::new(context, &running.version);
     let groups = || context.observed.groups.iter();
@@ -78,10 +93,8 @@ fn previous<'a>(
         let mut hashes = earlier.filter_map(|(_, it)| it.hash());
         hashes.any(|it| entry.version.has_resources(it))
     };
-    let bindings = LazyCell::new(|| {
-        HashMap::<_, _>::from_iter(context.selected_bindings().map(|it| (it.cluster, it)))
-    });
-    // The gates of a class must have had their say.
+    let bindings = LazyCell::new(|| context.selected_by_cluster());
+    // Under a class, a version that has not succeeded must have passed the gates of a stage.
     let is_unrefuted = |entry: &Entry| {
         !entry.is_rejected() && (context.observed.class.is_none() || entry.has_passed_a_stage())
     };
@@ -94,7 +107,7 @@ fn previous<'a>(
         let has_lost_override = (running.stages.is_none() || running.run.is_some())
             && entry.version.override_keys().any(|key| {
                 context.observed.override_snapshot(&key).is_none()
-                    && running.version.override_keys().all(|it| it != key)
+                    && !running.version.has_override(&key)
             });
         let leaving = copies.iter().filter(|(_, has)| left.has_resources_of(has));
         let mut changes = leaving
@@ -121,7 +134,21 @@ fn has_run(
     stored: &StoredBinding<'_>,
     version: &ResolvedVersion,
 ) -> bool {
-    let history = stored.earlier_content(&context.versions);
     stored.version.iter().any(|it| it.has_content_of(version))
-        || version.content.is_some_and(|it| history.contains(it))
+        || stored.had_available(&context.versions, version)
+}
+
+/// The UID of a run that gives a cluster its own version with other labels in this plan.
+fn relabelling_run(clusters: &ClusterPlans<'_>) -> Option<String> {
+    clusters.iter().find_map(|cluster| {
+        let (update, had) = (cluster.update.as_ref()?, cluster.version_before_plan()?);
+        let next = update.permit.version();
+        let is_relabelled = next.assignment() == had.assignment() && !next.has_content_of(had);
+        match &update.origin {
+            VersionOrigin::Run(run) if is_relabelled && run.direction == RunDirection::Forward => {
+                Some(run.uid.clone())
+            }
+            _ => None,
+        }
+    })
 }

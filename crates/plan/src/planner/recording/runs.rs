@@ -1,6 +1,6 @@
 //! What the open runs of a placement add to its ledger. Each plan may repeat it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::registry::{condition_types, reasons};
@@ -9,17 +9,18 @@ use windlass_api::scoped::UpdateRun;
 use windlass_gates::Class;
 use windlass_rollout::run::{is_initialized, is_over};
 use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{self, clusters, has_started_rollback, has_succeeded, index_used};
 
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::LoadedVersion;
 use crate::planner::gates::automatic::{AutoRunIntent, RunAdmission, is_automatic, is_catch_up};
-use crate::planner::gates::runs::has_skipped_gates;
-use crate::planner::ledger::{Entry, Ledger, Outcome, StageId, Verdict, Version};
+use crate::planner::gates::runs::{has_skipped_gates, is_rollback};
+use crate::planner::ledger::{Entry, Ledger, Outcome, StageId, Target, Verdict, Version};
 use crate::planner::output::RunsPlan;
 use crate::planner::rollback::{deciding_run, is_users_rollback};
-use crate::planner::runs::is_only_back;
+use crate::planner::runs::{is_only_back, version_of_rollback};
 use crate::planner::stages::{StageSelectors, configured_stages};
 use crate::removal::selected;
 
@@ -46,6 +47,7 @@ pub(super) fn record_runs<'a>(context: &'a PlanContext<'a>, plan: &RunsPlan, led
             }
             record_verdicts(context, run, ledger.add(&version));
             record_end(context, run, &version, ledger);
+            record_target(context, run, &version, ledger);
         }
     }
     admit_created_run(context, ledger);
@@ -76,7 +78,7 @@ fn record_start(
     }
     if is_users_rollback(run, &context.observed.bindings) {
         let is_new = ledger.entry(&version.digest).is_none();
-        ledger.go_back(version.index, |it| it.digest == version.digest);
+        ledger.go_back(version);
         // The version before, with other overrides or another apply strategy, stands for it.
         if is_new && is_only_back(run) && ledger.previous().is_some_and(Entry::has_succeeded) {
             ledger.add(version).outcome = Outcome::Succeeded;
@@ -129,14 +131,13 @@ fn passed_stages<'a>(
     config: &StageConfig,
     stage: &StageStatus,
 ) -> Vec<StageId> {
-    let bound = context.selected_bindings();
-    let bound = bound.filter(|it| it.version.is_some());
-    let bound = HashMap::<_, _>::from_iter(bound.map(|it| (it.cluster, it)));
+    let mut bound = context.selected_by_cluster();
+    bound.retain(|_, it| it.version.is_some());
     let finished = stage.clusters.iter();
     let finished = finished.filter(|it| runs::is(&it.conditions, RunCondition::Succeeded));
     let mut witnesses = finished.map(|it| bound.get(&*it.cluster_name));
     let (id, selectors) = (StageId::of(config), StageSelectors::for_run(context, run));
-    if !selectors.contains(&id) && !is_catch_up(run) {
+    if selectors.config(&id).is_none() && !is_catch_up(run) {
         return Vec::from_iter(witnesses.filter_map(|it| selectors.stage_of(it?).cloned()));
     }
     // A stage that loses its clusters may end before its checks have a verdict.
@@ -168,11 +169,15 @@ fn record_end(context: &PlanContext<'_>, run: &UpdateRun, version: &Version, led
             all.retain(|_, it| *it == Verdict::Passed);
         }
     } else if is_withdrawn(run) {
-        // It has not failed, so it gets another run if it comes back.
+        // It has not failed, so it gets another run if it comes back. Until then, no new cluster gets it.
         let is_last = ledger.run == run.metadata.uid && !ledger.is_last_success(&version.digest);
         ledger
             .started
             .take_if(|it| is_last && *it == version.digest);
+        let entry = ledger.add(version);
+        if !entry.has_succeeded() {
+            entry.stages = Some(BTreeMap::new());
+        }
     } else if has_failed(run) {
         let entry = ledger.add(version);
         let mut verdicts = entry.stages.iter().flatten();
@@ -180,6 +185,48 @@ fn record_end(context: &PlanContext<'_>, run: &UpdateRun, version: &Version, led
             entry.outcome = Outcome::Rejected;
         }
     }
+}
+
+/// Notes where a run leaves its clusters, for those that it has passed over.
+fn record_target(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    version: &Version,
+    ledger: &mut Ledger,
+) {
+    let is_own = |it: &&Entry| it.version.digest == version.digest;
+    let (entry, is_back) = match has_started_rollback(run) {
+        _ if is_catch_up(run) => return,
+        true => {
+            let earlier = ledger.last_success().or_else(|| ledger.previous());
+            (earlier.filter(|it| !is_own(it)), true)
+        }
+        false => (
+            ledger.entry(&version.digest).filter(|_| has_succeeded(run)),
+            is_rollback(run, &context.observed.bindings),
+        ),
+    };
+    let Some(version) = entry.map(|it| it.version.digest.clone()) else {
+        return;
+    };
+    let mut known = ledger.target.iter();
+    if known.any(|it| it.run == run.metadata.uid && it.version == version) {
+        return;
+    }
+    let stages = configured_stages(run).filter(|_| context.observed.auto_run_settings().is_none());
+    let stages = stages.map(|(it, _)| StageConfig {
+        name: it.name.clone(),
+        label_selector: it.label_selector.clone(),
+        max_concurrency: it.max_concurrency.clone(),
+        ..StageConfig::default()
+    });
+    ledger.target = Some(Target {
+        version,
+        run: run.metadata.uid.clone(),
+        since: Some(time(context.observed.now).0),
+        is_back,
+        stages: stages.collect(),
+    });
 }
 
 /// Whether a run has failed or was aborted. One that is taken over or withdrawn says nothing against its version.
@@ -204,12 +251,14 @@ fn version_of<'a>(
 ) -> Option<Version> {
     let (latest, index) = (context.latest_version(), index_used(run)?);
     let intended = AutoRunIntent::of(run).filter(|_| is_automatic(run));
-    let intended = intended.map(|it| it.version);
+    let requested = || version_of_rollback(context.observed, ledger, run).cloned();
+    let intended = intended.map(|it| it.version).or_else(requested);
     let fits = |version: &Version| is_given_by(context, version, run);
-    if let Some(version) = intended.filter(|it| is_catch_up(run) || it.index == index && fits(it)) {
+    if let Some(version) = intended
+        .filter(|it| is_catch_up(run) || (it.index == index || !is_automatic(run)) && fits(it))
+    {
         return Some(version);
     }
-    let is_latest = is_for_latest(context, run);
     let known = ledger.versions.iter().filter(|it| fits(&it.version));
     let known = known.max_by_key(|it| (it.version.digest == latest.digest, !it.is_rejected()));
     let own = || {
@@ -219,11 +268,11 @@ fn version_of<'a>(
     };
     known
         .map(|it| it.version.clone())
-        .or_else(|| is_latest.then(|| latest.clone()))
+        .or_else(|| is_for_latest(context, run).then(|| latest.clone()))
         .or_else(own)
 }
 
-/// Whether a run gives its clusters a version, with the labels that they had at its start or have now.
+/// Whether a run gives its clusters a version. An automatic run only has to name none of another version's overrides.
 fn is_given_by<'a>(context: &'a PlanContext<'a>, version: &'a Version, run: &UpdateRun) -> bool {
     let group = index_used(run).and_then(|it| context.observed.groups.get(it));
     let apply = run.status.as_ref();
@@ -236,11 +285,7 @@ fn is_given_by<'a>(context: &'a PlanContext<'a>, version: &'a Version, run: &Upd
     let loaded = LoadedVersion::new(context, version);
     clusters(run).all(|entry| {
         let (name, given) = (&entry.cluster_name, OverrideSnapshots::from(entry));
-        let is_named = || {
-            given
-                .keys()
-                .all(|key| version.override_keys().any(|it| it == key))
-        };
+        let is_named = || given.keys().all(|key| version.has_override(&key));
         match is_automatic(run) || context.member(name).is_none() {
             true => is_named(),
             false => context

@@ -8,14 +8,15 @@ use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::member::MemberCluster;
 use windlass_api::run::{MembershipChanges, UpdateRunStatus};
-use windlass_api::scoped::{Binding, UpdateRun, UpdateStrategy};
-use windlass_api::{Condition, names};
+use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::{Condition, ObjectKey, names};
 use windlass_rollout::run::{Member, is_initialized};
 use windlass_scheduler::Schedule;
 use windlass_status::freshness::Freshness;
 use windlass_status::{freshness, runs};
 
 use crate::overrides::resolved::Resolved;
+use crate::owner::placement_of_run;
 use crate::planner::bindings::{on, staying};
 use crate::planner::context::PlanContext;
 use crate::planner::observed_state::ObservedState;
@@ -181,6 +182,13 @@ pub fn ended(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 #[must_use]
 pub(crate) fn is_initialized_by(status: &UpdateRunStatus) -> bool {
     runs::is(&status.conditions, RunCondition::Initialized)
+}
+
+/// Whether a run belongs to a placement, and not to an earlier one of the same name.
+#[must_use]
+pub fn is_run_of(placement: &Placement, run: &UpdateRun) -> bool {
+    placement_of_run(run) == ObjectKey::of(placement)
+        && grace(run) >= placement.creation_timestamp().map(|time| time.0)
 }
 
 /// Until when a run waits for the objects that it refers to, which the same `kubectl apply` may still create.

@@ -143,7 +143,7 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
     for stored in context.selected_bindings() {
         let (cluster, good) = (
             stored.cluster,
-            succeeded.version_for_cluster(&stored.binding.spec),
+            succeeded.version_for_cluster(stored.cluster),
         );
         let Some(entry) = own.clusters.get(cluster) else {
             continue;

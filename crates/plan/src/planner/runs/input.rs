@@ -28,6 +28,7 @@ use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
 use crate::planner::gates::automatic::{default_action, is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
+use crate::planner::gates::runs::gives_later_index;
 use crate::planner::last_copy::LastCopy;
 use crate::planner::stored::StoredBinding;
 use crate::planner::wanted::{self, RunDisposition};
@@ -45,6 +46,8 @@ pub(super) fn build_run_input<'a>(
     let (run, goes_back) = (view.run, gated.is_none_or(GatedRun::asks_for_rollback));
     // A run that a user has written as a manifest does what it says, as in KubeFleet.
     let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
+    // `--to` can name a version that has only reached the first stages. Nobody may hurry it through the others.
+    let is_advance = || gated.is_some() && gives_later_index(run, &context.observed.bindings);
     let of_class = context
         .observed
         .auto_run_settings()
@@ -52,7 +55,7 @@ pub(super) fn build_run_input<'a>(
     let mut input = RunInput {
         blocked: summary::run_blockers_message(context.observed, context.latest, run),
         is_partial: is_catch_up(run),
-        is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
+        is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true) && !is_advance()),
         has_new_content: gated.is_some(),
         needs_new_cluster: division::needs_new_cluster(context, plans),
         abort: abort_reason(context, run),

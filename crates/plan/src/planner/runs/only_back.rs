@@ -3,10 +3,9 @@
 
 use std::collections::HashSet;
 
-use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot_index;
-use windlass_api::registry::keys;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::ConditionStamp;
@@ -16,9 +15,7 @@ use crate::planner::context::PlanContext;
 use crate::planner::succeeded::LastSucceededVersion;
 
 pub(in crate::planner) fn is_only_back(run: &UpdateRun) -> bool {
-    run.annotations()
-        .get(keys::ONLY_BACK)
-        .is_some_and(|it| it == "true")
+    RollbackRequest::of_run(run).is_some_and(|it| it.only_back)
 }
 
 /// Skips the clusters that have an earlier index or wait for their stage, in the first status of such a run.

@@ -13,6 +13,7 @@ use windlass_rollout::run::{
     Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, UnstagedClusters, init,
     next_step,
 };
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
 use windlass_status::processing::reachable_since;
@@ -24,7 +25,9 @@ use super::facts::{
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{fallback, found, input, notes, only_back, pass_over, replacements};
+use super::{
+    fallback, found, input, notes, only_back, pass_over, replacements, version_of_rollback,
+};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
@@ -158,7 +161,8 @@ impl<'a> RunPlanner<'a> {
         });
         let earlier_apply = catch_up
             .as_ref()
-            .map(|(succeeded, _)| succeeded.apply_strategy());
+            .map(|(succeeded, _)| succeeded.apply_strategy())
+            .or_else(|| self.apply_of_rollback(run));
         let view = InitView {
             run: &self.run_with_class_threshold(run),
             unfit: unfit.as_deref(),
@@ -173,7 +177,7 @@ impl<'a> RunPlanner<'a> {
             bindings: &bindings,
             overrides: &|cluster| {
                 let lists = match &catch_up {
-                    Some((succeeded, _)) => succeeded.override_snapshots(&on(cluster)),
+                    Some((succeeded, _)) => succeeded.version_for_cluster(cluster).overrides,
                     None => overrides.lists(&on(cluster)),
                 };
                 (lists.cluster, lists.namespaced)
@@ -185,6 +189,13 @@ impl<'a> RunPlanner<'a> {
             notes::report_changes(self.context, run, overrides, status);
         }
         result
+    }
+
+    /// The apply strategy of the version that a run goes back to.
+    fn apply_of_rollback(&self, run: &UpdateRun) -> Option<ApplyStrategy> {
+        let target = version_of_rollback(self.context.observed, &self.context.ledger, run)?;
+        let current = EffectiveApply::of(Some(&self.apply));
+        Some(target.apply_for_rollback(current).written())
     }
 
     /// The run with its class's threshold, unless it has its own. The check of its size must leave room for a rollback.
@@ -219,6 +230,7 @@ impl<'a> RunPlanner<'a> {
         let run = &*pass_over::with_skipped_gates(self.context, run);
         let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
         let unfit = unfit(self.facts.picture);
+        let earlier_apply = self.apply_of_rollback(run);
         let view = RunView {
             run,
             bindings: &self.bindings,
@@ -227,7 +239,7 @@ impl<'a> RunPlanner<'a> {
             selected: &self.facts.selected,
             is_settled: self.facts.is_settled,
             policy_index: &self.facts.policy_index,
-            apply_strategy: &self.apply,
+            apply_strategy: earlier_apply.as_ref().unwrap_or(&self.apply),
             unfit: unfit.as_deref(),
             superseded_by,
         };
@@ -282,6 +294,7 @@ pub(crate) fn to_run_binding<'a>(
             false if stored.is_status_current() => stored.last_reported_readiness(context.observed),
             _ => Readiness::InProgress,
         },
+        state: fresh.state(binding),
         why: first_unmet_condition(binding, fresh)
             .map(|it| health_rules::failure_behind(binding, it))
             .or_else(|| pending_status(binding).filter(|it| fresh.covers(it))),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::binding::{BindingSpec, BindingState, ClusterState};
 use windlass_api::conditions::{RunCondition, RunReason, Stage, Status};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{
@@ -321,6 +321,11 @@ impl Fleet {
             moved_by: b.moved_by.as_deref(),
             readiness: b.readiness,
             unheard: b.unheard,
+            state: ClusterState {
+                since: b.why.as_ref().map(|it| it.last_transition_time.0),
+                timed_out: b.why.as_ref().is_some_and(|it| it.reason == "Timeout"),
+                ..ClusterState::default()
+            },
             why: b.why.as_ref(),
         });
         bindings.collect()

@@ -236,7 +236,6 @@ impl Case<'_> {
             let all = self.past.assignments().map(|(_, it)| it);
             all.filter(move |it| it.cluster == cluster)
         };
-        let has_image = |it: &Assigned| it.version.image == assigned.version.image;
         let is_success = self.wish.app.is_staged() && self.is_last_success(assigned);
         match (&assigned.by, assigned.before) {
             // Each copy of a move may follow another one.
@@ -272,8 +271,10 @@ impl Case<'_> {
             _ => {
                 let mut vacancies = self.vacancies().into_iter();
                 // With runs, the cluster that has left may have had a version that has not passed all gates.
-                let is_own =
-                    |it| !self.wish.app.is_staged() && of(it).next_back().is_some_and(has_image);
+                let is_own = |it| {
+                    !self.wish.app.is_staged()
+                        && self.recent_images(it).contains(&assigned.version.image)
+                };
                 vacancies.any(|it| self.may_fill_vacancy(assigned, it) || is_own(it))
             }
         }
@@ -443,7 +444,7 @@ impl Case<'_> {
     }
 
     fn is_last_success(&self, assigned: &Assigned) -> bool {
-        self.is_last_version(assigned.version)
+        self.is_last_version(assigned.version) || self.is_last_of_its_stage(assigned)
     }
 
     /// An override may spare a cluster, or apply to no cluster of the run. An administrator's override applies to a

@@ -4,12 +4,12 @@ use std::cell::RefCell;
 
 use serde_json::json;
 use windlass_api::names::master_snapshot;
-use windlass_status::assignment::OverrideSnapshots;
 
 use super::super::overrides::{cro, rule};
 use super::world::{World, frozen, pick};
 use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
+use crate::planner::desired::{Keeper, Turn, VersionRules};
 use crate::planner::draft::PlanDraft;
 use crate::planner::entry::execute_steps;
 use crate::planner::gates::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
@@ -188,10 +188,6 @@ fn ask_for_each_shortcut<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
         (RolloutChange::Settings, [false, true, false]),
         (RolloutChange::Update, [false; 3]),
         (RolloutChange::CatchUp, [false; 3]),
-        (RolloutChange::Follow, [false; 3]),
-        (RolloutChange::Replacement, [false; 3]),
-        (RolloutChange::NewCopy, [false; 3]),
-        (RolloutChange::Undo, [false; 3]),
     ] {
         let admitted = [0, 1, 2].map(|index| {
             let snapshot = master_snapshot(&context.observed.key().name, index);
@@ -220,34 +216,27 @@ fn a_shortcut_passes_a_freeze_only_with_its_proof() {
 
 /// Cluster d has index 1 with the override `both-0`, and e has index 0. Index 2 and `both-1` have never left the hub.
 fn ask_to_follow<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (admission, cluster) = (
-        Admission::new(context),
+    let (rules, cluster) = (
+        VersionRules::new(context),
         draft.clusters.get_mut("e").unwrap(),
     );
+    let stored = context.stored.iter().find(|it| it.cluster == "d").unwrap();
     let dependency = RolloutHold::Dependency("for db".to_owned());
-    for (index, overrides, hold, expected) in [
-        (1, "both-0", RolloutHold::Paused, true),
-        (1, "both-1", RolloutHold::Paused, false),
-        (1, "", RolloutHold::Paused, false),
-        (0, "both-0", RolloutHold::Paused, false),
-        (2, "both-0", RolloutHold::Paused, false),
-        (1, "both-0", RolloutHold::ClassProblem, false),
-        (1, "both-0", RolloutHold::TimeZone(String::new()), false),
-        (1, "both-0", dependency, false),
+    for (is_settled, hold, expected) in [
+        (true, RolloutHold::Paused, true),
+        (false, RolloutHold::Paused, false),
+        (true, RolloutHold::ClassProblem, false),
+        (true, RolloutHold::TimeZone(String::new()), false),
+        (true, dependency, false),
     ] {
-        let (snapshot, mut spec) = (
-            master_snapshot("web", index),
-            context.stored[0].binding.spec.clone(),
-        );
-        let current = context.versions.with_current_settings(&snapshot, &spec);
-        spec.cluster_resource_override_snapshots =
-            Some(overrides.split_whitespace().map(str::to_owned).collect());
-        let mut assignment = current.assignment();
-        assignment.overrides = OverrideSnapshots::from(&spec);
-        let version = context.versions.with_current_labels("e", assignment);
-        cluster.holds = vec![hold.clone()];
-        let permit = admission.admit(cluster, version, RolloutChange::Follow);
-        assert_eq!(permit.is_ok(), expected, "{index} {overrides} {hold:?}");
+        (cluster.holds, cluster.update) = (vec![hold.clone()], None);
+        rules.apply(cluster, Turn::FailedOver(Keeper { stored, is_settled }));
+        let given = cluster.update.as_ref().map(|it| it.permit.version());
+        assert_eq!(given.is_some(), expected, "{hold:?}");
+        if let Some(given) = given {
+            assert_eq!(given.snapshot, master_snapshot("web", 1));
+            assert_eq!(given.overrides.cluster, Some(vec!["both-0".to_owned()]));
+        }
     }
 }
 

@@ -98,8 +98,20 @@ impl Case<'_> {
         let ended =
             runs.rfind(|it| matches!(it.phase, Phase::Succeeded | Phase::Failed) && is_its(it));
         ended
-            .filter(|it| self.was_paused_during(it, assigned.cluster))
+            .filter(|it| {
+                self.was_paused_during(it, assigned.cluster) || self.has_joined_during(it, assigned)
+            })
             .cloned()
+    }
+
+    /// Whether a cluster has got its first version while a run went on without it.
+    fn has_joined_during(&self, run: &Run, assigned: &Assigned) -> bool {
+        let mut earlier = self.past.assignments().rev();
+        let last = earlier.find(|(_, it)| it.cluster == assigned.cluster);
+        assigned.before.is_some()
+            && last.is_some_and(|(at, it)| {
+                at >= self.past.created(run) && it.before.is_none() && it.by == Assigner::Other
+            })
     }
 
     pub(super) fn catches_up_after_pause(&mut self, assigned: &Assigned, run: &Run) {

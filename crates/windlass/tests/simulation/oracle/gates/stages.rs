@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Run};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::Feature;
@@ -179,13 +179,46 @@ impl Case<'_> {
             })
     }
 
+    /// Whether a cluster without the app gets the last image that has passed its stage, and has not failed since.
+    pub(super) fn is_last_of_its_stage(&self, assigned: &Assigned) -> bool {
+        let stage = self.wish.members[assigned.cluster].stage;
+        let has_passed =
+            |it: &Run| it.passed.contains(&stage) && it.in_stage(stage).next().is_some();
+        let has_image = |it: &Run| {
+            it.version
+                .is_some_and(|it| it.image == assigned.version.image)
+        };
+        let has_failed = |it: &Run| matches!(it.phase, Phase::RollingBack | Phase::Failed);
+        let mut runs = self.past.runs();
+        let own = runs.rfind(|(_, it)| {
+            has_passed(it) && has_image(it) && !has_failed(it) && it.phase != Phase::Deleted
+        });
+        let is_first = assigned.before.is_none() && !matches!(assigned.by, Assigner::Run(_));
+        own.filter(|_| is_first).is_some_and(|(passed, own)| {
+            let mut known = self
+                .past
+                .runs()
+                .filter(|(at, _)| passed < *at && *at < self.entry.since);
+            !known.any(|(_, it)| match it.uid == own.uid {
+                true => has_failed(it),
+                false => {
+                    it.phase == Phase::Succeeded
+                        && it.origin != Origin::CatchUp
+                        && has_passed(it)
+                        && !has_image(it)
+                }
+            })
+        })
+    }
+
     /// A version has succeeded only in the stages that it has run in. Elsewhere, their approvals and checks still apply.
     pub(super) fn has_passed_its_stage(&mut self, assigned: &Assigned) {
         let stage = self.wish.members[assigned.cluster].stage;
         let is_gated = self.wish.has(Feature::ApproveBefore)
             || stage == 0 && self.wish.has(Feature::ApproveAfter)
             || self.checks_of(stage).next().is_some();
-        let has_passed = self.has_succeeded_in(stage, assigned.version.image);
+        let has_passed = self.has_succeeded_in(stage, assigned.version.image)
+            || self.is_last_of_its_stage(assigned);
         if is_gated && self.has_usable_class() {
             let situation = match has_passed {
                 true => Situation::JoinedPassedStage,
