@@ -24,6 +24,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::named_by;
+use windlass_plan::planner::ledger::Ledger;
 use windlass_status::digest::Digest;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
@@ -98,7 +99,9 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let bindings = objects::bindings(hub.client(), key).await?;
     let target = match in_progress::find(&placement, &runs, &bindings, request)? {
         Some(InProgress::Continues(run)) => return Ok(Err(run)),
-        Some(InProgress::NeedsSuccessor(run, index)) => successor_of(run, index, request),
+        Some(InProgress::NeedsSuccessor(run, index)) => {
+            successor_of(&placement, run, index, request)
+        }
         None => target::choose(hub, &placement, request, &bindings).await?,
     };
     let index = target.index;
@@ -140,11 +143,19 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
 }
 
 /// The request of a run that takes over from a rollback.
-fn successor_of(run: &UpdateRun, index: u64, request: &Request) -> RollbackRequest {
+fn successor_of(
+    placement: &Placement,
+    run: &UpdateRun,
+    index: u64,
+    request: &Request,
+) -> RollbackRequest {
     let first = RollbackRequest::of_run(run).unwrap_or_default();
     RollbackRequest {
         index,
         version: first.version.filter(|_| !request.current_overrides),
+        leaves: Ledger::of(placement)
+            .running()
+            .map(|it| it.version.digest.clone()),
         current_overrides: request.current_overrides,
         ..first
     }

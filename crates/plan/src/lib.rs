@@ -38,6 +38,7 @@
 //!   or delivered form changes, add an edition in `crates/migrate/src/snapshot.rs`.
 //! - **When something changes on a cluster:** a step in `planner/steps.rs`; the budgets and stages: `crates/rollout`;
 //!   what is then written: `planner/writes.rs`.
+//! - **Which version a cluster gets:** `planner/desired.rs`.
 //! - **What a gate holds back:** the table in `planner/gates/hold.rs`; in a run: `planner/runs/input.rs`; in a rolling
 //!   update: `planner/rolling.rs`; its conditions: `planner/gates/report.rs`.
 //! - **When an automatic run starts:** the table in `planner/auto_run.rs`.

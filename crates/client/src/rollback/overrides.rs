@@ -23,7 +23,10 @@ pub(super) async fn require_restorable(
 ) -> Result<(), Failure> {
     let [wanted, has] = [target, left].map(|it| BTreeSet::from_iter(it.override_keys()));
     let namespace = &request.placement.namespace;
-    let (mut obstacle, mut changes_something) = (None, target.hash != left.hash);
+    let (mut obstacle, mut changes_something) = (
+        None,
+        target.hash != left.hash || target.applies_differently(left),
+    );
     for key in wanted.symmetric_difference(&has) {
         let parent = parent_of_named(key).unwrap_or_else(|| key.clone());
         if !namespace.is_empty() && *namespace != key.namespace {

@@ -88,7 +88,7 @@ pub(crate) fn resume(placement: &Placement) -> Confirmation {
 pub(crate) fn roll_back(placement: &Placement, plan: &RollingUpdateRollback) -> Confirmation {
     let to = plan.target.index;
     let way = match plan.from == [to] {
-        true => format!("back to the overrides that version {to} had before"),
+        true => format!("back to the overrides and settings that version {to} had before"),
         false => format!("from version {} to version {to}", text::list(&plan.from)),
     };
     let mut effects = vec![

@@ -232,7 +232,10 @@ impl Confirmation {
     pub(crate) fn rollback(about: &impl ResourceExt, plan: &Rollback) -> Self {
         let spec = &plan.run.spec;
         let way = match plan.from == [plan.to] {
-            true => format!("back to the overrides that version {} had before", plan.to),
+            true => format!(
+                "back to the overrides and settings that version {} had before",
+                plan.to
+            ),
             false => format!(
                 "from version {} to version {}",
                 text::list(&plan.from),

@@ -17,6 +17,7 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys;
 use windlass_api::run::StageConfig;
 use windlass_api::scoped::Placement;
+use windlass_rollout::touches_no_object;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -59,6 +60,15 @@ impl Version {
             true => current,
             false => own,
         }
+    }
+
+    /// Whether a rollback from `other` would apply objects in another way.
+    #[must_use]
+    pub fn applies_differently(&self, other: &Self) -> bool {
+        let current = EffectiveApply::of(other.apply.as_ref());
+        let [from, to] =
+            [current, self.apply_for_rollback(current)].map(EffectiveApply::to_strategy);
+        from != to && !touches_no_object(Some(&from), Some(&to))
     }
 
     /// Whether it has the resources of a snapshot with this hash.
@@ -214,12 +224,12 @@ impl Ledger {
         self.entry(self.previous.as_ref()?)
     }
 
-    /// The version that `--to` means by these resources: the newest one, if possible one that is not rejected.
+    /// The version that `--to` means by these resources: the newest one, if possible one that has served.
     #[must_use]
     pub fn with_resources(&self, hash: &str) -> Option<&Entry> {
         let all = self.versions.iter();
         let same = all.filter(|it| it.version.has_resources(hash));
-        same.max_by_key(|it| !it.is_rejected())
+        same.max_by_key(|it| (!it.is_rejected(), it.has_served()))
     }
 
     /// The version that a request asks for, if the ledger has it. `hash` is that of its resources, and `latest` the
@@ -237,16 +247,22 @@ impl Ledger {
             None => it.version.digest != latest,
         });
         let is_previous = |it: &Entry| self.previous.as_ref() == Some(&it.version.digest);
-        let best = named.max_by_key(|it| (is_previous(it), !it.is_rejected()));
+        let best = named.max_by_key(|it| (is_previous(it), !it.is_rejected(), it.has_served()));
         best.map(|it| &it.version)
     }
 
-    /// Why a request is refused, if a cluster has got a newer version than the one that it leaves.
+    /// Why a request is refused: a cluster has got a newer version than the one that it leaves, or somebody has gone
+    /// back past its target.
     pub(crate) fn refusal_of(&self, request: &RollbackRequest) -> Option<String> {
         let (leaves, running) = (request.leaves.as_ref()?, &self.running()?.version);
-        (self.position(leaves) < self.position(&running.digest)).then(|| {
+        let is_passed = request.only_back
+            && request
+                .version
+                .as_ref()
+                .is_some_and(|it| self.is_rejected(it));
+        (is_passed || self.position(leaves) < self.position(&running.digest)).then(|| {
             format!(
-                "the clusters have moved on to version {} since the rollback was requested, so it changes nothing",
+                "the clusters have moved on to version {} since the rollback was requested",
                 running.index
             )
         })

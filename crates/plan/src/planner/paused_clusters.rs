@@ -3,12 +3,12 @@
 //!
 //! The binding records since when runs may have passed over the cluster, until it gets a version or has missed none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
-use windlass_api::run::StageConfig;
-use windlass_api::scoped::UpdateRun;
+use windlass_api::run::{ClusterStatus, StageConfig};
 use windlass_rollout::run::concurrency_limit;
 use windlass_status::conditions::time;
+use windlass_status::ready::Readiness;
 use windlass_status::runs;
 
 use super::cluster::ClusterPlan;
@@ -35,7 +35,7 @@ pub(super) fn catch_up_after_pause<'a>(context: &'a PlanContext<'a>, draft: &mut
             cluster.record.paused_since = None;
         } else if cluster.pause().is_some() {
             cluster.record.paused_since = before.or(Some(time(context.observed.now).0));
-            report_if_behind(context, cluster);
+            report_if_behind(context, &catch_up.passed_over, cluster);
         } else if !catch_up.advance(cluster) {
             cluster.record.paused_since = None;
         }
@@ -44,12 +44,15 @@ pub(super) fn catch_up_after_pause<'a>(context: &'a PlanContext<'a>, draft: &mut
     draft.plan.report.is_catching_up = catch_up.has_work;
 }
 
-fn report_if_behind(context: &PlanContext<'_>, cluster: &mut ClusterPlan<'_>) {
+fn report_if_behind(
+    context: &PlanContext<'_>,
+    passed_over: &HashSet<&str>,
+    cluster: &mut ClusterPlan<'_>,
+) {
     let is_behind = cluster
         .stored
         .is_none_or(|it| !context.has_latest_content(it));
-    let mut open = context.observed.runs.iter();
-    let is_awaited = open.any(|it| has_passed_over(&it.run, &cluster.name));
+    let is_awaited = passed_over.contains(&*cluster.name);
     if (is_behind || is_awaited) && cluster.role.is_selected() {
         // The other holds matter only once the cluster is resumed.
         let pause = cluster.pause().cloned().map(RolloutHold::ClusterPaused);
@@ -60,6 +63,10 @@ fn report_if_behind(context: &PlanContext<'_>, cluster: &mut ClusterPlan<'_>) {
 struct CatchUp<'a> {
     context: &'a PlanContext<'a>,
     rules: VersionRules<'a>,
+    /// The clusters that open runs have passed over.
+    passed_over: HashSet<&'a str>,
+    /// Those about which an open run decides: it is a rollback, or has begun their stage.
+    reached: HashSet<&'a str>,
     /// How many more clusters each stage may update at once.
     room: BTreeMap<Option<StageId>, usize>,
     /// Whether a cluster has missed a change.
@@ -68,9 +75,25 @@ struct CatchUp<'a> {
 
 impl<'a> CatchUp<'a> {
     fn of(context: &'a PlanContext<'a>) -> Self {
+        let open = context.observed.runs.iter().map(|it| &*it.run);
+        let entries = open
+            .clone()
+            .flat_map(|run| runs::clusters(run).chain(rollback_clusters(run)));
+        let reached = open.flat_map(|run| {
+            let is_rollback = asked_change(context, run) == RolloutChange::Rollback;
+            let begun = configured_stages(run)
+                .filter(move |(_, it)| is_rollback || it.start_time.is_some());
+            begun.flat_map(|(_, it)| &it.clusters)
+        });
+        let name = |it: &'a ClusterStatus| &*it.cluster_name;
         Self {
             context,
             rules: VersionRules::new(context),
+            passed_over: entries
+                .filter(|it| runs::is_skipped_for_pause(it))
+                .map(name)
+                .collect(),
+            reached: reached.map(name).collect(),
             room: BTreeMap::new(),
             has_work: false,
         }
@@ -85,19 +108,13 @@ impl<'a> CatchUp<'a> {
         if !cluster.role.is_decided() || context.observed.is_unknown(&cluster.name) {
             return true;
         }
-        let (evidence, open) = (
-            self.rules.evidence(),
-            context.observed.runs.iter().map(|it| &*it.run),
-        );
-        let is_on_trial = || {
-            stored
-                .version
-                .iter()
-                .any(|it| evidence.is_unverified(stored.cluster, it))
-        };
-        let is_awaited = open
-            .clone()
-            .any(|run| has_passed_over(run, stored.cluster) || is_on_trial());
+        let evidence = self.rules.evidence();
+        let mut has = stored
+            .version
+            .iter()
+            .filter(|_| !context.observed.runs.is_empty());
+        let is_awaited = self.passed_over.contains(stored.cluster)
+            || has.any(|it| evidence.is_unverified(stored.cluster, it));
         let missed = self.rules.choose(cluster, Turn::Missed);
         let Some(missed) = missed.filter(|_| cluster.role.is_selected()) else {
             return is_awaited;
@@ -108,11 +125,7 @@ impl<'a> CatchUp<'a> {
             .room
             .entry(stage)
             .or_insert_with(|| room_in_stage(&self.rules, stored));
-        if *room == 0
-            || open
-                .clone()
-                .any(|run| comes_first(context, run, stored.cluster))
-        {
+        if *room == 0 || self.reached.contains(stored.cluster) {
             return true;
         }
         cluster.update = self.rules.admit(cluster, missed);
@@ -121,7 +134,7 @@ impl<'a> CatchUp<'a> {
     }
 }
 
-/// How many clusters of a binding's stage may start. Those that have caught up count until they are available.
+/// How many clusters of a binding's stage may start. Those that have caught up count until they are available, or have failed.
 fn room_in_stage(rules: &VersionRules<'_>, stored: &StoredBinding<'_>) -> usize {
     let (context, stages) = (rules.evidence().context, rules.evidence().selectors());
     let own = stages.stage_of(stored);
@@ -134,6 +147,7 @@ fn room_in_stage(rules: &VersionRules<'_>, stored: &StoredBinding<'_>) -> usize 
             && it.record.update_run.is_some()
             && context.is_healthy(it.cluster)
             && !it.has_been_available(context.observed)
+            && !matches!(it.served.readiness, Readiness::Failed(_))
             && !it.reports_diff()
     };
     let limit = |config: &StageConfig| concurrency_limit(config, peers.clone().count());
@@ -141,16 +155,4 @@ fn room_in_stage(rules: &VersionRules<'_>, stored: &StoredBinding<'_>) -> usize 
     limit
         .unwrap_or(1)
         .saturating_sub(peers.clone().filter(is_starting).count())
-}
-
-fn has_passed_over(run: &UpdateRun, cluster: &str) -> bool {
-    let mut entries = runs::clusters(run).chain(rollback_clusters(run));
-    entries.any(|it| it.cluster_name == cluster && runs::is_skipped_for_pause(it))
-}
-
-/// Whether an open run decides about a cluster: it is a rollback, or has begun the cluster's stage.
-fn comes_first(context: &PlanContext<'_>, run: &UpdateRun, cluster: &str) -> bool {
-    let mut begun = configured_stages(run).filter(|(_, it)| it.start_time.is_some());
-    asked_change(context, run) == RolloutChange::Rollback
-        || begun.any(|(_, stage)| stage.clusters.iter().any(|it| it.cluster_name == cluster))
 }

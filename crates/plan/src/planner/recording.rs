@@ -129,9 +129,8 @@ fn reject_latest_with_running<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
     // A rollback may be older than the ledger.
     let reported = context.observed.placement.rollback();
     let undone = reported.and_then(|it| it.undoes.as_ref());
-    let was_undone = ledger.rollback.is_some()
-        && ledger.target.is_some()
-        && undone.is_some_and(|it| it.digest == latest.digest);
+    let was_undone =
+        ledger.rollback.is_some() && undone.is_some_and(|it| it.digest == latest.digest);
     if ledger.entry(&latest.digest).is_none()
         && (was_undone || before.running().is_some_and(is_same_as_left))
     {
@@ -141,18 +140,20 @@ fn reject_latest_with_running<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
 
 /// Makes the version that a person asks for the target of a rolling update.
 fn record_request(context: &PlanContext<'_>, request: RollbackRequest, ledger: &mut Ledger) {
-    if ledger.rollback.as_ref() == Some(&request) && ledger.target.is_some() {
+    // With runs, a request is from before the placement had them. It must add no version that no run has seen.
+    let uses_runs = context.observed.uses_runs();
+    if ledger.rollback.as_ref() == Some(&request) && (uses_runs || ledger.target.is_some()) {
         return;
     }
-    ledger.target = version_of_request(context, &request).ok().map(|version| {
-        ledger.go_back(&version);
-        ledger.add(&version);
-        Target {
-            version: version.digest,
+    let version = version_of_request(context, &request).ok();
+    version.iter().for_each(|it| ledger.go_back(it));
+    if !uses_runs {
+        ledger.target = version.map(|it| Target {
+            version: ledger.add(&it).version.digest.clone(),
             is_back: true,
             ..Target::default()
-        }
-    });
+        });
+    }
     ledger.rollback = Some(request);
 }
 

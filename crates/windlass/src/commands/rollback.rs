@@ -155,7 +155,7 @@ async fn create_run(
 /// `from version 4 to 3 on member-7`.
 fn describe_way(from: &[u64], to: u64, clusters: &[String]) -> String {
     match clusters {
-        [] => format!("to the overrides that version {to} had before"),
+        [] => format!("to the overrides and settings that version {to} had before"),
         _ => format!(
             "from version {} to {to} on {}",
             text::list(from),

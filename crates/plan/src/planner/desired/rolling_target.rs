@@ -38,7 +38,7 @@ struct Rollback<'a> {
     target: LoadedVersion<'a>,
     snapshot: String,
     index: Option<u64>,
-    only_back: bool,
+    request: RollbackRequest,
 }
 
 /// The version that a request means: one of the ledger, or else its resources with the overrides that the clusters have.
@@ -59,7 +59,10 @@ pub(in crate::planner) fn version_of_request(
     if let Some(entry) = accepted.and_then(|it| ledger.entry(&it.version)) {
         return Ok(entry.version.clone());
     } else if let Some(why) = ledger.refusal_of(request) {
-        return Err(format!("The hub refuses: {why}"));
+        return Err(format!(
+            "No cluster goes back, because {why}. To end the pause: windlass resume {}",
+            observed.key()
+        ));
     }
     let on_clusters = || {
         let all = context.bindings_with_version();
@@ -87,7 +90,7 @@ impl<'a> Rollback<'a> {
             target: LoadedVersion::new(context, &version),
             index: observed.groups.index_of(&snapshot),
             snapshot,
-            only_back: request.only_back,
+            request,
         })
     }
 
@@ -101,10 +104,17 @@ impl<'a> Rollback<'a> {
         };
         let is_earlier =
             own.is_some() && own < self.index || own == self.index && has_earlier_overrides();
-        match self.only_back && is_earlier {
-            true => has.clone(),
-            false => self.target.for_cluster(&self.snapshot, cluster, Some(has)),
+        if self.request.only_back && is_earlier {
+            return has.clone();
         }
+        let version = self.target.for_cluster(&self.snapshot, cluster, Some(has));
+        if self.request.version.is_some() || version.apply == has.apply {
+            return version;
+        }
+        // Such a target is put together from what clusters have, and its apply strategy may be that of only one.
+        let mut assignment = version.assignment();
+        assignment.apply = has.apply;
+        context.versions.with_current_labels(cluster, assignment)
     }
 }
 

@@ -115,6 +115,7 @@ fn previous<'a>(
                 let (then, now) = own.on(name).zip(left.on(name))?;
                 let differs = entry.version.hash != running.version.hash
                     || then.effect != now.effect
+                    || entry.version.applies_differently(&running.version)
                     || has_lost_override;
                 differs.then_some((*name, then))
             })

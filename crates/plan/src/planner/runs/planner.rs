@@ -7,6 +7,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::placement::ApplyStrategy;
+use windlass_api::registry::keys::ROLLBACK_TO;
 use windlass_api::run::{MembershipChanges, OnExceeded};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
@@ -230,7 +231,12 @@ impl<'a> RunPlanner<'a> {
         let run = &*pass_over::with_skipped_gates(self.context, run);
         let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
         let unfit = unfit(self.facts.picture);
-        let earlier_apply = self.apply_of_rollback(run);
+        // A rollback has its own apply strategy, so a strict run doesn't fail for that of the placement.
+        let status = run
+            .status
+            .as_ref()
+            .filter(|_| run.annotations().contains_key(ROLLBACK_TO));
+        let earlier_apply = status.and_then(|it| it.applied_strategy.as_ref());
         let view = RunView {
             run,
             bindings: &self.bindings,
@@ -239,7 +245,7 @@ impl<'a> RunPlanner<'a> {
             selected: &self.facts.selected,
             is_settled: self.facts.is_settled,
             policy_index: &self.facts.policy_index,
-            apply_strategy: earlier_apply.as_ref().unwrap_or(&self.apply),
+            apply_strategy: earlier_apply.unwrap_or(&self.apply),
             unfit: unfit.as_deref(),
             superseded_by,
         };
