@@ -651,6 +651,10 @@ spec:
               state:
                 description: 'Extension: the state of the cluster. The hub decides by this field, and the conditions show it.'
                 properties:
+                  appliedSince:
+                    description: Since when all objects have been applied.
+                    format: date-time
+                    type: string
                   awaitsStatusSince:
                     description: Since when the hub has waited for the first status of a custom resource. Unset after the wait.
                     format: date-time
@@ -689,6 +693,9 @@ spec:
                     - UnknownVersion
                     - OtherPlacement
                     type: string
+                  hasOutdatedPods:
+                    description: Whether the update strategy of a workload keeps Pods of an earlier version.
+                    type: boolean
                   hook:
                     description: Set while a hook of the version has not succeeded.
                     properties:
@@ -702,6 +709,12 @@ spec:
                     required:
                     - since
                     type: object
+                  isPruning:
+                    description: Whether objects that are no longer placed are still to be deleted.
+                    type: boolean
+                  lacksStatus:
+                    description: Whether that resource is known to have no status. KubeFleet's agent doesn't say.
+                    type: boolean
                   observedGeneration:
                     description: Generation of the binding that this state describes.
                     format: int64
@@ -744,6 +757,9 @@ spec:
                     type: string
                   timedOut:
                     description: Whether the cluster was reachable, and has taken longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  usesRules:
+                    description: Whether this state depends on the health rules of a class.
                     type: boolean
                   wasAvailable:
                     description: Whether the version has been available, although it is not now.
@@ -1390,6 +1406,10 @@ spec:
               state:
                 description: 'Extension: the state of the cluster. The hub decides by this field, and the conditions show it.'
                 properties:
+                  appliedSince:
+                    description: Since when all objects have been applied.
+                    format: date-time
+                    type: string
                   awaitsStatusSince:
                     description: Since when the hub has waited for the first status of a custom resource. Unset after the wait.
                     format: date-time
@@ -1428,6 +1448,9 @@ spec:
                     - UnknownVersion
                     - OtherPlacement
                     type: string
+                  hasOutdatedPods:
+                    description: Whether the update strategy of a workload keeps Pods of an earlier version.
+                    type: boolean
                   hook:
                     description: Set while a hook of the version has not succeeded.
                     properties:
@@ -1441,6 +1464,12 @@ spec:
                     required:
                     - since
                     type: object
+                  isPruning:
+                    description: Whether objects that are no longer placed are still to be deleted.
+                    type: boolean
+                  lacksStatus:
+                    description: Whether that resource is known to have no status. KubeFleet's agent doesn't say.
+                    type: boolean
                   observedGeneration:
                     description: Generation of the binding that this state describes.
                     format: int64
@@ -1483,6 +1512,9 @@ spec:
                     type: string
                   timedOut:
                     description: Whether the cluster was reachable, and has taken longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  usesRules:
+                    description: Whether this state depends on the health rules of a class.
                     type: boolean
                   wasAvailable:
                     description: Whether the version has been available, although it is not now.

@@ -3628,6 +3628,10 @@ spec:
                 description: 'Extension: the state of the cluster. The hub decides
                   by this field, and the conditions show it.'
                 properties:
+                  appliedSince:
+                    description: Since when all objects have been applied.
+                    format: date-time
+                    type: string
                   awaitsStatusSince:
                     description: Since when the hub has waited for the first status
                       of a custom resource. Unset after the wait.
@@ -3668,6 +3672,10 @@ spec:
                     - UnknownVersion
                     - OtherPlacement
                     type: string
+                  hasOutdatedPods:
+                    description: Whether the update strategy of a workload keeps Pods
+                      of an earlier version.
+                    type: boolean
                   hook:
                     description: Set while a hook of the version has not succeeded.
                     properties:
@@ -3681,6 +3689,14 @@ spec:
                     required:
                     - since
                     type: object
+                  isPruning:
+                    description: Whether objects that are no longer placed are still
+                      to be deleted.
+                    type: boolean
+                  lacksStatus:
+                    description: Whether that resource is known to have no status.
+                      KubeFleet's agent doesn't say.
+                    type: boolean
                   observedGeneration:
                     description: Generation of the binding that this state describes.
                     format: int64
@@ -3728,6 +3744,10 @@ spec:
                   timedOut:
                     description: Whether the cluster was reachable, and has taken
                       longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  usesRules:
+                    description: Whether this state depends on the health rules of
+                      a class.
                     type: boolean
                   wasAvailable:
                     description: Whether the version has been available, although
@@ -4441,6 +4461,10 @@ spec:
                 description: 'Extension: the state of the cluster. The hub decides
                   by this field, and the conditions show it.'
                 properties:
+                  appliedSince:
+                    description: Since when all objects have been applied.
+                    format: date-time
+                    type: string
                   awaitsStatusSince:
                     description: Since when the hub has waited for the first status
                       of a custom resource. Unset after the wait.
@@ -4481,6 +4505,10 @@ spec:
                     - UnknownVersion
                     - OtherPlacement
                     type: string
+                  hasOutdatedPods:
+                    description: Whether the update strategy of a workload keeps Pods
+                      of an earlier version.
+                    type: boolean
                   hook:
                     description: Set while a hook of the version has not succeeded.
                     properties:
@@ -4494,6 +4522,14 @@ spec:
                     required:
                     - since
                     type: object
+                  isPruning:
+                    description: Whether objects that are no longer placed are still
+                      to be deleted.
+                    type: boolean
+                  lacksStatus:
+                    description: Whether that resource is known to have no status.
+                      KubeFleet's agent doesn't say.
+                    type: boolean
                   observedGeneration:
                     description: Generation of the binding that this state describes.
                     format: int64
@@ -4541,6 +4577,10 @@ spec:
                   timedOut:
                     description: Whether the cluster was reachable, and has taken
                       longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  usesRules:
+                    description: Whether this state depends on the health rules of
+                      a class.
                     type: boolean
                   wasAvailable:
                     description: Whether the version has been available, although
@@ -22379,6 +22419,10 @@ spec:
                 description: 'Extension: the state of the cluster. The hub decides
                   by this field, and the conditions show it.'
                 properties:
+                  appliedSince:
+                    description: Since when all objects have been applied.
+                    format: date-time
+                    type: string
                   awaitsStatusSince:
                     description: Since when the hub has waited for the first status
                       of a custom resource. Unset after the wait.
@@ -22419,6 +22463,10 @@ spec:
                     - UnknownVersion
                     - OtherPlacement
                     type: string
+                  hasOutdatedPods:
+                    description: Whether the update strategy of a workload keeps Pods
+                      of an earlier version.
+                    type: boolean
                   hook:
                     description: Set while a hook of the version has not succeeded.
                     properties:
@@ -22432,6 +22480,14 @@ spec:
                     required:
                     - since
                     type: object
+                  isPruning:
+                    description: Whether objects that are no longer placed are still
+                      to be deleted.
+                    type: boolean
+                  lacksStatus:
+                    description: Whether that resource is known to have no status.
+                      KubeFleet's agent doesn't say.
+                    type: boolean
                   observedGeneration:
                     description: Generation of the binding that this state describes.
                     format: int64
@@ -22479,6 +22535,10 @@ spec:
                   timedOut:
                     description: Whether the cluster was reachable, and has taken
                       longer than the placement's spec.strategy.timeout.
+                    type: boolean
+                  usesRules:
+                    description: Whether this state depends on the health rules of
+                      a class.
                     type: boolean
                   wasAvailable:
                     description: Whether the version has been available, although

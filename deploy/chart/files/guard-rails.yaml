@@ -457,11 +457,11 @@ spec:
       && object.spec.schedulingPolicySnapshotName == oldObject.spec.schedulingPolicySnapshotName
       && object.spec.clusterDecision == oldObject.spec.clusterDecision && object.spec.?applyStrategy
       == oldObject.spec.?applyStrategy && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
-      && [''previous-digest'', ''replaces-snapshot'', ''replaces'', ''replacement'',
-      ''failed-over'', ''moves-to'', ''moving-replicas'', ''replicas'', ''available-digests'',
-      ''last-available'', ''evicting'', ''paused-since''].map(name, ''windlass.dev/''
-      + name).all(key, variables.annotations[?key] == variables.annotationsBefore[?key])
-      && variables.labels[?''kubernetes-fleet.io/parent-CRP''] == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
+      && [''replaces-uid'', ''replaces-version'', ''replaces'', ''replacement'', ''failed-over'',
+      ''moves-to'', ''moving-replicas'', ''replicas'', ''available-digests'', ''last-available'',
+      ''evicting'', ''paused-since''].map(name, ''windlass.dev/'' + name).all(key,
+      variables.annotations[?key] == variables.annotationsBefore[?key]) && variables.labels[?''kubernetes-fleet.io/parent-CRP'']
+      == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
     messageExpression: 'request.userInfo.username + '' may change only the resource
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
       (docs/operations/security.md, guard rails)'''

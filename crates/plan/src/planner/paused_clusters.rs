@@ -1,7 +1,7 @@
 //! With update runs, the step that lets a cluster catch up with those that have ended without it
 //! (docs/reference/decisions.md#pause-a-cluster). An open run takes a resumed cluster back by itself.
 //!
-//! The binding records since when runs may have passed over the cluster, until it gets a version or has missed none.
+//! The binding records since when runs may have passed over the cluster, until it has missed nothing.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -102,10 +102,14 @@ impl<'a> CatchUp<'a> {
     /// Gives a cluster what it has missed, if it is its turn. Returns whether it may still have missed anything.
     fn advance(&mut self, cluster: &mut ClusterPlan<'_>) -> bool {
         let context = self.context;
-        let Some(stored) = cluster.stored.filter(|_| cluster.update.is_none()) else {
+        let Some(stored) = cluster.stored else {
             return false;
         };
-        if !cluster.role.is_decided() || context.observed.is_unknown(&cluster.name) {
+        // A run that updates it now may take it back to what it had before the pause.
+        if cluster.update.is_some()
+            || !cluster.role.is_decided()
+            || context.observed.is_unknown(&cluster.name)
+        {
             return true;
         }
         let evidence = self.rules.evidence();

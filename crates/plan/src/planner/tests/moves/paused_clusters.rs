@@ -10,6 +10,7 @@ use windlass_status::runs::has_succeeded;
 
 use super::replicas::{counts, divided};
 use super::world::{World, frozen, pick, pick_among};
+use crate::planner::ledger::Outcome;
 use crate::planner::observed_state::decided::Decided;
 
 impl World {
@@ -274,15 +275,8 @@ fn a_resumed_cluster_gets_nothing_that_has_not_passed_its_stage() {
                 .insert("name".to_owned(), "e".to_owned());
         }),
         ("the windows are closed", |world| world.set_class(frozen())),
-        ("the run has failed", |world| {
-            let run = Arc::make_mut(world.ended.last_mut().unwrap());
-            let conditions = run
-                .status
-                .iter_mut()
-                .flat_map(|it| it.conditions.iter_mut().flatten());
-            for condition in conditions.filter(|it| it.type_ == "Succeeded") {
-                "False".clone_into(&mut condition.status);
-            }
+        ("the version is rejected", |world| {
+            world.observed.ledger.versions.last_mut().unwrap().outcome = Outcome::Rejected;
         }),
     ];
     for (what, change) in rows {

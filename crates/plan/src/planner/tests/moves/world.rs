@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::binding::ClusterState;
 use windlass_api::member::MemberCluster;
-use windlass_api::registry::keys::REBALANCE;
+use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_gates::Class;
@@ -282,6 +282,15 @@ impl World {
         self.observed
             .bindings
             .retain(|it| it.metadata.deletion_timestamp.is_none());
+        if let Some(ledger) = plan.ledger {
+            self.observed.ledger = serde_json::from_str(&ledger).unwrap();
+            self.observed.decided.0.insert(LEDGER, ledger.clone());
+            let placement = Arc::make_mut(&mut self.observed.placement);
+            placement
+                .annotations_mut()
+                .insert(LEDGER.to_owned(), ledger);
+            has_writes = true;
+        }
         let placement = Arc::make_mut(&mut self.observed.placement);
         placement.status = plan.status;
         if plan.moves.ends_rebalance {
