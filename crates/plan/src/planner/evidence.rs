@@ -222,7 +222,7 @@ impl<'a> Evidence<'a> {
         None
     }
 
-    /// The version that a replacement has recorded for itself, if that still exists and is not rejected.
+    /// The version that a replacement has recorded for itself, if that still exists, and its run has succeeded.
     pub(super) fn served_in_place(
         &self,
         record: &BindingRecord,
@@ -233,7 +233,7 @@ impl<'a> Evidence<'a> {
         let exists = |key| context.observed.override_snapshot(&key).is_some();
         let is_fit = served.content.is_some()
             && served.overrides.keys().into_iter().all(exists)
-            && !self.is_rejected(cluster, &served);
+            && !self.is_unverified(cluster, &served);
         is_fit.then_some(served)
     }
 

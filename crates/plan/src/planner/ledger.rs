@@ -115,6 +115,9 @@ pub struct Entry {
     /// UID of the run with which it has succeeded. That run's status follows later, or not at all after an abort.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) run: Option<String>,
+    /// Whether a person has gone back to it, so that clusters have had it after the later versions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) restored: bool,
     /// None if it has reached its clusters without stages, as in a rolling update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) stages: Option<BTreeMap<StageId, Verdict>>,
@@ -229,7 +232,13 @@ impl Ledger {
     pub fn with_resources(&self, hash: &str) -> Option<&Entry> {
         let all = self.versions.iter();
         let same = all.filter(|it| it.version.has_resources(hash));
-        same.max_by_key(|it| (!it.is_rejected(), it.has_served()))
+        same.max_by_key(|it| {
+            (
+                !it.is_rejected(),
+                it.has_served(),
+                it.is_rejected() && it.restored,
+            )
+        })
     }
 
     /// The version that a request asks for, if the ledger has it. `hash` is that of its resources, and `latest` the
@@ -268,7 +277,7 @@ impl Ledger {
         })
     }
 
-    /// The override snapshots that must not expire. A rolling update keeps none.
+    /// The override snapshots that must not expire: those of the versions that runs have rolled out.
     #[must_use]
     pub fn kept_overrides(placement: &Placement) -> BTreeSet<ObjectKey> {
         // This is asked after each write of a status, and most apps have no override.
@@ -277,8 +286,8 @@ impl Ledger {
             return BTreeSet::new();
         }
         let all = Self::of(placement).versions;
-        let keys = all.iter().flat_map(|it| it.version.override_keys());
-        keys.collect()
+        let of_runs = all.iter().filter(|it| it.stages.is_some());
+        of_runs.flat_map(|it| it.version.override_keys()).collect()
     }
 
     pub(crate) fn entry(&self, digest: &str) -> Option<&Entry> {
@@ -357,6 +366,7 @@ impl Ledger {
                 }
                 None => entry.version.index > index,
             };
+            entry.restored |= at == Some(position);
             if is_left {
                 entry.outcome = Outcome::Rejected;
             } else if at == Some(position) && entry.is_rejected() {

@@ -68,6 +68,8 @@ const OTHER_STRINGS: &[&str] = &[
     // Keys that only earlier releases have written.
     "windlass.dev/auto-run-record",
     "windlass.dev/config-restart",
+    "windlass.dev/only-back",
+    "windlass.dev/overrides-before",
     "windlass.dev/retained-since",
     "windlass.dev/used-config",
 ];

@@ -151,8 +151,10 @@ pub(super) fn deleted_override_returns_although_all_runs_are_deleted(fleet: &Fle
     );
     app.override_with("a");
     app.wait_until_ready("a a a");
+    app.push("2");
+    app.run("1/True");
     fleet.kubectl("hub", "delete resourceoverride version -n undeleted");
-    app.wait_until_ready("1 1 1");
+    app.wait_until_ready("2 2 2");
     delete_runs(app);
     roll_back(app, &[], "a");
     // Without the ledger, nothing needs the snapshot.

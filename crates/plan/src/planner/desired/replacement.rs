@@ -47,16 +47,18 @@ pub(super) fn version_for_move(
 }
 
 /// The version for the replacement of an evicted or leaving copy. Unlike that of a move, it takes no part in the run
-/// that is under way, so it gets nothing that runs have not verified.
+/// that is under way, so a version that runs have verified comes first.
 pub(in crate::planner) fn version_for_vacancy(
     evidence: &Evidence<'_>,
     lost: &StoredBinding<'_>,
     cluster: &str,
 ) -> Option<ResolvedVersion> {
     let (context, copies) = (evidence.context, [lost]);
-    let mut verified =
+    let verified =
         candidates(evidence, &copies).filter(|(source, it)| !evidence.is_unverified(source, it));
-    let (had, version) = verified.find_map(|(source, served)| {
+    let open =
+        candidates(evidence, &copies).filter(|(source, it)| !evidence.is_rejected(source, it));
+    let (had, version) = verified.chain(open).find_map(|(source, served)| {
         let version = translate_version(context, source, &served, cluster, None)?;
         Some((served.overrides.keys(), version))
     })?;

@@ -203,7 +203,8 @@ impl<'a> RollingTarget<'a> {
         let context = self.context;
         let stored = cluster.stored.filter(|_| context.observed.has_gates());
         stored.zip(latest.content).is_some_and(|(stored, content)| {
-            stored.record.rolled_back.is_none()
+            stored.record.last_available.is_some()
+                && stored.record.rolled_back.is_none()
                 && context
                     .ledger
                     .entry(&context.latest_version().digest)

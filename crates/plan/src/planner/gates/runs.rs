@@ -24,7 +24,7 @@ use crate::removal::selected;
 
 /// Whether a run asks to take clusters back. It passes gates only where the hub's records prove that. An automatic run
 /// asks if it returns to a version that has succeeded. A user's run asks if it names a version of the ledger. Otherwise
-/// it must give no cluster a later index or the current overrides.
+/// it must give no cluster a later index, and without a request no other overrides.
 #[must_use]
 pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if is_automatic(run) {
@@ -39,7 +39,7 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if named.is_none_or(str::is_empty) {
         return false;
     }
-    let request = RollbackRequest::of_run(run).filter(|it| !it.current_overrides);
+    let request = RollbackRequest::of_run(run);
     if request.as_ref().is_some_and(|it| it.version.is_some()) {
         return true;
     }
@@ -170,7 +170,6 @@ mod tests {
     #[test]
     fn only_a_run_that_brings_nothing_new_is_a_rollback() {
         let (earlier, named) = (r#"{"index":1}"#, r#"{"index":1,"version":"d"}"#);
-        let current = r#"{"index":1,"currentOverrides":true}"#;
         // Columns: the request of a run of index 1, what its clusters had, and the result.
         for (request, had, expected) in [
             ("", ["2 new", "1 new"], true),
@@ -178,8 +177,6 @@ mod tests {
             ("", ["2 new", "0 new"], false),
             ("", ["2 new", "1 old"], false),
             ("", ["2 new", "- new"], false),
-            (current, ["2 new", "1 new"], true),
-            (current, ["2 new", "1 old"], false),
             (earlier, ["2 old", "1 old"], true),
             (earlier, ["1 old", "1 new"], true),
             (earlier, ["2 new", "- new"], true),

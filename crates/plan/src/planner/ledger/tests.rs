@@ -11,6 +11,7 @@ fn version(index: u64) -> Version {
 /// One word per entry: its index, and `+` if it has succeeded, `-` if it is rejected, or `=` if it needed no run.
 fn ledger(text: &str) -> Ledger {
     let entry = |word: &str| Entry {
+        restored: false,
         version: version(word.trim_end_matches(['+', '-', '=']).parse().unwrap()),
         outcome: match word.chars().last() {
             Some('+' | '=') => Outcome::Succeeded,
@@ -63,7 +64,12 @@ fn going_back_rejects_the_versions_that_it_leaves_or_passes() {
             index,
             ..Version::default()
         });
-        assert_eq!(found.versions, ledger(after).versions, "{before} {index}");
+        let outcomes = |of: &Ledger| Vec::from_iter(of.versions.iter().map(|it| it.outcome));
+        assert_eq!(
+            outcomes(&found),
+            outcomes(&ledger(after)),
+            "{before} {index}"
+        );
     }
 }
 

@@ -189,6 +189,13 @@ impl Case<'_> {
                 .is_some_and(|it| it.image == assigned.version.image)
         };
         let has_failed = |it: &Run| matches!(it.phase, Phase::RollingBack | Phase::Failed);
+        // A stage whose clusters have left may have ended before its checks had a verdict.
+        let has_witness = |run: &Run| {
+            let later = || self.past.events_since(self.past.created(run));
+            run.in_stage(stage).any(|cluster| {
+                later().all(|it| *it != Event::Dismissed(cluster) && *it != Event::Unbound(cluster))
+            })
+        };
         let mut runs = self.past.runs();
         let own = runs.rfind(|(_, it)| {
             has_passed(it) && has_image(it) && !has_failed(it) && it.phase != Phase::Deleted
@@ -205,6 +212,7 @@ impl Case<'_> {
                     it.phase == Phase::Succeeded
                         && it.origin != Origin::CatchUp
                         && has_passed(it)
+                        && has_witness(it)
                         && !has_image(it)
                 }
             })
