@@ -138,7 +138,7 @@ impl<'a> CatchUp<'a> {
     }
 }
 
-/// How many clusters of a binding's stage may start. Those that have caught up count until they are available, or have failed.
+/// How many clusters of a binding's stage may start. One that has started counts until it is available or fails.
 fn room_in_stage(rules: &VersionRules<'_>, stored: &StoredBinding<'_>) -> usize {
     let (context, stages) = (rules.evidence().context, rules.evidence().selectors());
     let own = stages.stage_of(stored);

@@ -171,8 +171,7 @@ fn record_retry(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>, ledger: &m
     draft.plan.annotations.push((keys::RETRY_OF, String::new()));
 }
 
-/// Stores the ledger if it has changed. A rolling update needs none before its second version, because the bindings have
-/// the first.
+/// Stores the ledger if it has changed. A rolling update needs none before its second version.
 pub(super) fn store_ledger<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let Some(mut ledger) = draft.ledger.take() else {
         return;

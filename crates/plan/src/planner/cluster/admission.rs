@@ -73,7 +73,7 @@ impl<'a> Admission<'a> {
     /// | asked for | proof | without it |
     /// |---|---|---|
     /// | `Settings` | no object on the cluster changes | all gates apply |
-    /// | `Rollback`, `Revert` | the content was available on the cluster, or has passed its stage | all gates apply, except the rollback's own pause |
+    /// | `Rollback`, `Revert` | the content has run there, or passed its stage | all but its own pause |
     /// | `CatchUp`, by a run | the cluster is empty, or the version has passed its stage | all gates apply |
     ///
     /// With update runs, a change without its proof needs one. A paused cluster gets only what changes no object there.

@@ -41,7 +41,7 @@ struct Rollback<'a> {
     request: RollbackRequest,
 }
 
-/// The version that a request means: one of the ledger, or else its resources with the overrides that the clusters have.
+/// The version that a request means: one of the ledger, or else its resources with the overrides of the clusters.
 ///
 /// # Errors
 /// Why no cluster goes back, as a sentence.

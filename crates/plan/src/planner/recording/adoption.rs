@@ -162,10 +162,11 @@ fn add_stages_of_last_success<'a>(context: &'a PlanContext<'a>, ledger: &mut Led
     };
     let loaded = LoadedVersion::new(context, &entry.version);
     let has_run_it = |stored: &&StoredBinding<'_>| {
-        let content = loaded.on(stored.cluster).and_then(|it| it.content);
         let mut has = stored.version.iter();
         has.any(|it| loaded.has_resources_of(it))
-            || content.is_some_and(|it| stored.earlier_content(&context.versions).contains(it))
+            || loaded
+                .on(stored.cluster)
+                .is_some_and(|it| stored.had_available(&context.versions, &it))
     };
     let selectors = StageSelectors::of_placement(context);
     let running = context.stored.iter().filter(has_run_it);

@@ -113,11 +113,10 @@ pub(crate) fn note_partial_installs<'a>(
             .groups
             .by_name(had.snapshot)
             .is_some_and(|(index, _)| unused.contains(&index))
-            && context
-                .versions
-                .with_current_labels(stored.cluster, had)
-                .content
-                .is_none_or(|it| !stored.earlier_content(&context.versions).contains(it));
+            && !stored.had_available(
+                &context.versions,
+                &context.versions.with_current_labels(stored.cluster, had),
+            );
         if has_never_run || adds_workload && lacks_workload(context, had.snapshot) {
             input.cluster_mut(stored.cluster).rollback_version = Some(Box::default());
         }
