@@ -106,10 +106,12 @@ impl Case<'_> {
 
     /// Whether a cluster has got its first version while a run went on without it.
     fn has_joined_during(&self, run: &Run, assigned: &Assigned) -> bool {
-        let mut earlier = self.past.assignments().rev();
-        let last = earlier.find(|(_, it)| it.cluster == assigned.cluster);
+        let mut own = self
+            .past
+            .assignments()
+            .filter(|(_, it)| it.cluster == assigned.cluster);
         assigned.before.is_some()
-            && last.is_some_and(|(at, it)| {
+            && own.any(|(at, it)| {
                 at >= self.past.created(run) && it.before.is_none() && it.by == Assigner::Other
             })
     }
