@@ -262,9 +262,11 @@ impl Case<'_> {
                     || copies.any(|it| self.recent_images(it).contains(&assigned.version.image))
             }
             _ if self.is_dismissed(assigned.cluster)
-                && of(assigned.cluster)
-                    .next_back()
-                    .is_some_and(|it| it.version == assigned.version) =>
+                && of(assigned.cluster).next_back().is_some_and(|it| {
+                    it.version == assigned.version
+                        || it.before == Some(assigned.version)
+                            && !self.past.was_ready(it.cluster, it.version)
+                }) =>
             {
                 true
             }

@@ -196,16 +196,18 @@ impl Case<'_> {
                 later().all(|it| *it != Event::Dismissed(cluster) && *it != Event::Unbound(cluster))
             })
         };
+        // A rollback rejects the later images when it begins.
+        let mut back = self.past.runs();
+        let back = back.rfind(|(_, it)| it.origin == Origin::Rollback && has_image(it));
         let mut runs = self.past.runs();
         let own = runs.rfind(|(_, it)| {
             has_passed(it) && has_image(it) && !has_failed(it) && it.phase != Phase::Deleted
         });
         let is_first = assigned.before.is_none() && !matches!(assigned.by, Assigner::Run(_));
         own.filter(|_| is_first).is_some_and(|(passed, own)| {
-            let mut known = self
-                .past
-                .runs()
-                .filter(|(at, _)| passed < *at && *at < self.entry.since);
+            let mut known = self.past.runs().filter(|(at, _)| {
+                passed.max(back.map_or(passed, |it| it.0)) < *at && *at < self.entry.since
+            });
             !known.any(|(_, it)| match it.uid == own.uid {
                 true => has_failed(it),
                 false => {
