@@ -301,17 +301,14 @@ fn tenant_cannot_change_what_classes_rely_on(bed: &Bed) {
     for scope in &SCOPES {
         let binding = bed.only(scope.bindings);
         for (key, expected) in [
-            (
-                "windlass.dev/previous-digest",
-                "the rest belongs to the hub",
-            ),
+            ("windlass.dev/replaces-uid", "the rest belongs to the hub"),
             (
                 "windlass.dev/available-digests",
                 "the rest belongs to the hub",
             ),
             ("windlass.dev/last-available", "the rest belongs to the hub"),
             (
-                "windlass.dev/replaces-snapshot",
+                "windlass.dev/replaces-version",
                 "the rest belongs to the hub",
             ),
             ("example.com/note", ""),
