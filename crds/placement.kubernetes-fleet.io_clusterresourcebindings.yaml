@@ -736,6 +736,10 @@ spec:
                     - CompareFailed
                     - Compared
                     type: string
+                  reportedSince:
+                    description: When the hub first reported on a version for this cluster.
+                    format: date-time
+                    type: string
                   runs:
                     description: What the cluster runs. While the binding's version is not sent, this describes the previous one.
                     enum:
@@ -1490,6 +1494,10 @@ spec:
                     - Comparing
                     - CompareFailed
                     - Compared
+                    type: string
+                  reportedSince:
+                    description: When the hub first reported on a version for this cluster.
+                    format: date-time
                     type: string
                   runs:
                     description: What the cluster runs. While the binding's version is not sent, this describes the previous one.

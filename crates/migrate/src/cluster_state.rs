@@ -29,6 +29,7 @@ fn from_conditions(status: &BindingStatus) -> ClusterState {
     let available = with(Stage::Available.as_str(), Status::True);
     ClusterState {
         observed_generation: last.and_then(|(_, it)| it.observed_generation),
+        reported_since: (all.iter().map(since).min()).filter(|_| status.observed_digest.is_some()),
         runs: runs(all, progress),
         foreign: foreign_copy(all),
         progress,

@@ -3718,6 +3718,11 @@ spec:
                     - CompareFailed
                     - Compared
                     type: string
+                  reportedSince:
+                    description: When the hub first reported on a version for this
+                      cluster.
+                    format: date-time
+                    type: string
                   runs:
                     description: What the cluster runs. While the binding's version
                       is not sent, this describes the previous one.
@@ -4550,6 +4555,11 @@ spec:
                     - Comparing
                     - CompareFailed
                     - Compared
+                    type: string
+                  reportedSince:
+                    description: When the hub first reported on a version for this
+                      cluster.
+                    format: date-time
                     type: string
                   runs:
                     description: What the cluster runs. While the binding's version
@@ -22508,6 +22518,11 @@ spec:
                     - Comparing
                     - CompareFailed
                     - Compared
+                    type: string
+                  reportedSince:
+                    description: When the hub first reported on a version for this
+                      cluster.
+                    format: date-time
                     type: string
                   runs:
                     description: What the cluster runs. While the binding's version

@@ -20,6 +20,10 @@ pub struct ClusterState {
     /// Generation of the binding that this state describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
+    /// When the hub first reported on a version for this cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
+    pub reported_since: Option<Timestamp>,
     /// What the cluster runs. While the binding's version is not sent, this describes the previous one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub runs: Runs,

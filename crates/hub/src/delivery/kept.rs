@@ -10,7 +10,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
 use windlass_plan::binding_status::clock::About;
-use windlass_plan::binding_status::kept::{explain, kept_record, reason_of, reported};
+use windlass_plan::binding_status::kept::{explain, kept_record, reason_of};
 use windlass_plan::binding_status::report::desired_digest;
 use windlass_plan::content::Content;
 use windlass_plan::record::{FAILED_OVER, REPLACE_VERSION};
@@ -50,7 +50,7 @@ impl Delivery {
             equal,
             snapshots: groups.hashes(),
             created: placement.creation_timestamp().map(|time| time.0),
-            reported: reported(binding),
+            reported: binding.state().reported_since,
             accepted: self.replaceable_version(binding, placement, content),
             kept: kept_record(binding).map(str::to_owned),
         }

@@ -1,6 +1,5 @@
 //! The binding's status if its cluster keeps a version that the hub does not know.
 
-use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::binding::{BindingStatus, ForeignCopy};
 use windlass_api::conditions::{Stage, Status};
@@ -65,17 +64,6 @@ pub fn has_other_placement(binding: &Binding) -> bool {
     binding.state().foreign == Some(ForeignCopy::OtherPlacement)
 }
 
-/// When the first report about a binding's cluster was made, as far as its status shows.
-#[must_use]
-pub fn reported(binding: &Binding) -> Option<Timestamp> {
-    let status = binding.status.as_ref()?;
-    let conditions = status.conditions.iter().flatten();
-    status.observed_digest.as_ref()?;
-    conditions
-        .map(|condition| condition.last_transition_time.0)
-        .min()
-}
-
 /// The reason of the condition and of the event.
 #[must_use]
 pub const fn reason_of(why: Unknown) -> &'static str {
@@ -134,6 +122,7 @@ impl Report<'_> {
 
 #[cfg(test)]
 mod tests {
+    use jiff::Timestamp;
     use serde_json::json;
 
     use super::*;

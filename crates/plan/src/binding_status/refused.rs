@@ -130,6 +130,7 @@ pub(crate) fn filled(
         },
     };
     fill(&mut report);
+    report.status.state.reported_since = about.map(|_| report.since(before.reported_since));
     let mut status = report.status;
     status.observed_digest = about.map(|(digest, _)| digest.to_string());
     // The cluster counts as running its previous version until it reports on the new version.
