@@ -60,7 +60,6 @@ use windlass_member::watches::Wake;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
-use windlass_plan::planner::ledger::Ledger;
 use windlass_plan::planner::left_data::LeftOnCluster;
 use windlass_plan::planner::mismatched::has_applied;
 use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
@@ -134,12 +133,7 @@ impl Triggers {
             for binding in affected_bindings(change, &bindings) {
                 enqueue(&this.queues.bindings, binding, change.initial);
             }
-            let [old, new] = [&change.old, &change.new].map(|it| {
-                it.as_deref()
-                    .map(Ledger::kept_overrides)
-                    .unwrap_or_default()
-            });
-            for parent in old.difference(&new).filter_map(parent_of_named) {
+            for parent in overrides::released_by_ledger(change) {
                 this.queues.overrides.add(parent);
             }
         })

@@ -18,6 +18,13 @@ pub fn override_kind(key: &ObjectKey) -> kube_core::ApiResource {
     }
 }
 
+/// Whether a placement in this namespace may choose among the snapshots of an override. A tenant never chooses among an
+/// administrator's.
+#[must_use]
+pub fn may_choose_snapshot(namespace: &str, snapshot: &ObjectKey) -> bool {
+    namespace.is_empty() || namespace == snapshot.namespace
+}
+
 /// The placement that a binding or snapshot belongs to. It is in the same namespace, if the object has one.
 #[must_use]
 pub fn placement_of<K: kube_core::Resource>(object: &K) -> Option<ObjectKey> {

@@ -335,8 +335,8 @@ entries! {
             OVERRIDES_MAY = "windlass.dev/overrides-may", Annotation(Digest);
             /// UID of the last run that changed it.
             UPDATE_RUN = "windlass.dev/update-run", Annotation(Uid);
-            /// With update runs: since when they may have passed over its cluster, because that was paused or has
-            /// joined during one. It ends when the cluster has caught up.
+            /// When its cluster was paused, or joined during an update run. Runs may have skipped the cluster since
+            /// then. The hub removes it when the cluster has caught up.
             PAUSED_SINCE = "windlass.dev/paused-since", Annotation(Time);
             /// Its version before its last run, for `onExceeded: Rollback`.
             PREVIOUS_VERSION = "windlass.dev/previous-version", Annotation(Json);
@@ -352,7 +352,7 @@ entries! {
             /// The cluster's count of each [divided workload](replicas.md), and a serial number. Both are part of the
             /// digest; the count before a move, and the total, are not.
             REPLICAS = "windlass.dev/replicas", Annotation(Json);
-            /// UID of the evicted or lost binding that this one replaces. That has only one replacement.
+            /// UID of the evicted or lost binding that this one replaces, so that no second binding replaces it.
             REPLACES_UID = "windlass.dev/replaces-uid", Annotation(Uid);
             /// The version that served on that binding's cluster, with the overrides for this one.
             REPLACES_VERSION = "windlass.dev/replaces-version", Annotation(Json);

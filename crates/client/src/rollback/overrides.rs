@@ -7,7 +7,7 @@ use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::owner::{override_kind, parent_of_named};
+use windlass_plan::owner::{may_choose_snapshot, override_kind, parent_of_named};
 use windlass_plan::planner::ledger::Version;
 
 use super::{NeedsIndex, Request};
@@ -22,14 +22,13 @@ pub(super) async fn require_restorable(
     left: &Version,
 ) -> Result<(), Failure> {
     let [wanted, has] = [target, left].map(|it| BTreeSet::from_iter(it.override_keys()));
-    let namespace = &request.placement.namespace;
     let (mut obstacle, mut changes_something) = (
         None,
         target.hash != left.hash || target.applies_differently(left),
     );
     for key in wanted.symmetric_difference(&has) {
         let parent = parent_of_named(key).unwrap_or_else(|| key.clone());
-        if !namespace.is_empty() && *namespace != key.namespace {
+        if !may_choose_snapshot(&request.placement.namespace, key) {
             obstacle = Some(format!(
                 "the last change came from ClusterResourceOverride {parent}, which the rollback of a ResourcePlacement \
                  can't undo; ask an administrator to revert it"

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use kube::Resource;
+use kube::{Resource, ResourceExt};
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Binding;
+use windlass_api::registry::keys::LEDGER;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Cache;
-use windlass_cluster::cache::OnChange;
-use windlass_plan::owner::placement_of;
+use windlass_cluster::cache::{Change, OnChange};
+use windlass_plan::owner::{parent_of_named, placement_of};
+use windlass_plan::planner::ledger::Ledger;
 use windlass_plan::selection::interest::Placements;
 
 use super::Triggers;
@@ -64,4 +66,15 @@ impl caches::overrides::Triggers for Triggers {
             }
         })
     }
+}
+
+/// The overrides whose snapshots a placement's ledger no longer keeps.
+pub(super) fn released_by_ledger(change: &Change<Placement>) -> Vec<ObjectKey> {
+    let both = [change.old.as_deref(), change.new.as_deref()];
+    let [old, new] = both.map(|it| it.map(|it| (it.uses_runs(), it.annotations().get(LEDGER))));
+    if old == new {
+        return Vec::new();
+    }
+    let [old, new] = both.map(|it| it.map(Ledger::kept_overrides).unwrap_or_default());
+    old.difference(&new).filter_map(parent_of_named).collect()
 }

@@ -3,7 +3,7 @@
 //! | situation | what happens |
 //! |---|---|
 //! | the ledger changes | nothing else |
-//! | a run is active, and no newer version may replace it ([`wanted`]) | it continues, unless it is stuck |
+//! | a run is active, and no newer version may replace it ([`wanted`]) | it continues, unless it is stuck, or is a rollback that waits |
 //! | the latest version has not had its run | a run for it, unless the placement is paused |
 //! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
 //!
@@ -43,6 +43,7 @@ use super::ledger::{Entry, Ledger, Outcome, Version, digest};
 use super::observed_state::{Due, Writes};
 use super::output::{RunsPlan, sooner};
 use super::protection::is_kept_if_deselected;
+use super::rollback::is_users_rollback;
 use super::runs::{RunFacts, RunPlanner, is_initialized_by, to_run_binding, unresolved};
 use super::stored::StoredBinding;
 use super::succeeded::LastSucceededVersion;
@@ -261,7 +262,8 @@ impl AutoRunPlanner<'_> {
             .as_ref()
             .map(|it| Due::for_digest(known, digest(&json!(it)), observed.now));
         let yields = |run| {
-            is_stuck(run)
+            is_progressing_with(run, RunReason::UpdateRunStuck)
+                || self.is_waiting_rollback(run)
                 || wanted::rollback_yields_early(self.context, run)
                 || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
         };
@@ -289,6 +291,14 @@ impl AutoRunPlanner<'_> {
             (_, Some(next)) => self.plan_run_creation(&next, plan),
             (_, None) => self.idle_note(is_behind),
         }
+    }
+
+    /// A fix replaces a person's rollback, except while that is updating clusters.
+    fn is_waiting_rollback(&self, run: &UpdateRun) -> bool {
+        is_progressing_with(run, RunReason::UpdateRunWaiting)
+            && wanted::is_fix_waiting(self.context)
+            && is_users_rollback(run, &self.context.observed.bindings)
+            && !has_started_rollback(run)
     }
 
     fn intent(&self, version: &Version, catch_up: Option<String>) -> AutoRunIntent {
@@ -554,10 +564,10 @@ fn run_in_progress_note(run: &UpdateRun, rest: &str) -> GateNote {
     GateNote::new(GateReason::RunInProgress, &message)
 }
 
-/// Whether a newer version may replace a run. A user's decision to stop it always holds.
-fn is_stuck(run: &UpdateRun) -> bool {
+/// A run that a user has stopped has no such reason, so that decision always holds.
+fn is_progressing_with(run: &UpdateRun, reason: RunReason) -> bool {
     let status = run.status.as_ref();
     let progressing = status.and_then(|it| find(&it.conditions, RunCondition::Progressing));
     run.spec.state == Some(RunState::Run)
-        && progressing.is_some_and(|it| it.reason == RunReason::UpdateRunStuck.as_str())
+        && progressing.is_some_and(|it| it.reason == reason.as_str())
 }

@@ -211,7 +211,10 @@ impl<'a> Evidence<'a> {
             if !entry.has_succeeded() && (!has_verdict || success.is_some()) {
                 continue;
             }
-            let snapshot = self.context.observed.snapshot_of(&entry.version)?;
+            let snapshot = match self.context.observed.snapshot_of(&entry.version) {
+                None if !entry.has_succeeded() => continue,
+                found => found?,
+            };
             let version = loaded.for_cluster(&snapshot, stored.cluster, None);
             if *success.get_or_insert_with(|| version.overrides.clone()) != version.overrides {
                 return None;
@@ -230,9 +233,10 @@ impl<'a> Evidence<'a> {
     ) -> Option<ResolvedVersion> {
         let (context, served) = (self.context, record.lost_version.as_ref()?);
         let served = context.versions.resolve_record(cluster, served)?;
-        let exists = |key| context.observed.override_snapshot(&key).is_some();
         let is_fit = served.content.is_some()
-            && served.overrides.keys().into_iter().all(exists)
+            && context
+                .observed
+                .has_override_snapshots(served.overrides.as_snapshots())
             && !self.is_unverified(cluster, &served);
         is_fit.then_some(served)
     }
@@ -247,6 +251,12 @@ impl<'a> Evidence<'a> {
     fn entry_of(&self, cluster: &str, version: &ResolvedVersion) -> Option<&'a Entry> {
         let own = self.entries().filter(|(_, it)| it.is(cluster, version));
         own.map(|(it, _)| it).max_by_key(|it| it.has_succeeded())
+    }
+
+    /// Whether a run has succeeded with a version, even if a person has rejected it since.
+    pub(super) fn has_ever_succeeded(&self, cluster: &str, version: &ResolvedVersion) -> bool {
+        self.entries()
+            .any(|(entry, it)| entry.run.is_some() && it.is(cluster, version))
     }
 
     pub(super) fn is_rejected(&self, cluster: &str, version: &ResolvedVersion) -> bool {

@@ -107,6 +107,7 @@ pub enum Outcome {
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
 pub struct Entry {
     #[serde(flatten)]
     pub version: Version,
@@ -115,9 +116,13 @@ pub struct Entry {
     /// UID of the run with which it has succeeded. That run's status follows later, or not at all after an abort.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) run: Option<String>,
-    /// Whether a person has gone back to it, so that clusters have had it after the later versions.
+    /// Whether it was the target of a rollback. Among rejected versions with the same resources, `--to` takes this
+    /// one, because the clusters had it last.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) restored: bool,
+    /// Whether a retry has lifted its rejection, and no cluster has got it since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) awaits_retry: bool,
     /// None if it has reached its clusters without stages, as in a rolling update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) stages: Option<BTreeMap<StageId, Verdict>>,
@@ -126,6 +131,12 @@ pub struct Entry {
 impl Entry {
     pub(crate) fn verdict(&self, stage: &StageId) -> Option<Verdict> {
         self.stages.as_ref()?.get(stage).copied()
+    }
+
+    /// Gives it another attempt.
+    pub(crate) fn reopen(&mut self) {
+        self.awaits_retry |= self.is_rejected();
+        self.outcome = Outcome::Open;
     }
 
     pub(crate) fn has_succeeded(&self) -> bool {
@@ -358,6 +369,7 @@ impl Ledger {
     /// are later.
     pub(crate) fn go_back(&mut self, target: &Version) {
         let (at, index) = (self.position(&target.digest), target.index);
+        let running = self.running.as_ref().and_then(|it| self.position(it));
         for (position, entry) in self.versions.iter_mut().enumerate() {
             let is_left = match at {
                 Some(at) => position > at,
@@ -367,10 +379,31 @@ impl Ledger {
                 None => entry.version.index > index,
             };
             entry.restored |= at == Some(position);
-            if is_left {
+            let has_not_begun = entry.outcome == Outcome::Open
+                && !entry.awaits_retry
+                && running.is_some_and(|it| position > it);
+            if is_left && has_not_begun {
+                // The rollback replaces its run, so it gets another one.
+                self.started.take_if(|it| *it == entry.version.digest);
+            } else if is_left {
                 entry.outcome = Outcome::Rejected;
             } else if at == Some(position) && entry.is_rejected() {
                 entry.outcome = Outcome::Open;
+            }
+        }
+    }
+
+    /// Ends the retries that have reached a cluster. One that another version has replaced before that is rejected
+    /// again. `latest` is the digest of the version on the hub.
+    pub(crate) fn settle_retries(&mut self, latest: &str) {
+        let newest = self.versions.len().saturating_sub(1);
+        for (position, entry) in self.versions.iter_mut().enumerate() {
+            if entry.outcome != Outcome::Open
+                || self.running.as_ref() == Some(&entry.version.digest)
+            {
+                entry.awaits_retry = false;
+            } else if entry.awaits_retry && position < newest && entry.version.digest != latest {
+                (entry.outcome, entry.awaits_retry) = (Outcome::Rejected, false);
             }
         }
     }

@@ -8,7 +8,7 @@
 //! | a run fails or is aborted before its version has succeeded | rejects that version |
 //! | a run succeeds, or takes its clusters back | has their version as the target |
 //! | a person goes back | has the target, and rejects the versions after it |
-//! | a person asks for a rejected version | no longer rejects it |
+//! | a person asks for a rejected version | no longer rejects it, unless another one comes first |
 
 mod adoption;
 mod running;
@@ -52,6 +52,7 @@ pub(super) fn record_versions<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
     reject_latest_with_running(context, &mut ledger);
     record_retry(context, draft, &mut ledger);
     running::note_running_versions(context, &draft.clusters, &mut ledger);
+    ledger.settle_retries(&latest.digest);
     draft.ledger = Some(ledger);
 }
 
@@ -82,7 +83,9 @@ fn is_latest_arriving<'a>(context: &'a PlanContext<'a>, draft: &PlanDraft<'a>) -
 fn record_successes_without_stages<'a>(context: &'a PlanContext<'a>, ledger: &mut Ledger) {
     let has_auto_runs = context.observed.auto_run_settings().is_some();
     let all = ledger.versions.iter_mut();
-    for entry in all.filter(|it| it.outcome == Outcome::Open && it.stages.is_none()) {
+    for entry in
+        all.filter(|it| it.outcome == Outcome::Open && it.stages.is_none() && !it.awaits_retry)
+    {
         if !has_auto_runs && entry.version.digest == context.latest_version().digest {
             continue;
         }
@@ -166,7 +169,7 @@ fn record_retry(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>, ledger: &m
     }
     let entry = ledger.entry_mut(&context.latest_version().digest);
     if let Some(entry) = entry.filter(|it| it.is_rejected()) {
-        entry.outcome = Outcome::Open;
+        entry.reopen();
     }
     draft.plan.annotations.push((keys::RETRY_OF, String::new()));
 }

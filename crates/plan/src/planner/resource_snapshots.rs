@@ -183,7 +183,17 @@ fn expired_snapshots(
         .into_iter()
         .filter(|(index, _)| **index != plan.latest.index)
         .collect();
-    old.stable_sort_by_key(|(index, group)| (was_rolled_out(group), **index));
+    // A rollback needs the versions that clusters have had, and none of those that they have skipped.
+    let is_in_ledger = |index| {
+        observed
+            .ledger
+            .versions
+            .iter()
+            .any(|it| it.version.index == index)
+    };
+    old.stable_sort_by_key(|(index, group)| {
+        (was_rolled_out(group) || is_in_ledger(**index), **index)
+    });
     old.into_iter()
         .take(surplus)
         .filter(|(_, group)| {

@@ -137,7 +137,7 @@ impl<'a> StoredBinding<'a> {
         history
     }
 
-    /// Whether this content is among those.
+    /// Whether this content was available on the cluster before it was given its version.
     pub(crate) fn had_available(
         &self,
         versions: &VersionResolver<'_>,

@@ -304,6 +304,131 @@ pub(super) fn resumed_cluster_catches_up_although_all_runs_are_deleted(fleet: &F
     app.wait_until_ready("2 2 2");
 }
 
+pub(super) fn fix_replaces_a_rollback_that_waits_for_an_approval(fleet: &Fleet) {
+    let app = App::new(fleet, "overtaken").place("windlass.dev/class: approved", EXTERNAL);
+    for (index, version) in [("0", "1"), ("1", "2")] {
+        app.push(version);
+        app.approve(index);
+        app.settle(&[version; 3].join(" "));
+    }
+    app.windlass(&["rollback", app.name]);
+    let run = format!("csur {}", app.run("0/Open"));
+    fleet.wait_for_reason(&run, "Progressing", "UpdateRunWaiting");
+    app.push("3");
+    app.wait_for("AutoRun", "RunInProgress");
+    assert_eq!(app.versions(), "1 2 2");
+    app.windlass(&["resume", app.name]);
+    app.wait_for_versions("3 2 2");
+    app.approve("2");
+    app.wait_until_ready("3 3 3");
+    // The version that the rollback has left stays rejected.
+    app.windlass(&["rollback", app.name]);
+    app.approve("0");
+    app.wait_for_versions("1 1 1");
+}
+
+pub(super) fn rollback_to_an_unrecorded_version_warns_about_its_overrides(fleet: &Fleet) {
+    let app = App::new(fleet, "unrecorded").place("", EXTERNAL);
+    app.wait_for("Ready", "RolloutPending");
+    app.push("2");
+    app.override_with("a");
+    eventually("the version and the override are stored", || {
+        let all = [
+            "clusterresourcesnapshot unrecorded-1-snapshot",
+            "resourceoverridesnapshot version-0 -n unrecorded",
+        ];
+        all.iter()
+            .all(|it| !fleet.get("hub", it, "{.kind}").is_empty())
+    });
+    fleet.wait_for_reason(&start_run(app, 1, ""), "Succeeded", "UpdateRunSucceeded");
+    let output = app
+        .try_windlass(&["rollback", app.name, "--to", "0"])
+        .unwrap();
+    assert!(
+        output.starts_with("The hub has no record of the overrides of version 0"),
+        "{output}"
+    );
+    app.run("0/True");
+    assert_eq!(app.versions(), "a a a");
+}
+
+pub(super) fn retry_that_reaches_no_cluster_is_never_the_version_before(fleet: &Fleet) {
+    for (name, annotations, spec) in BOTH {
+        let name = &format!("untried-{name}");
+        let app = app_after(fleet, name, [annotations, spec], &["2"]);
+        roll_back(app, &[], "1");
+        app.windlass(&["run", "retry", name]);
+        eventually("the version is no longer rejected", || {
+            ledger(app)["versions"][1]["outcome"] == "Open"
+        });
+        app.push("3");
+        app.windlass(&["resume", name]);
+        app.wait_until_ready("3 3 3");
+        roll_back(app, &[], "1");
+    }
+}
+
+pub(super) fn rollback_does_not_reject_a_fix_that_waits(fleet: &Fleet) {
+    for (name, gates, spec) in [
+        ("held-rolling", "", ROLLING),
+        ("held-runs", "autoRun: {strategyName: plain},", EXTERNAL),
+    ] {
+        let freeze_until = |end| class(fleet, name, &format!("{gates} {}", freeze(end)));
+        freeze_until("2001-01-01");
+        let app = app_after(
+            fleet,
+            name,
+            [&format!("windlass.dev/class: {name}"), spec],
+            &["2"],
+        );
+        freeze_until("2999-01-01");
+        app.push("3");
+        app.wait_for("WindowOpen", "WindowClosed");
+        roll_back(app, &[], "1");
+        freeze_until("2001-01-01");
+        app.windlass(&["resume", name]);
+        app.wait_until_ready("3 3 3");
+    }
+}
+
+pub(super) fn version_before_outlasts_those_that_no_cluster_has_had(fleet: &Fleet) {
+    let app = app_after(
+        fleet,
+        "skipped",
+        ["", &format!("{ROLLING}, revisionHistoryLimit: 2")],
+        &[],
+    );
+    app.windlass(&["pause", app.name]);
+    for (index, version) in [(1, "2"), (2, "3"), (3, "4")] {
+        app.push(version);
+        eventually("the version is stored", || {
+            let snapshot = format!("clusterresourcesnapshot skipped-{index}-snapshot");
+            !fleet.get("hub", &snapshot, "{.kind}").is_empty()
+        });
+    }
+    app.windlass(&["resume", app.name]);
+    app.wait_until_ready("4 4 4");
+    roll_back(app, &[], "1");
+}
+
+pub(super) fn failed_run_does_not_finish_an_aborted_rollback(fleet: &Fleet) {
+    let app = App::new(fleet, "called-off").place("windlass.dev/class: approved", EXTERNAL);
+    for (index, version) in [("0", "1"), ("1", "2")] {
+        app.push(version);
+        app.approve(index);
+        app.settle(&[version; 3].join(" "));
+    }
+    app.windlass(&["rollback", app.name]);
+    let run = app.run("0/Open");
+    fleet.wait_for_reason(&format!("csur {run}"), "Progressing", "UpdateRunWaiting");
+    app.windlass(&["run", "abort", &run]);
+    app.run("0/False");
+    app.override_with(BAD);
+    app.windlass(&["resume", app.name]);
+    app.run("1/False");
+    assert!(app.versions().ends_with(" 2 2"), "{}", app.versions());
+}
+
 pub(super) fn failed_version_gets_no_run_if_it_is_applied_again(fleet: &Fleet) {
     let app = app_after(
         fleet,

@@ -70,13 +70,14 @@ impl<'a> Admission<'a> {
     /// Whether a cluster may get a version now. [`RolloutHold::blocks_change`] says which holds stop a kind of change.
     /// Users can ask for these kinds, so the hub's records must prove them:
     ///
-    /// | asked for | proof | without it |
-    /// |---|---|---|
-    /// | `Settings` | no object on the cluster changes | all gates apply |
-    /// | `Rollback`, `Revert` | the content has run there, or passed its stage | all but its own pause |
-    /// | `CatchUp`, by a run | the cluster is empty, or the version has passed its stage | all gates apply |
+    /// | asked for | proof |
+    /// |---|---|
+    /// | `Settings` | no object on the cluster changes |
+    /// | `Rollback`, `Revert` | the content was available on the cluster, or has passed its stage |
+    /// | `CatchUp`, by a run | the cluster is empty, or the version has passed its stage |
     ///
-    /// With update runs, a change without its proof needs one. A paused cluster gets only what changes no object there.
+    /// Without its proof, a change waits at all gates, and needs a run if the placement uses runs. A rollback still
+    /// passes the pause that it has caused. A paused cluster gets only what changes no object there.
     ///
     /// # Errors
     /// What the cluster waits for.
@@ -88,7 +89,6 @@ impl<'a> Admission<'a> {
     ) -> Result<Permit, Vec<RolloutHold>> {
         let change = match self.run {
             _ if self.is_proven(cluster, &version, asked) => asked,
-            Some(_) if asked == RolloutChange::CatchUp => RolloutChange::Update,
             Some(run) => gated_change(self.context, run, asked),
             None if self.context.observed.uses_runs() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.
@@ -196,8 +196,6 @@ pub(in crate::planner) fn gated_change(
 ) -> RolloutChange {
     match asked {
         RolloutChange::Rollback if is_paused_for(context, run) => RolloutChange::CatchUp,
-        // Such a run starts only with the last version that succeeded.
-        RolloutChange::CatchUp => asked,
         _ => RolloutChange::Update,
     }
 }

@@ -176,8 +176,10 @@ fn with_existing_overrides(
     earlier: ResolvedVersion,
     own: &ResolvedVersion,
 ) -> ResolvedVersion {
-    let exists = |key| context.observed.override_snapshot(&key).is_some();
-    if earlier.overrides.keys().into_iter().all(exists) {
+    if context
+        .observed
+        .has_override_snapshots(earlier.overrides.as_snapshots())
+    {
         return earlier;
     }
     let mut assignment = earlier.assignment();

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | any, after a rollback | its target. Without `--to`, a cluster keeps an earlier version |
 //! | lacks the app | the oldest version that the others have |
-//! | has just left the version on the hub, which others still run | that version |
+//! | has a change that was reverted before it reached all clusters | the version on the hub |
 
 use windlass_api::decisions::RollbackRequest;
 

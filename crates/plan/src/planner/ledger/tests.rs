@@ -12,6 +12,7 @@ fn version(index: u64) -> Version {
 fn ledger(text: &str) -> Ledger {
     let entry = |word: &str| Entry {
         restored: false,
+        awaits_retry: false,
         version: version(word.trim_end_matches(['+', '-', '=']).parse().unwrap()),
         outcome: match word.chars().last() {
             Some('+' | '=') => Outcome::Succeeded,

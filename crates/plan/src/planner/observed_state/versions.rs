@@ -11,7 +11,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use super::ObservedState;
 use crate::overrides::version::Version as OverrideVersion;
-use crate::owner::parent_of_named;
+use crate::owner::{may_choose_snapshot, parent_of_named};
 use crate::planner::ledger::{Version, digest, short_hash};
 use crate::snapshots::LatestSnapshot;
 
@@ -70,11 +70,16 @@ impl ObservedState {
         }
     }
 
-    /// Whether the placement's records may say which snapshot of an override applies. Those of a tenant never decide
-    /// about an administrator's.
+    /// See [`may_choose_snapshot`].
     pub(crate) fn decides_about(&self, snapshot: &ObjectKey) -> bool {
-        let own = self.placement.metadata.namespace.as_ref();
-        own.is_none_or(|it| it.is_empty() || *it == snapshot.namespace)
+        let namespace = self.placement.metadata.namespace.as_deref();
+        may_choose_snapshot(namespace.unwrap_or_default(), snapshot)
+    }
+
+    pub(crate) fn has_override_snapshots(&self, named: OverrideSnapshots<'_>) -> bool {
+        named
+            .keys()
+            .all(|key| self.override_snapshot(&key).is_some())
     }
 
     pub(crate) fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {

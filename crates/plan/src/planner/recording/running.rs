@@ -96,7 +96,9 @@ fn previous<'a>(
     let bindings = LazyCell::new(|| context.selected_by_cluster());
     // Under a class, a version that has not succeeded must have passed the gates of a stage.
     let is_unrefuted = |entry: &Entry| {
-        !entry.is_rejected() && (context.observed.class.is_none() || entry.has_passed_a_stage())
+        !entry.is_rejected()
+            && !entry.awaits_retry
+            && (context.observed.class.is_none() || entry.has_passed_a_stage())
     };
     earlier.iter().rfind(|entry| {
         if !(entry.has_served() || is_unrefuted(entry)) || !is_stored(entry) {

@@ -90,7 +90,7 @@ fn record_start(
     }
     // A revert that fails must not have made the ledger forget what the clusters still run.
     if !ledger.is_recent_success(&version.digest) {
-        ledger.make_newest(version).outcome = Outcome::Open;
+        ledger.make_newest(version).reopen();
     }
 }
 
@@ -201,8 +201,9 @@ fn record_target(
             let earlier = ledger.last_success().or_else(|| ledger.previous());
             (earlier.filter(|it| !is_own(it)), true)
         }
+        false if !has_succeeded(run) => return,
         false => (
-            ledger.entry(&version.digest).filter(|_| has_succeeded(run)),
+            ledger.entry(&version.digest),
             is_rollback(run, &context.observed.bindings),
         ),
     };

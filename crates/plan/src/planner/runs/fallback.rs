@@ -157,12 +157,12 @@ pub(crate) fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mu
                     || evidence.is_unverified(cluster, &version))
         };
         let mut open = context.observed.runs.iter();
+        // Only a person's rollback, with its approvals, takes a cluster from a version that has succeeded.
         let is_left_behind = entry.previous.is_none()
             && !open.any(|it| stored.is_updated_by(&it.run))
-            && stored
-                .version
-                .as_ref()
-                .is_some_and(|it| evidence.is_unverified(cluster, it))
+            && stored.version.as_ref().is_some_and(|it| {
+                evidence.is_unverified(cluster, it) && !evidence.has_ever_succeeded(cluster, it)
+            })
             && !succeeded.has_same_content(stored);
         let goes_further = entry.previous.is_some()
             && own
