@@ -10,9 +10,9 @@ use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 use self::rules::{is_latest_of, is_policy_of, latest};
 use self::stored::{Objects, changes, load, now_stored};
 
-/// The limit on the writes of the first start: one for each Work and each status, two for each of the seven logs, and
-/// the agents' rights.
-const MOST_WRITES: u64 = 90 + 2 * 7;
+/// The limit on the writes of the first start: one for each Work and each status, two for each of the seven logs and of
+/// the three ledgers, and the agents' rights.
+const MOST_WRITES: u64 = 90 + 2 * 7 + 2 * 3;
 /// One of the stored ResourceEnvelopes contains a ResourceQuota.
 const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
 
@@ -88,8 +88,9 @@ fn taking_over_from_kubefleet_causes_no_rollout(fleet: &mut Fleet) {
 }
 
 /// Whether a change has a known reason. Windlass rewrites statuses. It annotates Works with their content and
-/// placement, snapshots of the strategy External as rolled out, and bindings with what their overrides may do. Agents
-/// get the rights that they need, including the bypass of the guard rails.
+/// placement, snapshots of the strategy External as rolled out, and bindings with what their overrides may do. Placements
+/// with runs or several versions get a ledger. Agents get the rights that they need, including the bypass of the guard
+/// rails.
 fn is_expected(change: &str) -> bool {
     let (name, paths) = change.split_once(": ").unwrap();
     let kind = name.split(' ').next().unwrap();
@@ -106,6 +107,14 @@ fn is_expected(change: &str) -> bool {
             .any(|mark| path == format!("/metadata/annotations/windlass.dev/{mark}")),
             "ClusterResourceSnapshot" | "ResourceSnapshot" => {
                 path == "/metadata/annotations/windlass.dev/rolled-out"
+            }
+            "ClusterSchedulingPolicySnapshot" | "SchedulingPolicySnapshot" => {
+                path == "/metadata/annotations/windlass.dev/ledger" || path.starts_with("/status/")
+            }
+            "ClusterResourcePlacement" | "ResourcePlacement" if path == "/metadata/annotations" => {
+                ["bank", "shop", "team-staged"]
+                    .iter()
+                    .any(|it| name.ends_with(it))
             }
             "RoleBinding" if path == "new" => name.contains("/fleet-guard-rails-"),
             "Role" | "RoleBinding" => path == "/metadata/labels" || path == "/rules",
