@@ -1,10 +1,13 @@
 use windlass_api::binding::Progress;
 use windlass_api::cause::Cause;
+use windlass_api::scoped::Placement;
+use windlass_render::manifest::ManifestId;
 use windlass_render::report::Reached;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
 use super::*;
+use crate::binding_status::first_status::AwaitedStatus;
 use crate::binding_status::refused::filled;
 use crate::render::Refusal;
 
@@ -151,6 +154,19 @@ fn a_cluster_runs_the_images_that_it_has_applied_and_those_that_they_have_not_re
         let is_open =
             what.contains("answered") || what.contains("is sent") || what.contains("unknown");
         assert_eq!(may_run_more(&cluster.binding), is_open, "{what}");
+    }
+}
+
+#[test]
+fn a_missing_status_delays_the_start_but_an_unreported_one_does_not() {
+    fn awaiting(report: &mut Report<'_>, awaited: AwaitedStatus<'_>) {
+        report.reach(Reached::new(Progress::Untracked, String::new()));
+        report.await_status(Some(awaited), &Placement::default());
+    }
+    let missing: Fill = |it| awaiting(it, AwaitedStatus::Missing(&ManifestId::default()));
+    let unreported: Fill = |it| awaiting(it, AwaitedStatus::Unreported(&ManifestId::default()));
+    for (fill, expected) in [(missing, "0a since 1"), (unreported, "0a since 1 started")] {
+        assert_eq!(Cluster::default().send("0a", fill), expected);
     }
 }
 
