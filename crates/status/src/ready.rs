@@ -37,6 +37,14 @@ pub enum Readiness {
     InProgress,
 }
 
+impl Readiness {
+    /// Whether the desired state has failed, on the cluster or before it was sent.
+    #[must_use]
+    pub const fn has_failed(self) -> bool {
+        matches!(self, Self::Failed(_) | Self::Undisturbed | Self::Withheld)
+    }
+}
+
 /// The input of [`classify`].
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {

@@ -4,7 +4,6 @@ use windlass_api::class::GateReason;
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::ready::Readiness;
 use windlass_status::runs::{index_used, is};
 
 use super::cluster::ClusterPlan;
@@ -78,12 +77,7 @@ fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> 
 fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let observed = context.observed;
     if !observed.uses_runs() {
-        let is_broken = |it: &StoredBinding<'_>| {
-            matches!(
-                it.served.readiness,
-                Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
-            )
-        };
+        let is_broken = |it: &StoredBinding<'_>| it.served.readiness.has_failed();
         return observed.rollback_target().is_some()
             || observed.is_latest_rejected
             || context

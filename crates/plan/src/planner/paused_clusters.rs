@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, HashSet};
 use windlass_api::run::{ClusterStatus, StageConfig};
 use windlass_rollout::run::concurrency_limit;
 use windlass_status::conditions::time;
-use windlass_status::ready::Readiness;
 use windlass_status::runs;
 
 use super::cluster::ClusterPlan;
@@ -151,7 +150,7 @@ fn room_in_stage(rules: &VersionRules<'_>, stored: &StoredBinding<'_>) -> usize 
             && it.record.update_run.is_some()
             && context.is_healthy(it.cluster)
             && !it.has_been_available(context.observed)
-            && !matches!(it.served.readiness, Readiness::Failed(_))
+            && !it.served.readiness.has_failed()
             && !it.reports_diff()
     };
     let limit = |config: &StageConfig| concurrency_limit(config, peers.clone().count());

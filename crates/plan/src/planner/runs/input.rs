@@ -258,10 +258,8 @@ fn is_recreated(stored: &StoredBinding<'_>, entry: &ClusterStatus, ran: &Cluster
 }
 
 fn is_failing(stored: &StoredBinding<'_>, binding: &RunBinding<'_>) -> bool {
-    matches!(
-        binding.readiness,
-        Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
-    ) || stored.is_status_current() && stored.binding.state().failing.is_some()
+    binding.readiness.has_failed()
+        || stored.is_status_current() && stored.binding.state().failing.is_some()
 }
 
 fn unapplied_since(stored: &StoredBinding<'_>) -> Option<Timestamp> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
+use windlass_api::binding::Progress;
 use windlass_api::member::AGENT_PROTOCOL;
 use windlass_api::registry::keys;
 use windlass_status::runs::has_succeeded;
@@ -182,6 +183,29 @@ fn a_run_succeeds_without_paused_clusters_and_they_catch_up_one_by_one() {
     world.is_at("a1 b1 c1 d1", "True");
     let mut annotations = world.observed.bindings.iter().map(|it| it.annotations());
     assert!(annotations.all(|it| !it.contains_key(keys::PAUSED_SINCE)));
+}
+
+#[test]
+fn a_cluster_whose_version_cannot_be_built_does_not_hold_back_a_resumed_one() {
+    for (progress, expected) in [
+        (Progress::Applying, "a0 b2 c1 d1"),
+        (Progress::OverrideFailed, "a1 b2 c1 d1"),
+        (Progress::SyncFailed, "a1 b2 c1 d1"),
+    ] {
+        let mut world = staged();
+        world.set_paused("a", true);
+        world.roll_out(&[&["a", "b", "c"], &["d"]]);
+        world.converge();
+        world.roll_out(&[&["a", "b", "c"], &["d"]]);
+        world.observed.runs.clear();
+        world.report("b");
+        let mut bindings = world.observed.bindings.iter_mut();
+        let binding = bindings.find(|it| it.spec.target_cluster == "b").unwrap();
+        let status = Arc::make_mut(binding).status.as_mut().unwrap();
+        (status.state.progress, status.state.serving_since) = (progress, None);
+        world.set_paused("a", false);
+        assert_eq!(world.copies(), expected, "{progress:?}");
+    }
 }
 
 #[test]
