@@ -95,9 +95,10 @@ impl Bed {
             fleet.join(name);
             fleet.kubectl("hub", &format!("label cluster {name} stage={stage}"));
         }
+        let browser = Browser::start();
         Self {
-            browser: Browser::start(),
-            local: opens_a_browser(&fleet),
+            local: opens_a_browser(&fleet, &browser),
+            browser,
             served: Http::at(port),
             hub: Some(hub),
             fleet,
@@ -158,7 +159,7 @@ impl Bed {
     }
 }
 
-fn opens_a_browser(fleet: &Fleet) -> Dashboard {
+fn opens_a_browser(fleet: &Fleet, browser: &Browser) -> Dashboard {
     let kubeconfig = fleet.kubeconfig("hub");
     let (program, opened) = (
         kubeconfig.with_file_name("browser"),
@@ -171,8 +172,13 @@ fn opens_a_browser(fleet: &Fleet) -> Dashboard {
     .unwrap();
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     let dashboard = Dashboard::start(&kubeconfig, &["--port=0"], &program);
-    eventually("the browser is opened", || {
-        std::fs::read_to_string(&opened).is_ok_and(|url| url == dashboard.http.url("/"))
-    });
+    let url = || std::fs::read_to_string(&opened).unwrap_or_default();
+    eventually("the browser is opened", || !url().is_empty());
+    browser.open(&url());
+    browser.shows("#connection", "Live");
+    assert_eq!(browser.eval("location.href"), dashboard.http.url("/"));
+    // Other users can read the browser's command line.
+    let used = url().replace(&dashboard.http.url(""), "");
+    assert_eq!(Http::at(dashboard.http.port).get(&used, &[]).0, 401);
     dashboard
 }

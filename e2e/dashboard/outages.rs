@@ -49,6 +49,8 @@ pub(super) fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
         Path::new(""),
     );
     let browser = &bed.browser;
+    // The new address in another tab gives this page the new cookie, too.
+    browser.eval(&format!("void fetch('{}')", bed.local.url));
     browser.shows("#connection", "Live");
     browser.shows("#p-shop", "version 5 on 3");
 

@@ -157,7 +157,7 @@ pub(super) fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     let flags = ["--port=0", "--no-browser", "--namespace=cache", &context];
     let chosen = Dashboard::start(&kubeconfig, &flags, Path::new(""));
     assert!(
-        chosen.url.ends_with("/placements?namespace=cache"),
+        chosen.url.contains("/placements?namespace=cache&token="),
         "{}",
         chosen.url
     );

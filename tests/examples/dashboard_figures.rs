@@ -58,6 +58,13 @@ fn start(fleet: &Fleet) -> Dashboard {
     )
 }
 
+/// The address of a page, with the token.
+fn link(dashboard: &Dashboard, path: &str) -> String {
+    let (_, token) = dashboard.url.split_once('?').unwrap();
+    let separator = if path.contains('?') { '&' } else { '?' };
+    dashboard.http.url(&format!("{path}{separator}{token}"))
+}
+
 fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
     let mut all: Vec<f64> = values.collect();
     all.sort_by(f64::total_cmp);
@@ -68,7 +75,7 @@ fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
 fn first_view(fleet: &Fleet, browser: &Browser, path: &str) {
     let dashboard = start(fleet);
     let load = || {
-        browser.open(&dashboard.http.url(path));
+        browser.open(&link(&dashboard, path));
         browser.shows("#connection", "Live");
         assert!(!browser.text("tbody").is_empty());
         browser
@@ -89,7 +96,7 @@ fn first_view(fleet: &Fleet, browser: &Browser, path: &str) {
 /// Measures the time from the API server's response to a status write until the browser shows the change.
 fn latency(fleet: &Fleet, browser: &Browser) {
     let dashboard = start(fleet);
-    browser.open(&dashboard.http.url("/placements"));
+    browser.open(&link(&dashboard, "/placements"));
     browser.shows("#connection", "Live");
     let times = sorted((100..100 + ROUNDS).map(|index| {
         browser.eval(&format!(

@@ -37,6 +37,8 @@ pub struct Http {
     client: Client,
     /// The dashboard's port.
     pub port: u16,
+    /// The cookie that each request carries, as `NAME=VALUE`.
+    pub cookie: Option<String>,
 }
 
 /// Names and values of headers.
@@ -52,7 +54,23 @@ impl Http {
         Self {
             client: client(),
             port,
+            cookie: None,
         }
+    }
+
+    /// Opens the address that a local dashboard has printed, and keeps its cookie.
+    ///
+    /// # Panics
+    /// If the dashboard sets none.
+    #[must_use]
+    pub fn entering(url: &str) -> Self {
+        let rest = url.strip_prefix("http://127.0.0.1:");
+        let port = rest.and_then(|rest| rest.split('/').next()?.parse().ok());
+        let mut http = Self::at(port.unwrap_or_else(|| panic!("{url:?} is no address")));
+        let answer = http.send(http.client.get(url), &[]);
+        let cookie = answer.headers()["set-cookie"].to_str().expect("it is text");
+        http.cookie = cookie.split(';').next().map(str::to_owned);
+        http
     }
 
     /// The URL of a path.
@@ -61,17 +79,21 @@ impl Http {
         format!("http://127.0.0.1:{}{path}", self.port)
     }
 
-    fn send(request: RequestBuilder, headers: Headers<'_>) -> Response {
-        let request = headers.iter().fold(request, |request, (name, value)| {
-            request.header(*name, *value)
-        });
+    fn send(&self, request: RequestBuilder, headers: Headers<'_>) -> Response {
+        let cookie = self.cookie.as_deref().map(|cookie| ("cookie", cookie));
+        let request = headers
+            .iter()
+            .chain(&cookie)
+            .fold(request, |request, (name, value)| {
+                request.header(*name, *value)
+            });
         request.send().expect("the dashboard answers")
     }
 
     /// Sends a GET request, and returns the whole response.
     #[must_use]
     pub fn response(&self, path: &str, headers: Headers<'_>) -> Response {
-        Self::send(self.client.get(self.url(path)), headers)
+        self.send(self.client.get(self.url(path)), headers)
     }
 
     /// Returns the status code and the body, once the dashboard has finished its initial lists.
@@ -92,7 +114,7 @@ impl Http {
     /// Sends an encoded form.
     #[must_use]
     pub fn post(&self, path: &str, headers: Headers<'_>, form: &str) -> (u16, String) {
-        let response = Self::send(
+        let response = self.send(
             self.client.post(self.url(path)).body(form.to_owned()),
             headers,
         );
@@ -164,16 +186,10 @@ impl Dashboard {
         );
         let mut line = String::new();
         drop(BufReader::new(process.0.stdout.as_mut().expect("it is piped")).read_line(&mut line));
-        let port = line
-            .split_once("http://127.0.0.1:")
-            .and_then(|(_, rest)| rest.split('/').next()?.parse().ok());
+        let url = line.split_whitespace().last().unwrap_or_default();
         Self {
-            http: Http::at(port.unwrap_or_else(|| panic!("no address in {line:?}"))),
-            url: line
-                .split_whitespace()
-                .find(|word| word.starts_with("http://"))
-                .unwrap_or_default()
-                .to_owned(),
+            http: Http::entering(url),
+            url: url.to_owned(),
             process,
         }
     }

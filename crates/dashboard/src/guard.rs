@@ -42,10 +42,13 @@ pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     value.filter(|value| !value.is_empty())
 }
 
+pub(crate) fn authority(headers: &HeaderMap) -> Option<Authority> {
+    header(headers, HOST)?.parse().ok()
+}
+
 /// The host's name without the port, which port forwarding may change.
 fn host(headers: &HeaderMap) -> Option<String> {
-    let authority: Authority = header(headers, HOST)?.parse().ok()?;
-    Some(authority.host().to_ascii_lowercase())
+    Some(authority(headers)?.host().to_ascii_lowercase())
 }
 
 pub(crate) fn is_loopback(headers: &HeaderMap) -> bool {

@@ -16,6 +16,7 @@ use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::rules::ApiFilter;
 
+use crate::entry::{self, EntryVerdict};
 use crate::guard::{self, Refusal};
 use crate::html::layout::{ASSETS, PageLayout, User};
 use crate::html::{PageContent, forms, preview, problem};
@@ -121,7 +122,10 @@ async fn guard_request(
             format!("A URL can have at most {LONGEST_URL} bytes."),
         )
             .into_response(),
-        Ok(()) => next.run(request).await,
+        Ok(()) => match check_entry(&app.access, request.uri(), request.headers()) {
+            Some(response) => response,
+            None => next.run(request).await,
+        },
     };
     for (name, value) in HEADERS {
         response
@@ -130,6 +134,33 @@ async fn guard_request(
             .or_insert(HeaderValue::from_static(value));
     }
     response
+}
+
+/// Answers a request to a user's own dashboard, unless it comes with the cookie alone.
+fn check_entry(access: &ViewerAuth, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
+    let ViewerAuth::Own { entry: tokens, .. } = access else {
+        return None;
+    };
+    match tokens.admit(headers, uri.query().unwrap_or_default(), clock::monotonic()) {
+        EntryVerdict::Serve => None,
+        EntryVerdict::Redirect => {
+            // A route has no token, and can't lead to another site.
+            let page = PageRoute::parse(path_and_query(uri));
+            let page = page.unwrap_or_else(|| PageRoute::to(DashboardPage::Fleet));
+            let redirect = Redirect::to(&page.to_string()).into_response();
+            Some(with_cookie(
+                redirect,
+                headers,
+                &entry::cookie_name(headers),
+                &tokens.token,
+            ))
+        }
+        EntryVerdict::Refuse => {
+            let why = "This dashboard needs its token. Open the whole address that was printed in the terminal where \
+                       it runs. The token changes with each start.\n";
+            Some((StatusCode::UNAUTHORIZED, why).into_response())
+        }
+    }
 }
 
 fn path_and_query(uri: &Uri) -> &str {
@@ -154,7 +185,7 @@ impl PageRequest {
             return Err(sign_in_page(headers, &route, None));
         };
         let name = match &*app.access {
-            ViewerAuth::Own(_, name) => name.clone(),
+            ViewerAuth::Own { name, .. } => name.clone(),
             ViewerAuth::Token(_) => match viewer.name().await {
                 Ok(name) => Some(name),
                 Err(ApiError::Unauthorized(_)) => {

@@ -8,6 +8,7 @@
 //! | `model` | from objects to view models; pure |
 //! | `html` | from view models to HTML; pure |
 //! | `delta` | the changed parts of a page; pure |
+//! | `entry` | the token of a user's own dashboard |
 //! | `viewer` | whose credentials a request uses |
 //! | `feed`, `kinds` | watches that open pages share |
 //! | `reader` | permission checks for those watches |
@@ -40,6 +41,7 @@
 
 mod actions;
 mod delta;
+mod entry;
 mod feed;
 mod fetch;
 mod guard;
@@ -57,6 +59,8 @@ mod testing;
 mod viewer;
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -66,10 +70,12 @@ use tokio::net::TcpListener;
 use windlass_client::Failure;
 use windlass_plan::selection::rules::ApiFilter;
 
+use self::entry::EntryTokens;
 use self::handlers::DashboardState;
 use self::route::{DashboardPage, PageRoute};
 use self::viewer::ViewerAuth;
 
+pub use self::entry::DashboardLinks;
 pub use self::guard::host_name;
 pub use self::route::is_namespace;
 
@@ -79,10 +85,16 @@ pub struct Dashboard {
 }
 
 impl Dashboard {
-    /// Uses the client's credentials for every request. `namespace` replaces the kubeconfig's, unless it is empty.
-    pub async fn for_user(client: Client, namespace: &str) -> Result<Self, Failure> {
-        let access = ViewerAuth::with_own_credentials(client, namespace).await?;
-        Ok(Self { access })
+    /// Uses the client's credentials for everybody who has followed one of the links, which lead to `address`.
+    /// `namespace` replaces the kubeconfig's, unless it is empty.
+    pub async fn for_user(
+        client: Client,
+        namespace: &str,
+        address: SocketAddr,
+    ) -> Result<(Self, DashboardLinks), Failure> {
+        let tokens = Arc::new(EntryTokens::new().ok_or("the system has no source of randomness")?);
+        let access = ViewerAuth::with_own_credentials(client, namespace, Arc::clone(&tokens)).await;
+        Ok((Self { access }, DashboardLinks { address, tokens }))
     }
 
     /// Requires a token with each request. It never uses the kubeconfig's credentials.

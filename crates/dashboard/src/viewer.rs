@@ -10,8 +10,9 @@ use kube::client::Body;
 use kube::config::Kubeconfig;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::server;
-use windlass_cluster::{ApiError, Writer, clock};
+use windlass_cluster::{ApiError, Writer};
 
+use crate::entry::EntryTokens;
 use crate::guard::{cookie, form_token, header};
 
 /// The cookie with a pasted token.
@@ -42,8 +43,12 @@ pub(crate) enum ViewerCredentialSource {
 
 /// How requests get their credentials.
 pub(crate) enum ViewerAuth {
-    /// All requests use the kubeconfig of the user who started the command. The string is that user's name.
-    Own(Arc<Viewer>, Option<String>),
+    /// All requests that `entry` admits use the kubeconfig of the user who started the command.
+    Own {
+        viewer: Arc<Viewer>,
+        name: Option<String>,
+        entry: Arc<EntryTokens>,
+    },
     /// Each request carries a token. This client has no credentials.
     Token(Client),
 }
@@ -53,7 +58,8 @@ impl ViewerAuth {
     pub(crate) async fn with_own_credentials(
         client: Client,
         namespace: &str,
-    ) -> Result<Self, Failure> {
+        entry: Arc<EntryTokens>,
+    ) -> Self {
         let namespace = match namespace {
             "" => client.default_namespace(),
             chosen => chosen,
@@ -61,13 +67,15 @@ impl ViewerAuth {
         let viewer = Viewer {
             namespace: Some(namespace.to_owned()),
             credentials: ViewerCredentialSource::Kubeconfig,
-            form_token: form_token(
-                &clock::secret().ok_or("the system has no source of randomness")?,
-            ),
+            form_token: form_token(entry.token.as_bytes()),
             client,
         };
         let name = viewer.name().await.ok();
-        Ok(Self::Own(Arc::new(viewer), name))
+        Self::Own {
+            viewer: Arc::new(viewer),
+            name,
+            entry,
+        }
     }
 
     /// Keeps only the server and its certificate authority from the hub's kubeconfig.
@@ -83,7 +91,7 @@ impl ViewerAuth {
     /// Returns the user behind a request, or `None` if the request has no token.
     pub(crate) fn viewer(&self, headers: &HeaderMap) -> Option<Arc<Viewer>> {
         match self {
-            Self::Own(viewer, _) => Some(Arc::clone(viewer)),
+            Self::Own { viewer, .. } => Some(Arc::clone(viewer)),
             Self::Token(_) => {
                 let (token, credentials) = token(headers)?;
                 self.viewer_for_token(token, credentials).map(Arc::new)

@@ -44,6 +44,7 @@ mod jobs;
 mod join_pull;
 mod last_copy;
 mod lifecycle;
+mod local_dashboard;
 mod log;
 mod matching;
 mod member;
@@ -110,6 +111,7 @@ fn main() -> std::process::ExitCode {
         config_changes::kubefleet_tests(),
         deletions::tests(),
         credentials::tests(),
+        local_dashboard::tests(),
         discover::tests(),
         division::tests(),
         drain::tests(),

@@ -51,15 +51,16 @@ pub(crate) async fn run(args: DashboardArgs) -> Result<(), Failure> {
         Ok(()) | Err((_, ApiError::Rejected(_))) => {}
         Err((kind, error)) => return Err(connect::not_a_hub_error(&files, kind, &error)),
     }
-    let dashboard = Dashboard::for_user(client, &namespace).await?;
     let listener = bind(args.port).await?;
+    let (dashboard, links) =
+        Dashboard::for_user(client, &namespace, listener.local_addr()?).await?;
     let first = windlass_dashboard::first_page(&namespace);
-    let url = format!("http://{}{first}", listener.local_addr()?);
+    let url = links.to(&first);
     print_line(&format!(
         "The dashboard is at {url}\nPress Ctrl-C to stop it."
     ));
     if !args.no_browser {
-        clock::spawn("browser", open_browser(url));
+        clock::spawn("browser", open_browser(links.for_browser(&first)));
     }
     let served = dashboard.serve(listener, Vec::new(), args.selection.filter()?);
     tokio::select! {

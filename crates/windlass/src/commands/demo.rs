@@ -61,7 +61,8 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
         let played = async {
             let client =
                 windlass_client::connect(Files::from(&fleet.kubeconfig("hub")).read()?).await?;
-            let (url, served) = dashboard::serve(client.clone(), filter).await?;
+            let (links, served) = dashboard::serve(client.clone(), filter).await?;
+            let url = links.to("/");
             let served = clock::spawn("dashboard", served);
             print_line(&format!(
                 "You can follow the steps in the dashboard: {url}\n"
@@ -71,8 +72,9 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
                 return Ok(());
             }
             suggest_commands(&fleet);
+            let measurements = links.to(&format!("/runs/{run}"));
             print_line(&format!(
-                "\nThe check's measurements are at {url}runs/{run}\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
+                "\nThe check's measurements are at {measurements}\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
             ));
             match served.await? {}
         };

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
-use windlass_dashboard::Dashboard;
+use windlass_dashboard::{Dashboard, DashboardLinks};
 use windlass_plan::selection::rules::ApiFilter;
 
 use super::listen::{self, ListenAddress};
@@ -54,15 +54,14 @@ impl HubFlags {
     }
 }
 
-/// Serves the dashboard with the client's credentials, until the future is dropped. Also returns its address.
+/// Serves the dashboard with the client's credentials, until the future is dropped. Also returns the links to it.
 pub(crate) async fn serve(
     client: kube::Client,
     filter: ApiFilter,
-) -> Result<(String, BoxFuture<'static, Infallible>), Failure> {
-    let dashboard = Dashboard::for_user(client, "").await?;
+) -> Result<(DashboardLinks, BoxFuture<'static, Infallible>), Failure> {
     let listener = bind(None).await?;
-    let url = format!("http://{}/", listener.local_addr()?);
-    Ok((url, dashboard.serve(listener, Vec::new(), filter)))
+    let (dashboard, links) = Dashboard::for_user(client, "", listener.local_addr()?).await?;
+    Ok((links, dashboard.serve(listener, Vec::new(), filter)))
 }
 
 pub(crate) async fn bind(port: Option<u16>) -> Result<TcpListener, Failure> {

@@ -28,11 +28,8 @@ pub(super) fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboa
     assert_eq!(done, ["5/5", "5/5", "5/5", "1/5", "1/5", "1/1"], "{text}");
     assert!(lines.iter().any(|line| line == SUMMARY), "{text}");
 
-    let address = lines
-        .last()
-        .unwrap()
-        .strip_prefix("The dashboard is at http://127.0.0.1:");
-    let http = Http::at(address.unwrap().trim_end_matches('/').parse().unwrap());
+    let address = lines.last().unwrap().strip_prefix("The dashboard is at ");
+    let http = Http::entering(address.unwrap());
     assert_contains(&http.get("/placements", &[]).1, "ImagePullBackOff");
     let (_, clusters) = http.get("/clusters/member-1", &[]);
     for label in ["europe", "canary"] {
@@ -48,7 +45,7 @@ pub(super) fn demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboa
     }
     assert_contains(&text, " run show shop");
     let (_, link) = text.split_once("/runs/").unwrap();
-    let run = link.lines().next().unwrap();
+    let (run, _) = link.split_once("?token=").unwrap();
     assert_contains(&http.get(&format!("/runs/{run}"), &[]).1, "above max 0.01");
     pages_name_the_versions(&http, run);
     assert_contains(
