@@ -288,27 +288,23 @@ fn tokens_that_never_expire_are_announced_counted_and_replaced() {
         )
     };
     let members = [
-        (
-            "member-1",
-            "",
-            "member-1",
-            "secret windlass-hub-token -n fleet-system",
-        ),
+        ("member-1", "", "member-1", "secrets -n fleet-system"),
         (
             "member-2",
             "--pull --image windlass:test",
             "hub",
-            "secret windlass-agent-member-2 -n fleet-agents",
+            "secrets -n fleet-agents",
         ),
     ];
-    for (member, flags, plane, secret) in members {
+    for (member, flags, plane, secrets) in members {
+        let types = || fleet.get(plane, secrets, "{.items[*].type}");
         assert!(join(member, flags).contains("has a token that never expires"));
         eventually("the metric counts the token", || count() > 0.0);
-        assert_eq!(fleet.get(plane, secret, "{.kind}"), "Secret");
+        assert_eq!(types(), "kubernetes.io/service-account-token");
         let said = join(member, &format!("{flags} --short-lived-token"));
         assert!(said.contains("that never expires is revoked"), "{said}");
         assert!(!join(member, flags).contains("never expires"));
-        assert_eq!(fleet.get(plane, secret, "{.kind}"), "");
+        assert_eq!(types(), "");
         eventually("the metric counts none", || count() < 1.0);
         fleet.await_reason(member, "CredentialsValid", "CredentialsValid");
     }

@@ -29,6 +29,7 @@ mod gitops;
 mod histories;
 mod hub_controllers;
 mod kubefleet;
+mod member_tokens;
 mod networks;
 mod pod;
 mod real_servers;
@@ -70,6 +71,7 @@ fn main() -> std::process::ExitCode {
         hub_controllers::tests(),
         agent_rights::tests(),
         kubefleet::tests(),
+        member_tokens::tests(),
         networks::tests(),
         pod::tests(),
         real_servers::tests(),

@@ -181,25 +181,18 @@ fn member_tokens_are_long_lived_despite_a_short_expiry_limit(Hubs { old, new }: 
         )
     };
     assert_eq!(expires(new, "short"), "never");
-    let kind = new.get(
-        "member-1",
-        "secret windlass-hub-token -n fleet-system",
-        "{.type}",
-    );
-    assert_eq!(kind, "kubernetes.io/service-account-token");
+    let types = || new.get("member-1", "secrets -n fleet-system", "{.items[*].type}");
+    assert_eq!(types(), "kubernetes.io/service-account-token");
     let until: jiff::Timestamp = expires(old, "member-1").parse().unwrap();
     let days = until.duration_since(clock::now()).as_hours() / 24;
     assert!((88..=90).contains(&days), "{days}");
     let said = |hub: &Fleet, name: &str| cluster(hub, name, "CredentialsValid", "message");
     eventually("it is said", || {
-        said(new, "short").ends_with("the token never expires")
+        said(new, "short").contains("the token never expires")
             && said(old, "member-1").ends_with(&format!("expires at {until}"))
     });
     new.leave("short", &[]).unwrap();
-    eventually("the token goes with the account", || {
-        let secret = "secret windlass-hub-token -n fleet-system";
-        new.get("member-1", secret, "{.metadata.name}").is_empty()
-    });
+    eventually("the token goes with the account", || types().is_empty());
 }
 
 fn take_over_moves_a_cluster_to_another_hub_unchanged(Hubs { old, new }: &Hubs) {

@@ -10,6 +10,7 @@ pub(crate) mod identity;
 mod marks;
 pub(crate) mod method;
 pub(crate) mod ownership_lock;
+mod permanent_token;
 pub(crate) mod pull;
 pub(crate) mod register;
 mod rules;

@@ -16,7 +16,7 @@
 //! | `watch` | watches, and the state in memory | [`watches`], [`memory`] |
 //! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
 //! | `left_data` | which data the lists of left objects stand for | |
-//! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
+//! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`token_secrets`], [`claim`] |
 //! | `removal` | deletes, orphans and moves objects | [`release`], [`regroup`], [`wants`], [`contents`] |
 //! | `sync` | one sync of a placement | [`preview`] |
 //!
@@ -73,7 +73,7 @@ mod watch;
 
 pub use client::applier;
 pub use join::lifetime;
-pub use join::{claim, credentials, install};
+pub use join::{claim, credentials, install, token_secrets};
 pub use removal::{contents, regroup, release, wants};
 pub use rules::{
     changed_fields as diff, decision, extract, ignored, inventory, marks as object, merge,

@@ -316,6 +316,14 @@ impl Member {
         self.lock_client.check_ownership(AccessIntent::Read).await
     }
 
+    /// Checks that this hub may write to the cluster. The engine does that itself before its own writes.
+    ///
+    /// # Errors
+    /// The cluster did not answer, or another hub manages it.
+    pub async fn check_write_allowed(&self) -> Result<(), ApiError> {
+        Box::pin(self.lock_client.check_write_allowed()).await
+    }
+
     /// Removes all of the hub's own rights on the member at once, together with its ownership lock. Safe to repeat.
     /// After this call, a rejection means that the rights are removed. All hubs share the same account there, so
     /// nothing is removed if another hub manages the cluster.

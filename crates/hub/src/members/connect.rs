@@ -171,6 +171,7 @@ impl Members {
             secret,
             cluster_uid: None,
             lifetime,
+            refusal: Arc::default(),
             endpoint: None,
             tokens: None,
             state: Arc::new(Mutex::new(previous.unwrap_or_else(Liveness::new))),

@@ -24,7 +24,8 @@ impl PushConnection {
     pub(super) fn credential_source(&self, cluster: &MemberCluster) -> MemberCredentialSource<'_> {
         let Some(tokens) = &self.tokens else {
             return if self.lifetime == Some(TokenLifetime::Unlimited) {
-                MemberCredentialSource::UnlimitedToken
+                let refusal = self.refusal.lock().clone();
+                MemberCredentialSource::UnlimitedToken(refusal.map(|it| it.why))
             } else {
                 MemberCredentialSource::Token
             };

@@ -60,7 +60,7 @@ use self::migrate::Mode;
 use self::probe::Liveness;
 use self::profiles::Profiles;
 use self::status::Endpoint;
-use self::tokens::TokenSeries;
+use self::tokens::{RotationRefusal, TokenSeries};
 use crate::heartbeat::align_probe_delay;
 use crate::observe::gauges::register_gauge;
 use crate::observe::{Skipped, skipped};
@@ -134,6 +134,7 @@ struct PushConnection {
     /// The cluster that the credentials are for, if `join` has recorded that.
     cluster_uid: Option<String>,
     lifetime: Option<TokenLifetime>,
+    refusal: Arc<Mutex<Option<RotationRefusal>>>,
     /// The tokens of its credential provider, if it has one.
     tokens: Option<TokenSource>,
     endpoint: Option<Endpoint>,

@@ -25,10 +25,11 @@ const NOT_READY: (&str, &str) = (
 );
 
 /// Where the hub's credentials for a cluster come from.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) enum MemberCredentialSource<'a> {
     Token,
-    UnlimitedToken,
+    /// With the reason why the hub can't replace it, if there is one.
+    UnlimitedToken(Option<String>),
     Provider(&'a str),
     UntestedProvider(&'a str),
 }
@@ -264,7 +265,13 @@ fn credentials_condition(
                 format!("The cluster has not yet seen a token of credential provider {name}");
             return (Status::Unknown, reasons::PROVIDER_TOKEN_UNTESTED, message);
         }
-        (_, MemberCredentialSource::UnlimitedToken) => "the token never expires".to_owned(),
+        (_, MemberCredentialSource::UnlimitedToken(Some(why))) => {
+            let message = format!("The token never expires, and the hub can't replace it: {why}");
+            return (Status::True, reasons::RENEWAL_FAILED, message);
+        }
+        (_, MemberCredentialSource::UnlimitedToken(None)) => {
+            "the token never expires, so the hub replaces it every 45 days".to_owned()
+        }
         (Credentials::Valid(None), _) => "their expiry date is unknown".to_owned(),
         (Credentials::Valid(Some(until)), _) => {
             format!(

@@ -4,16 +4,13 @@
 //! 2. The caller stores the new credentials.
 //! 3. The earlier subjects lose their rights.
 //! 4. With a provider, the hub tests the credentials. If they fail, the earlier ones and their rights come back.
-//! 5. The ServiceAccount is deleted if it has no rights, and so is a token that never expires.
+//! 5. Earlier tokens that never expire are revoked, and the ServiceAccount is deleted if it has no rights.
 
-use std::fmt::Debug;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::Subject;
-use kube::{Resource, ResourceExt};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::names::{self, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::{condition_types, keys};
@@ -28,9 +25,8 @@ use super::address::MemberAddress;
 use super::identity::{JoinCandidate, stored_secret};
 use super::method::{HubAuthMethod, bound_subjects, is_service_account};
 use super::ownership_lock::{JoinContext, Verbosity};
-use super::{
-    POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, register, wait_until_joinable,
-};
+use super::permanent_token::{self, PermanentToken};
+use super::{POLL_INTERVAL, apply, install_on_member, register, wait_until_joinable};
 use crate::fleet;
 
 /// What the hub gets on a member.
@@ -76,7 +72,8 @@ impl<'a> AccessGrant<'a> {
         };
         let made = async {
             let role = self.install_rbac(&earlier.subjects, joining).await?;
-            Ok((role, self.build_secret().await?))
+            let secret = self.build_secret(&role).await?;
+            Ok((role, secret))
         };
         match made.await {
             Ok((role, secret)) => Ok(IssuedCredentials {
@@ -138,12 +135,12 @@ impl<'a> AccessGrant<'a> {
         Ok(())
     }
 
-    async fn build_secret(&self) -> Result<Secret, Failure> {
+    async fn build_secret(&self, role: &str) -> Result<Secret, Failure> {
         let mut secret = match &self.method {
             HubAuthMethod::Provider {
                 name, extensions, ..
             } => credentials::provider_secret(self.name, &self.address.endpoint, name, extensions),
-            _ => self.build_token_secret().await?,
+            _ => self.build_token_secret(role).await?,
         };
         let is_short_lived = matches!(self.method, HubAuthMethod::ShortLivedToken);
         update::annotate(
@@ -156,7 +153,7 @@ impl<'a> AccessGrant<'a> {
         Ok(secret)
     }
 
-    async fn build_token_secret(&self) -> Result<Secret, Failure> {
+    async fn build_token_secret(&self, role: &str) -> Result<Secret, Failure> {
         let (name, member, now) = (self.name, &self.candidate.member, clock::now());
         let is_short_lived = matches!(self.method, HubAuthMethod::ShortLivedToken);
         let life = if is_short_lived {
@@ -169,16 +166,21 @@ impl<'a> AccessGrant<'a> {
         let mut token = token.await.context("requesting a token from the member")?;
         let lasting = match is_short_lived || credentials::is_lasting(&token, now) {
             true => None,
-            false => permanent_token_or_warn(member).await,
+            false => PermanentToken::create_or_warn(member, role).await,
         };
-        let is_lasting = lasting.is_some();
-        token.secret = lasting.unwrap_or(token.secret);
+        if let Some(lasting) = &lasting {
+            token.secret.clone_from(&lasting.token);
+        }
         let kubeconfig = credentials::kubeconfig(name, &self.address.endpoint, &token.secret);
-        self.address
-            .test_credentials(&kubeconfig, self.candidate)
-            .await?;
+        let tested = self.address.test_credentials(&kubeconfig, self.candidate);
+        if let Err(failure) = tested.await {
+            if let Some(lasting) = &lasting {
+                lasting.discard(member).await;
+            }
+            return Err(failure);
+        }
         let mut secret = credentials::secret(name, &kubeconfig, &token, now);
-        if is_lasting {
+        if lasting.is_some() {
             credentials::note_lasting(&mut secret);
         }
         Ok(secret)
@@ -245,16 +247,9 @@ impl IssuedCredentials<'_> {
         if has_provider {
             self.test_or_restore_previous(patience).await?;
         }
+        self.revoke_earlier_tokens(joining).await?;
         if !subjects.iter().any(is_service_account) {
-            self.revoke::<ServiceAccount>(SERVICE_ACCOUNT, "ServiceAccount", joining)
-                .await?;
-        } else if !matches!(self.grant.method, HubAuthMethod::LastingToken) {
-            self.revoke::<Secret>(
-                credentials::TOKEN_SECRET,
-                "token that never expires",
-                joining,
-            )
-            .await?;
+            self.revoke_account(joining).await?;
         }
         Ok(())
     }
@@ -273,11 +268,12 @@ impl IssuedCredentials<'_> {
             }
             (_, None) => {
                 joining.print_line(&format!(
-                    "hub: its credentials, valid as long as its ServiceAccount exists, are in {place}"
+                    "hub: its credentials, which it replaces every 45 days, are in {place}"
                 ));
                 print_line(&format!(
-                    "warning: {name} issues only short-lived tokens, so the hub has a token that never expires; to \
-                     replace it, run this command again with --credential-provider or --short-lived-token"
+                    "warning: {name} issues only short-lived tokens, so the hub has a token that never expires. To \
+                     replace and revoke it, the hub may read, create and delete Secrets in {HUB_NAMESPACE} there; to \
+                     avoid both, run this command again with --credential-provider or --short-lived-token"
                 ));
             }
         }
@@ -353,61 +349,28 @@ impl IssuedCredentials<'_> {
             .await
     }
 
-    /// Deletes an object on the member that keeps tokens valid.
-    async fn revoke<K>(
-        &self,
-        object: &str,
-        what: &str,
-        joining: &JoinContext,
-    ) -> Result<(), Failure>
-    where
-        K: Resource<DynamicType = ()>
-            + Clone
-            + DeserializeOwned
-            + Serialize
-            + Debug
-            + Send
-            + Sync
-            + 'static,
-    {
+    /// Revokes the tokens that never expire, except the stored one.
+    async fn revoke_earlier_tokens(&self, joining: &JoinContext) -> Result<(), Failure> {
         let (name, member) = (self.grant.name, &self.grant.candidate.member);
-        let doing = format!("deleting the hub's {what} on the member");
-        if let Some(found) = member
-            .get::<K>(Some(HUB_NAMESPACE), object)
-            .await
-            .context(&doing)?
-        {
-            member.delete(&found).await.context(&doing)?;
-            joining.print_line(&format!("{name}: the hub's {what} is revoked"));
+        let stored = credentials::stored_token(&self.secret);
+        let revoked = permanent_token::revoke_others(member, stored.as_deref()).await;
+        if revoked.context("revoking the hub's earlier tokens on the member")? {
+            joining.print_line(&format!(
+                "{name}: each earlier token of the hub that never expires is revoked"
+            ));
         }
         Ok(())
     }
-}
 
-/// Creates a permanent token, for a cluster that issues only short-lived ones. Warns and returns `None` on failure.
-async fn permanent_token_or_warn(member: &Writer) -> Option<String> {
-    match create_permanent_token(member).await {
-        Ok(token) => Some(token),
-        Err(error) => {
-            print_line(&format!(
-                "warning: the member issues only short-lived tokens, and creating a permanent one failed: {error}; \
-                 if the hub is down for longer than a token lasts, join the cluster again"
-            ));
-            None
+    /// Deletes the ServiceAccount, which revokes all its tokens.
+    async fn revoke_account(&self, joining: &JoinContext) -> Result<(), Failure> {
+        let (name, member) = (self.grant.name, &self.grant.candidate.member);
+        let doing = "deleting the hub's ServiceAccount on the member";
+        let found = member.get::<ServiceAccount>(Some(HUB_NAMESPACE), SERVICE_ACCOUNT);
+        if let Some(found) = found.await.context(doing)? {
+            member.delete(&found).await.context(doing)?;
+            joining.print_line(&format!("{name}: the hub's ServiceAccount is revoked"));
         }
+        Ok(())
     }
-}
-
-async fn create_permanent_token(member: &Writer) -> Result<String, Failure> {
-    let namespace = Some(HUB_NAMESPACE);
-    let account: Option<ServiceAccount> = member.get(namespace, SERVICE_ACCOUNT).await?;
-    let account = account.ok_or("the hub's ServiceAccount no longer exists")?;
-    apply(member, credentials::token_secret(&account)).await?;
-    let until = clock::monotonic() + READY_TIMEOUT;
-    let token = wait::poll(until, POLL_INTERVAL / 5, async || {
-        let secret: Option<Secret> = member.get(namespace, credentials::TOKEN_SECRET).await?;
-        Ok(secret.as_ref().and_then(credentials::made_token))
-    });
-    let token = token.await?;
-    token.ok_or_else(|| "the member did not add a token to the Secret".into())
 }

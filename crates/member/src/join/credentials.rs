@@ -4,7 +4,8 @@
 //! A hub that was off or was restored from a backup must reach its members with the stored credentials. So the hub
 //! requests tokens for [`lifetime::LONG`] and renews them after half of that. The stored token is then always valid for at
 //! least a month. A cluster may grant less. For such a cluster, `join` creates a Secret with a token that does not
-//! expire, unless the user has chosen a short-lived one. It is deleted with the ServiceAccount.
+//! expire, unless the user has chosen a short-lived one. The hub replaces that on the same schedule
+//! ([`crate::token_secrets`]).
 //!
 //! With a credential provider, the kubeconfig has no token, and the Secret has the provider's name.
 
@@ -29,12 +30,12 @@ use super::lifetime::{self, NEVER, TokenLifetime};
 pub const KUBECONFIG_KEY: &str = "kubeconfig";
 /// Key of the credential provider's name in the Secret.
 const PROVIDER_KEY: &str = "credentialProvider";
+/// Where the token is in the kubeconfig.
+const TOKEN_POINTER: &str = "/users/0/user/token";
 const DAY: i64 = 24 * 3600;
 /// Minimum lifetime of a token, in seconds. A token that is renewed after half its lifetime is then always valid for
 /// 30 days.
 const LASTING: i64 = 60 * DAY;
-/// Name of the Secret on a member with a token that does not expire.
-pub const TOKEN_SECRET: &str = "windlass-hub-token";
 
 /// A bound token.
 pub struct Token {
@@ -82,28 +83,6 @@ pub async fn request_token(
 #[must_use]
 pub fn is_lasting(token: &Token, now: Timestamp) -> bool {
     token.expires.duration_since(now).as_secs() >= LASTING - 60
-}
-
-/// A Secret for which the member creates a token of the hub's ServiceAccount that does not expire. The ServiceAccount
-/// owns it, so both are deleted together.
-#[must_use]
-pub fn token_secret(account: &ServiceAccount) -> Value {
-    json!({
-        "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
-        "metadata": {
-            "name": TOKEN_SECRET, "namespace": names::HUB_NAMESPACE,
-            "annotations": { "kubernetes.io/service-account.name": SERVICE_ACCOUNT },
-            "ownerReferences": [{ "apiVersion": "v1", "kind": "ServiceAccount", "name": SERVICE_ACCOUNT,
-                                  "uid": account.metadata.uid }],
-        },
-    })
-}
-
-/// The token in a Secret from [`token_secret`]; none until the member has filled it in.
-#[must_use]
-pub fn made_token(secret: &Secret) -> Option<String> {
-    let token = secret.data.as_ref()?.get("token")?;
-    String::from_utf8(token.0.clone()).ok()
 }
 
 /// When a token that was issued at `now` expires, by the hub's clock. The cluster reports the time by its own clock,
@@ -285,40 +264,74 @@ pub fn lifetime(secret: &Secret) -> Option<TokenLifetime> {
     Some(TokenLifetime::Limited { issued, expires })
 }
 
-/// Whether it is time to renew the token: after half its lifetime, or a quarter if it lives for a day or two.
+/// When the token in a Secret is due for renewal, if that is known.
 #[must_use]
-pub fn is_due(secret: &Secret, now: Timestamp) -> bool {
-    let renewal = lifetime(secret).and_then(TokenLifetime::renewal_time);
-    renewal.is_some_and(|renewal| renewal <= now)
+pub fn renewal_time(secret: &Secret) -> Option<Timestamp> {
+    match lifetime(secret)? {
+        TokenLifetime::Unlimited => {
+            timestamp_annotation(secret, keys::TOKEN_ISSUED).map(lifetime::unlimited_renewal_time)
+        }
+        limited @ TokenLifetime::Limited { .. } => limited.renewal_time(),
+    }
 }
 
-/// The Secret with a new token. All other data stays.
-///
-/// # Errors
-/// The member returned no token, or the Secret can't be read.
-pub async fn renew(member: &Client, old: &Secret, now: Timestamp) -> Result<Secret, ApiError> {
+/// Whether it is time to renew the token.
+#[must_use]
+pub fn is_due(secret: &Secret, now: Timestamp) -> bool {
+    renewal_time(secret).is_some_and(|renewal| renewal <= now)
+}
+
+fn stored_kubeconfig(secret: &Secret) -> Option<Value> {
+    serde_json::from_slice(&secret.data.as_ref()?.get(KUBECONFIG_KEY)?.0).ok()
+}
+
+/// The token in a Secret that `join` has created.
+#[must_use]
+pub fn stored_token(secret: &Secret) -> Option<String> {
+    let config = stored_kubeconfig(secret)?;
+    config.pointer(TOKEN_POINTER)?.as_str().map(str::to_owned)
+}
+
+fn with_token(old: &Secret, token: &str) -> Result<Secret, ApiError> {
     let unreadable = || {
         ApiError::Rejected(format!(
             "Secret {} does not contain a kubeconfig that the hub created",
             old.name_any()
         ))
     };
-    let bytes = old
-        .data
-        .as_ref()
-        .and_then(|data| data.get(KUBECONFIG_KEY))
-        .ok_or_else(unreadable)?;
-    let mut config: Value = serde_json::from_slice(&bytes.0).map_err(|_| unreadable())?;
-    let life = lifetime::next_token_lifetime(lifetime(old).and_then(TokenLifetime::length));
-    let token = request_token(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now).await?;
-    *config
-        .pointer_mut("/users/0/user/token")
-        .ok_or_else(unreadable)? = json!(token.secret);
+    let mut config = stored_kubeconfig(old).ok_or_else(unreadable)?;
+    *config.pointer_mut(TOKEN_POINTER).ok_or_else(unreadable)? = json!(token);
     let mut renewed = old.clone();
     renewed.data.get_or_insert_default().insert(
         KUBECONFIG_KEY.to_owned(),
         ByteString(config.to_string().into_bytes()),
     );
+    Ok(renewed)
+}
+
+/// The Secret with another token that does not expire. All other data stays.
+///
+/// # Errors
+/// The Secret can't be read.
+pub fn with_unlimited_token(
+    old: &Secret,
+    token: &str,
+    issued: Timestamp,
+) -> Result<Secret, ApiError> {
+    let mut renewed = with_token(old, token)?;
+    let annotations = renewed.annotations_mut();
+    annotations.insert(keys::TOKEN_ISSUED.to_owned(), issued.to_string());
+    Ok(renewed)
+}
+
+/// The Secret with a new token that expires. All other data stays.
+///
+/// # Errors
+/// The member returned no token, or the Secret can't be read.
+pub async fn renew(member: &Client, old: &Secret, now: Timestamp) -> Result<Secret, ApiError> {
+    let life = lifetime::next_token_lifetime(lifetime(old).and_then(TokenLifetime::length));
+    let token = request_token(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now).await?;
+    let mut renewed = with_token(old, &token.secret)?;
     annotate_token_times(&mut renewed, &token, now);
     Ok(renewed)
 }
@@ -373,7 +386,11 @@ mod tests {
         let mut secret = secret("a", &kubeconfig("a", &endpoint(), "t"), &token(1), at(0));
         note_lasting(&mut secret);
         assert_eq!(expiry(&secret), None);
-        assert!(!is_due(&secret, at(1000)), "one that lasts is not renewed");
+        assert_eq!(renewal_time(&secret), Some(at(45)));
+        let next = with_unlimited_token(&secret, "next", at(45)).unwrap();
+        assert_eq!(stored_token(&next).as_deref(), Some("next"));
+        assert_eq!(lifetime(&next), Some(TokenLifetime::Unlimited));
+        assert_eq!(renewal_time(&next), Some(at(90)));
     }
 
     fn jwt(claims: &Value) -> String {

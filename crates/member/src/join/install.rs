@@ -85,6 +85,24 @@ pub fn dependents(role_uid: &str) -> Vec<Value> {
     ]
 }
 
+/// The name of the Role and the RoleBinding of [`token_rights`].
+pub const TOKEN_ROLE: &str = "windlass-hub-tokens";
+
+/// The rights to replace a token that does not expire. RBAC can't limit them to those Secrets, whose names vary. So
+/// they are not in the ClusterRole, where they would give the hub a token of any account in the cluster.
+#[must_use]
+pub fn token_rights(role_uid: &str) -> [Value; 2] {
+    let metadata = json!({ "name": TOKEN_ROLE, "namespace": HUB_NAMESPACE,
+                           "ownerReferences": cluster_role_owner_refs(role_uid) });
+    [
+        json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": metadata,
+                "rules": [{ "apiGroups": [""], "resources": ["secrets"], "verbs": ["list", "create", "delete"] }] }),
+        json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": metadata,
+                "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": TOKEN_ROLE },
+                "subjects": [{ "kind": "ServiceAccount", "name": SERVICE_ACCOUNT, "namespace": HUB_NAMESPACE }] }),
+    ]
+}
+
 /// Policies that stop people from deleting an AppliedWork with everything that it owns, or the CRD with all
 /// AppliedWorks. Controllers are exempt: the hub, an agent, and the garbage collector. They require Kubernetes 1.30
 /// or newer.

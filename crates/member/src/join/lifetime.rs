@@ -79,6 +79,12 @@ pub fn renewal_age(life: Duration) -> Duration {
     }
 }
 
+/// When the hub replaces a token that does not expire: at the same age as one for [`LONG`].
+pub(super) fn unlimited_renewal_time(issued: Timestamp) -> Timestamp {
+    let due = issued.checked_add(renewal_age(LONG));
+    due.unwrap_or(Timestamp::MAX)
+}
+
 /// The life to request for the successor of a token. A short-lived token stays one.
 #[must_use]
 pub fn next_token_lifetime(life: Option<Duration>) -> Duration {

@@ -5,3 +5,4 @@ pub mod credentials;
 pub mod install;
 pub mod lifetime;
 pub(crate) mod lock_client;
+pub mod token_secrets;

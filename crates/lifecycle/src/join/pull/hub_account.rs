@@ -12,7 +12,7 @@ use windlass_client::kubernetes::{ApiErrorContext, resource_of, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 use windlass_hub::members::pull::account;
-use windlass_member::{credentials, lifetime};
+use windlass_member::{credentials, lifetime, token_secrets};
 
 use super::super::{FIELD_MANAGER, POLL_INTERVAL, READY_TIMEOUT};
 use super::AgentInstallRequest;
@@ -238,7 +238,7 @@ impl HubAccount<'_> {
         let until = clock::monotonic() + READY_TIMEOUT;
         let token = wait::poll(until, POLL_INTERVAL / 5, async || {
             let secret: Option<Secret> = hub.get(Some(AGENTS_NAMESPACE), &name).await?;
-            Ok(secret.as_ref().and_then(credentials::made_token))
+            Ok(secret.as_ref().and_then(token_secrets::token))
         });
         let token = token.await?;
         token.ok_or_else(|| "the hub did not add a token to the Secret".into())
